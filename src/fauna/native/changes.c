@@ -3,6 +3,7 @@
 #include "binding.h"
 #include "callback.h"
 #include "row_writer.h"
+#include "syncs.h"
 
 static void finalize_all(RowWriter *self) {
   while (self->count) sqlite3_finalize(self->statements[--self->count]);
@@ -11,8 +12,8 @@ static void finalize_all(RowWriter *self) {
 
 static int RowWriter_init(PyObject *object, PyObject *arguments, PyObject *named) {
   RowWriter *self = (RowWriter *)object;
-  PyObject *connection;
-  if (named != NULL || !PyArg_ParseTuple(arguments, "O", &connection)) {
+  PyObject *connection, *syncs = NULL;
+  if (named != NULL || !PyArg_ParseTuple(arguments, "O|O", &connection, &syncs)) {
     if (!PyErr_Occurred()) PyErr_SetString(PyExc_TypeError, "RowWriter takes no named arguments");
     return -1;
   }
@@ -24,6 +25,7 @@ static int RowWriter_init(PyObject *object, PyObject *arguments, PyObject *named
   self->places = self->database == NULL ? NULL : PyDict_New();
   if (self->places == NULL) return -1;
   self->connection = Py_NewRef(connection);
+  if (syncs != NULL && is_syncs(syncs)) self->syncs = Py_NewRef(syncs); /* Python's own have nothing to begin with */
   return 0;
 }
 
@@ -34,6 +36,7 @@ static void RowWriter_dealloc(PyObject *object) {
   buffer_free(&self->row);
   Py_XDECREF(self->places);
   Py_XDECREF(self->connection);
+  Py_XDECREF(self->syncs);
   PyObject_Free(object);
   Py_DECREF(type);
 }
@@ -48,6 +51,7 @@ static PyObject *RowWriter_close(PyObject *object, PyObject *nothing) {
   finalize_all(self);
   self->database = NULL;
   Py_CLEAR(self->connection);
+  Py_CLEAR(self->syncs);
   Py_RETURN_NONE;
 }
 

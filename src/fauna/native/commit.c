@@ -5,6 +5,7 @@
 #include "binding.h"
 #include "digest.h"
 #include "row_writer.h"
+#include "syncs.h"
 
 enum { CHANGES_MAX = 64, BYTES_MAX = 1024 * 1024, PACKED_FROM_BYTES = 4096 };
 
@@ -180,6 +181,7 @@ static PyObject *commit(RowWriter *self, Work *work, PyObject *const *given, PyO
   } else if (given[NAME] != Py_None) return NULL; /* that has a block all the same */
   PyObject *found = PyBytes_FromStringAndSize((char *)hash, leaves > 0 ? DIGEST_BYTES : 0);
   if (found != NULL && run_text(self, "COMMIT", nothing) != DONE) Py_CLEAR(found);
+  if (found != NULL && self->syncs != NULL) begin_to_write(self->syncs);
   return found;
 }
 

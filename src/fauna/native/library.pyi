@@ -32,7 +32,9 @@ def header(
 def calls_openssl(asked: bool, /) -> bool: ...
 
 class RowWriter:
-    def __init__(self, connection: apsw.Connection) -> None: ...
+    """syncs: of its log, on which the disk begins as soon as something is committed."""
+
+    def __init__(self, connection: apsw.Connection, syncs: Any = None, /) -> None: ...
     def commit(
         self, changes: list[Any], readers: dict[str, str | None], names: dict[str, bytes], insert_block: str,
         pack: Callable[[bytes], bytes], shard: int, height: int, previous: bytes, time_us: int,

@@ -10,6 +10,7 @@ enum { INSERT = 1, UPDATE = 2, DELETE = 3 }; /* as blocks number them */
 typedef struct {
   PyObject_HEAD
   PyObject *connection; /* kept open by us */
+  PyObject *syncs;      /* of its log, or NULL */
   sqlite3 *database;
   PyObject *places; /* of each statement's text: where it is in `statements` */
   sqlite3_stmt *statements[STATEMENTS_MAX];

@@ -2,9 +2,11 @@
 
    Commits have numbers from 1 on.  Who names one has it in the log, with all before it: what is synced after that has them on disk.
    Who waits syncs the log himself when nobody is at it.  An event loop watches a bell instead, which is rung when a sync has ended. */
-#include "module.h"
+#define _GNU_SOURCE /* sync_file_range */
+#include "syncs.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>
@@ -25,6 +27,7 @@ typedef struct {
 } Bell;
 
 static PyTypeObject *BellType = NULL;
+static PyTypeObject *SyncsType = NULL;
 
 static PyObject *Bell_new(PyTypeObject *type, PyObject *arguments, PyObject *named) {
   (void)arguments;
@@ -119,6 +122,15 @@ static int due(Syncs *self, int *descriptors) {
     descriptors[count++] = listener->bell->descriptor;
   }
   return count;
+}
+
+int is_syncs(PyObject *object) {
+  return Py_TYPE(object) == SyncsType;
+}
+
+void begin_to_write(PyObject *syncs) {
+  Syncs *self = (Syncs *)syncs;
+  if (!self->running && !self->busy && !self->closed) sync_file_range(self->descriptor, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
 /* By the holder of the lock, which is free meanwhile, when nobody else is at it. */
@@ -387,5 +399,6 @@ int add_syncs(PyObject *module) {
   }
   BellType = (PyTypeObject *)PyType_FromSpec(&Bell_spec);
   if (BellType == NULL || PyModule_AddObjectRef(module, "Bell", (PyObject *)BellType) < 0) return -1;
-  return add_type(module, "Syncs", &Syncs_spec);
+  SyncsType = (PyTypeObject *)PyType_FromSpec(&Syncs_spec);
+  return SyncsType == NULL ? -1 : PyModule_AddObjectRef(module, "Syncs", (PyObject *)SyncsType);
 }

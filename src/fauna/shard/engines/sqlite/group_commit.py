@@ -65,7 +65,10 @@ class CommitTicket(OneShot):
 
 
 class GroupCommit:
-    """After a failed sync nobody knows what is on disk: the shard must refuse writes until it is opened again."""
+    """After a failed sync nobody knows what is on disk: the shard must refuse writes until it is opened again.
+
+    syncs   what puts the log on disk
+    """
 
     def __init__(
         self, wal: Path, sync: Callable[[int], None] = os.fdatasync, foundation: Foundation | None = None, *, threads: bool = True
@@ -75,7 +78,7 @@ class GroupCommit:
         self._descriptor = os.open(wal, os.O_RDWR | os.O_CLOEXEC)
         self._foundation = foundation
         library = native.compiled() if sync is os.fdatasync else None
-        self._syncs: Any = library.Syncs(self._descriptor) if library is not None else SyncsInPython(self._descriptor, sync)
+        self.syncs: Any = library.Syncs(self._descriptor) if library is not None else SyncsInPython(self._descriptor, sync)
         self._numbers = count(1)
         self._latest = 0  # commit; `must_sync` takes numbers too
         self._called_back: list[CommitTicket] = []  # those that have callbacks
@@ -98,21 +101,21 @@ class GroupCommit:
 
     def is_over(self, number: int) -> bool:
         """Whether it is on disk, or known not to be."""
-        over: bool = self._syncs.is_over(number)
+        over: bool = self.syncs.is_over(number)
         return over
 
     def check_commit(self, number: int) -> None:
         """Raise when it is known not to be on disk."""
-        if self._syncs.problem and self._syncs.synced < number:
+        if self.syncs.problem and self.syncs.synced < number:
             self.check()
 
     def wait(self, number: int, timeout_s: float | None = None) -> bool:
         """Until it `is_over`.  False: the time ran out."""
-        if not self._syncs.is_over(number):
+        if not self.syncs.is_over(number):
             latest = self._latest  # before what it rests on is synced
             if self._foundation is not None:
                 self._sync_foundation(self._foundation)
-            if not self._syncs.wait(number, max(number, latest), timeout_s):
+            if not self.syncs.wait(number, max(number, latest), timeout_s):
                 return False
         if self._called_back:
             self._call_back()
@@ -123,7 +126,7 @@ class GroupCommit:
         latest = self._latest  # before what it rests on is looked at
         if not self._has_threads or (self._foundation is not None and not self._foundation.is_synced()):
             return False
-        asked: bool = self._syncs.ask(number, latest, bell)
+        asked: bool = self.syncs.ask(number, latest, bell)
         return asked
 
     def call_back(self, ticket: CommitTicket) -> None:
@@ -163,7 +166,7 @@ class GroupCommit:
 
     def check(self) -> None:
         """Raise when a sync has failed."""
-        problem: int = self._syncs.problem
+        problem: int = self.syncs.problem
         if problem:
             reason = self._reason or f"{problem} \"{os.strerror(problem)}\""
             raise error("ERROR_DURING_COMMIT", f"{reason}; the write-ahead log could not be synced, the last changes may be "
@@ -171,12 +174,12 @@ class GroupCommit:
 
     @property
     def failed(self) -> bool:
-        return bool(self._syncs.problem)
+        return bool(self.syncs.problem)
 
     def fail(self, reason: str) -> None:
         """A sync failed in a checkpoint: what the system had not written yet may be lost for good."""
         self._reason = reason
-        self._syncs.fail()
+        self.syncs.fail()
 
     def _sync_foundation(self, foundation: Foundation) -> None:
         try:
@@ -190,7 +193,7 @@ class GroupCommit:
         if self._runner is not None:
             self._runner.join()
         self.sync()
-        self._syncs.close()
+        self.syncs.close()
         os.close(self._descriptor)
 
     def _run(self) -> None:
