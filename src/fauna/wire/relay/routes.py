@@ -12,17 +12,34 @@ from fauna.wire.relay.dialect import Dialect
 from fauna.wire.relay.routing import Route, Way, route_of
 
 ROUTES_MAX: Final = 4096
+TEXTS_MAX: Final = 1024
+TEXT_CHARACTERS_MAX: Final = 512
 
 
 class Routes:
-    """Of all clients of a query node; used on its event loop, and in threads for long texts: a lost entry is only found again."""
+    """Of all clients of a query node; used on its event loop, and in threads for long texts: a lost entry is only found again.
+
+    Short texts that came lately are kept as they are, too: to find a shape takes most of the time between two packets."""
 
     def __init__(self) -> None:
         self._by_shape: dict[tuple[str, int, str], Route] = {}
+        self._by_text: dict[tuple[str, int, str], Route] = {}
 
     def find(self, text: str, flags: int, database: str | None) -> Route:
         """SqlError for what is no statement, or is refused."""
         system = database.lower() if database and database.lower() in SYSTEM_SCHEMAS else ""
+        if len(text) > TEXT_CHARACTERS_MAX:
+            return self._by_its_shape(text, flags, system)
+        asked = text, flags, system
+        route = self._by_text.get(asked)
+        if route is None:
+            route = self._by_its_shape(text, flags, system)
+            if len(self._by_text) >= TEXTS_MAX:
+                self._by_text.clear()
+            self._by_text[asked] = route
+        return route
+
+    def _by_its_shape(self, text: str, flags: int, system: str) -> Route:
         lifted = lift(text, flags)
         if lifted is None:
             return _route(text, flags, system)
