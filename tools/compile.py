@@ -47,7 +47,8 @@ MODULES = [
     coordinator/local_rows coordinator/local_file
     shard/watch shard/keyed_change shard/deadlines shard/write_lock shard/row_locks shard/conflict shard/memory_rows
     txn/growth txn/recorded_commits txn/committer txn/spread
-    execute/run execute/inserting execute/row_numbering execute/writing execute/point_writes execute/short_sort
+    execute/run execute/inserting execute/triggered_inserting execute/row_numbering execute/writing
+    execute/point_writes execute/short_sort
     execute/executor execute/over_shards execute/auto_increment
     access/column_secrets session/variables session/temporary_tables session/state session/reading
     session/run_plans session/next_transaction session/transactions session/session session/xa
@@ -72,6 +73,7 @@ MODULES = [
     wire/framing wire/incoming wire/infile wire/layers wire/prepared_statement wire/prepared_statements wire/replies
     wire/row_sender wire/rows wire/short_texts wire/simple_commands wire/text_statements wire/values
     wire/relay/door wire/relay/remembered wire/relay/reply_end wire/relay/routes
+    wire/relay/client_statements
     sql/shape session/plan_cache link/interface link/placeholders link/stored_values client/embedded_statements
     wire/relay/server_session wire/relayed_commands wire/relayed_prepared cluster/door cluster/gate cluster/tls_line
     """.split()

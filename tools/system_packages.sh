@@ -19,9 +19,12 @@ purpose=${1:-test}
 if [ "$purpose" = apps ]; then
   # php-cgi and micro-httpd are what these packages take instead of Apache, which would start a server of its own.
   need "php-cli php-cgi php-mysql php micro-httpd" eval 'php -m | grep -q mysqli'
+  need mediawiki test -e /usr/share/mediawiki/index.php
   need adminer test -e /usr/share/adminer/adminer.php
   need "phpmyadmin dbconfig-no-thanks" test -e /usr/share/phpmyadmin/index.php
   need "zookeeper default-jre-headless" test -e /usr/share/java/zookeeper.jar
+  need "roundcube-core roundcube-mysql dbconfig-no-thanks" test -e /usr/share/roundcube/index.php
+  need dovecot-imapd have dovecot
   need "wordpress wordpress-theme-twentytwentythree" test -e /usr/share/wordpress/wp-login.php
 elif [ "$purpose" != bench ]; then
   need gcc have gcc

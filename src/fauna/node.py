@@ -33,6 +33,7 @@ from fauna.serving.ports import Port, Ports
 from fauna.session.account_rules import is_expired, refusal
 from fauna.session.client_info import ClientInfo
 from fauna.session.counters import Counters
+from fauna.session.event_scheduler import EventScheduler
 from fauna.session.node import Node
 from fauna.session.seen_changes import SeenChanges
 from fauna.session.session import Session
@@ -141,6 +142,7 @@ def serve(settings: Settings) -> int:
         node = Node.open(settings.data, settings)
         try:
             first_start(node, settings)
+            EventScheduler(node)
         except BaseException:
             node.close()
             raise

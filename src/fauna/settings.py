@@ -119,6 +119,16 @@ class Settings:
         28_800, "seconds", "the same for clients that say they are interactive",
         low=1, high=365 * DAY_S, variable="interactive_timeout",
     )  # fmt: skip
+    innodb_ft_min_token_size: int = _setting(
+        3, "characters", "shorter words are not found by FULLTEXT keys that are made from now on", low=0, high=16,
+        variable="innodb_ft_min_token_size",
+    )  # fmt: skip
+    innodb_ft_max_token_size: int = _setting(
+        84, "characters", "nor are longer ones", low=10, high=84, variable="innodb_ft_max_token_size"
+    )
+    ngram_token_size: int = _setting(
+        2, "characters", "what a FULLTEXT key WITH PARSER ngram finds texts by", low=1, high=10, variable="ngram_token_size"
+    )
     net_read_timeout: int = _setting(
         30, "seconds", "how long a client may pause inside a packet it sends", low=1, high=DAY_S, variable="net_read_timeout"
     )
@@ -203,6 +213,10 @@ class Settings:
     root_password: str = _setting(
         "", "text", "password of root when the data directory is new; empty: one is made and printed once", secret=True
     )
+
+    event_scheduler: str = _setting(
+        "OFF", "OFF or ON", "whether events run (CREATE EVENT)", choices=("OFF", "ON"), variable="event_scheduler",
+    )  # fmt: skip
 
     # audit
     server_audit_logging: bool = _setting(

@@ -118,6 +118,27 @@ def test_pages(phpmyadmin: Site, shop: Server) -> None:
         assert not re.findall(r"Internal error.{200}|MySQL said.{200}", page.text), route
 
 
+def test_root_is_taken_for_root(phpmyadmin: Site, shop: Server) -> None:
+    """Databases can be dropped, accounts are there to edit, and the status page has its figures."""
+    root = PhpMyAdmin(phpmyadmin, shop, shop.user, shop.password)
+    with shop.database("unwanted"):
+        page = root.page("/server/databases")
+        assert "Drop" in page.text
+        told = root.browser.post(
+            "index.php?route=/server/databases/destroy",
+            [("selected_dbs[]", "unwanted"), ("drop_selected_dbs", "1"), ("token", _token(page)), ("ajax_request", "1")],
+        )
+        assert "1 database has been dropped successfully." in told.html
+        assert shop.query("SELECT COUNT(*) FROM information_schema.schemata WHERE schema_name = 'unwanted'") == ((0,),)
+    assert "User accounts" in root.home.text
+    assert re.search(r"Received \S+ \S+ .*Sent \S+ \S+ .*Total", root.page("/server/status").text)
+    assert re.search(r"select \d", root.page("/server/status/queries").text)
+
+
+def _token(page: Page) -> str:
+    return next(value for form in page.forms for name, value in form.fields if name == "token")
+
+
 def test_tables(phpmyadmin: Site, shop: Server) -> None:
     """A new row, a dump of the database, loaded into another."""
     root = PhpMyAdmin(phpmyadmin, shop, shop.user, shop.password)

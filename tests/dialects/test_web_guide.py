@@ -130,6 +130,7 @@ def test_flask(here: Path) -> None:
         assert ask(port, "/notes") == ["Grüße", "second"]
 
 
+@pytest.mark.long
 def test_several_processes(here: Path) -> None:
     pytest.importorskip("flask")
     pytest.importorskip("gunicorn")

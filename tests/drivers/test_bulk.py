@@ -59,6 +59,21 @@ def test_values_and_indicators(client: RawClient) -> None:
     assert bulk(client, "DELETE FROM t WHERE id = ?", INT, [number(1), number(2), number(99)]) == (2, 0)
 
 
+def test_triggers_are_met(client: RawClient) -> None:
+    client.query("CREATE TABLE log (what VARCHAR(9))")
+    for event, row in (("INSERT", "NEW"), ("UPDATE", "NEW"), ("DELETE", "OLD")):
+        client.query(
+            f"CREATE TRIGGER t_{event} AFTER {event} ON t FOR EACH ROW INSERT INTO log VALUES (CONCAT('{event[0]}', {row}.id))"
+        )
+    bulk(client, "INSERT INTO t (id, a) VALUES (?, 1)", INT, [number(1), number(2), number(3)])
+    bulk(client, "UPDATE t SET a = ? WHERE id = ?", INT * 2, [number(5) + number(1), number(6) + number(2)])
+    upsert = "INSERT INTO t (id, a) VALUES (?, 7) ON DUPLICATE KEY UPDATE a = VALUES(a)"
+    bulk(client, upsert, INT, [number(3), number(4)])
+    bulk(client, "DELETE FROM t WHERE id = ?", INT, [number(1), number(4)])
+    (found,) = client.query("SELECT GROUP_CONCAT(what ORDER BY what) FROM log")
+    assert fields(found, 1) == [b"D1,D4,I1,I2,I3,I4,U1,U2,U3"]
+
+
 def test_numbers_of_many_lengths(client: RawClient) -> None:
     values = ["1", "1.5", "-22.25", "333.1", "123456.78", "0.05"]
     assert bulk(client, "INSERT INTO t (d) VALUES (? + 1)", DECIMAL, [text(value) for value in values] + [NULL])[0] == 7

@@ -8,26 +8,26 @@ import pytest
 
 from tests.servers import Server, faunadb
 
-WORKERS, JOBS = 6, 60
+WORKERS = 8
 TAKE = "SELECT id FROM jobs WHERE done = 0 ORDER BY prio, id LIMIT 1 FOR UPDATE SKIP LOCKED"
 
 
-@pytest.mark.parametrize("shards", ["1", "4"])
-def test_each_job_is_done_once(shards: str) -> None:
+@pytest.mark.parametrize(("shards", "jobs"), [("1", 400), ("4", 80), pytest.param("1", 10_000, marks=pytest.mark.long)])
+def test_each_job_is_done_once(shards: str, jobs: int) -> None:
     with faunadb.start("--shards", shards) as server:
         server.query("CREATE DATABASE queue")
-        server.query("CREATE TABLE queue.jobs (id INT PRIMARY KEY, prio INT, done INT NOT NULL DEFAULT 0)")
-        server.query("INSERT INTO queue.jobs (id, prio) SELECT seq, seq % 7 FROM seq_1_to_60", database="queue")
+        server.query("CREATE TABLE queue.jobs (id INT PRIMARY KEY, prio INT, done INT NOT NULL DEFAULT 0, KEY (done, prio, id))")
+        server.query(f"INSERT INTO queue.jobs (id, prio) SELECT seq, seq % 7 FROM seq_1_to_{jobs}", database="queue")
         done: list[list[int]] = [[] for _ in range(WORKERS)]
         all_have_one = threading.Barrier(WORKERS)
         workers = [threading.Thread(target=_work, args=(server, mine, all_have_one)) for mine in done]
         for worker in workers:
             worker.start()
         for worker in workers:
-            worker.join(60)
-        assert sorted(job for mine in done for job in mine) == list(range(1, JOBS + 1))
+            worker.join(600)
+        assert sorted(job for mine in done for job in mine) == list(range(1, jobs + 1))
         assert all(done)
-        assert server.query("SELECT COUNT(*), MIN(done), MAX(done) FROM queue.jobs") == ((JOBS, 1, 1),)
+        assert server.query("SELECT COUNT(*), MIN(done), MAX(done) FROM queue.jobs") == ((jobs, 1, 1),)
 
 
 def _work(server: Server, mine: list[int], all_have_one: threading.Barrier) -> None:

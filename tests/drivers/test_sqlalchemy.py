@@ -98,6 +98,11 @@ def write_and_read(engine: Any) -> None:
         session.refresh(ann)
         assert ann.kind == "guest"
         locked = session.scalars(sa.select(User).where(User.id == 1).with_for_update()).one()
+        with orm.Session(engine) as other:
+            users = sa.select(User.id).join(Order, isouter=True).order_by(User.id).limit(5)
+            assert 1 not in other.scalars(users.with_for_update(skip_locked=True)).all()
+            with pytest.raises(sa.exc.DBAPIError, match="1205"):
+                other.scalars(sa.select(User).where(User.id == 1).with_for_update(nowait=True)).all()
         session.delete(locked)
         session.commit()
 

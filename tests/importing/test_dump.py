@@ -119,9 +119,17 @@ def test_values_that_would_be_changed(here: Here) -> None:
 
 
 def test_what_there_is_not_is_left_out_and_told(here: Here) -> None:
-    dump = "CREATE TABLE t (a INT);\nDELIMITER ;;\nCREATE TRIGGER r BEFORE INSERT ON t FOR EACH ROW BEGIN SET NEW.a = 1; END ;;\nDELIMITER ;"
+    dump = "CREATE TABLE t (a INT);\nDELIMITER ;;\nCREATE SERVER s FOREIGN DATA WRAPPER mysql OPTIONS (HOST 'a') ;;\nDELIMITER ;"
     code, err = here.bring(dump + "\nINSERT INTO t VALUES (5);", "--into", "shop")
-    assert code == 0 and "left out: line 3" in err and "CREATE TRIGGER" in err and here.rows("SELECT a FROM shop.t") == [(5,)]
+    assert code == 0 and "left out: line 3" in err and "CREATE SERVER" in err and here.rows("SELECT a FROM shop.t") == [(5,)]
+
+
+def test_triggers_come_with_their_table(here: Here) -> None:
+    dump = "CREATE TABLE t (a INT);\nINSERT INTO t VALUES (5);\nDELIMITER ;;\nCREATE TRIGGER r BEFORE INSERT ON t FOR EACH ROW BEGIN SET NEW.a = 1; END ;;\nDELIMITER ;"
+    assert here.bring(dump, "--into", "shop")[0] == 0
+    assert here.rows("SELECT a FROM shop.t") == [(5,)] and here.rows("SELECT trigger_name FROM information_schema.triggers") == [
+        ("r",)
+    ]
 
 
 @pytest.mark.parametrize(
@@ -203,5 +211,6 @@ SET @@SESSION.SQL_LOG_BIN = @MYSQLDUMP_TEMP_LOG_BIN;
 """
     code, err = here.bring(dump, "--into", "shop")
     assert code == 0 and here.rows("SELECT id, d FROM shop.o") == [(1, "\u4e2d\u6587"), (2, "ab")]
-    for told in ("GTID_PURGED", "utf8mb4_0900_as_cs is utf8mb4_nopad_bin here", "PARTITION BY RANGE"):
+    for told in ("GTID_PURGED", "utf8mb4_0900_as_cs is utf8mb4_nopad_bin here"):
         assert told in err
+    assert here.rows("SELECT id FROM shop.o PARTITION (p0)") == [(1,), (2,)]

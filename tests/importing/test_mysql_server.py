@@ -83,6 +83,9 @@ def test_what_there_is_not_is_told(mariadb_server: Server, tmp_path: Path, capsy
                 "CREATE TABLE odd.m (id INT) ENGINE=MyISAM",
                 "CREATE TRIGGER odd.r BEFORE INSERT ON odd.t FOR EACH ROW SET NEW.v = 1",
                 "CREATE FUNCTION odd.f() RETURNS INT RETURN 1",
+                "CREATE AGGREGATE FUNCTION odd.broken(x INT) RETURNS INT BEGIN DECLARE CONTINUE HANDLER FOR NOT FOUND RETURN 1; "
+                "LOOP FETCH GROUP NEXT ROW; END LOOP; END",
+                "CREATE EVENT odd.e ON SCHEDULE EVERY 1 DAY STARTS '2027-01-01 00:00:00' DO DELETE FROM t",
                 "CREATE PROCEDURE odd.p() SELECT 5",
                 "CREATE SEQUENCE odd.s START WITH 5 NOCACHE",
                 "SELECT NEXTVAL(odd.s)",
@@ -92,10 +95,13 @@ def test_what_there_is_not_is_told(mariadb_server: Server, tmp_path: Path, capsy
         finally:
             db.execute("DROP DATABASE odd")
     err = capsys.readouterr().err
-    for told in ("t: PARTITION BY RANGE", "m: not of the same moment", "r: a trigger", "f: a function"):
+    for told in ("m: not of the same moment", "the function broken: "):
         assert told in err
     with database.connect(path=tmp_path / "data", database="odd") as here:
-        assert here.query("SELECT v FROM t")[0][0] == 7 and here.query("CALL p()")[0][0] == 5
+        assert here.query("SELECT v FROM t PARTITION (p0)")[0][0] == 7 and here.query("CALL p()")[0][0] == 5
+        assert here.query("SELECT f()")[0][0] == 1 and here.query("SHOW EVENTS")[0]["Name"] == "e"
+        here.execute("INSERT INTO t VALUES (2, 7)")
+        assert here.query("SELECT v FROM t WHERE id = 2")[0][0] == 1
         assert here.query("SELECT NEXTVAL(s)")[0][0] >= 6  # a sequence may leave numbers out, and gives none twice
 
 

@@ -35,7 +35,9 @@ DEFINITIONS: Final = (
 
 
 class Client:
-    """Asks both servers at random, and keeps what it has prepared.  `spoiled` is the share of packets with some bytes changed."""
+    """Asks both servers at random, and keeps what it has prepared.  `spoiled` is the share of packets with some bytes changed.
+
+    alone: its transaction may be one at SERIALIZABLE, which keeps all others from committing until it ends"""
 
     def __init__(self, servers: tuple[Server, Server], questions: Questions, dice: random.Random, spoiled: float) -> None:
         capabilities = protocol.CLIENT_MULTI_STATEMENTS | protocol.CLIENT_MULTI_RESULTS | protocol.CLIENT_PS_MULTI_RESULTS
@@ -43,6 +45,7 @@ class Client:
             capabilities |= further * dice.randint(0, 1)
         self._servers, self._capabilities, self._spoiled = servers, capabilities, spoiled
         self._both, self._questions, self._dice = Both(servers, capabilities), questions, dice
+        self.alone = False
         self._begin()
 
     def _begin(self) -> None:
@@ -60,7 +63,7 @@ class Client:
         elif roll < 0.89:
             self._ask(self._questions.write().written(dice))
         elif roll < 0.94:
-            self._ask(dice.choice(TRANSACTIONS))
+            self._of_transactions(dice.choice(TRANSACTIONS))
         elif roll < 0.96:
             self._ask(
                 dice.choice(
@@ -96,6 +99,10 @@ class Client:
         for _ in range(dice.randint(1, 3)):
             changed[dice.randrange(kept, len(changed))] = dice.choice((0, 0x27, 0x5C, 0xFB, 0xFF, dice.randrange(256)))
         return bytes(changed[: dice.randrange(kept, len(changed))] if dice.random() < 0.2 else changed)
+
+    def _of_transactions(self, statement: str) -> None:
+        self._ask(statement)
+        self.alone = statement.endswith("SERIALIZABLE") or self.alone and statement not in ("COMMIT", "ROLLBACK")
 
     def _set(self) -> None:
         name = self._dice.choice(list(CLIENT_SETS))
@@ -158,7 +165,7 @@ def converse(servers: tuple[Server, Server], seed: int, statements: int, spoiled
             open_.callback(client.close)
         for number in range(statements):
             try:
-                dice.choice(clients).step()
+                (next((client for client in clients if client.alone), None) or dice.choice(clients)).step()
             except Different as difference:
                 raise Different(f"conversation {seed}, step {number}: {difference}") from None
     last = Both(servers, 0)

@@ -56,6 +56,7 @@ def test_the_source_distribution_has_what_it_takes(sources: Path) -> None:
     assert {Path(name) for name in ("README.md", "LICENSE", "tools/compile.py", "tools/release_order.py")} <= there
 
 
+@pytest.mark.long
 @pytest.mark.skipif(compiling.obstacle() != "", reason=compiling.obstacle())
 def test_a_wheel_has_compiled_modules_and_a_description(sources: Path) -> None:
     pytest.importorskip("mypyc", reason="the compiler is not installed")

@@ -35,6 +35,19 @@ def test_a_procedure_has_the_rights_of_its_definer(client: pymysql.Connection, a
     assert "seen" not in str(run(client, "SHOW GRANTS FOR ann"))
 
 
+def test_triggers_are_for_who_may_do_everything(client: pymysql.Connection, ann: pymysql.Connection) -> None:
+    run(client, "GRANT TRIGGER, EVENT, INSERT ON relay.* TO ann", "CREATE TABLE log (id INT)")
+    for text in (
+        "TRIGGER g AFTER INSERT ON t FOR EACH ROW DELETE FROM log",
+        "EVENT e ON SCHEDULE EVERY 1 DAY DO DELETE FROM log",
+    ):
+        with pytest.raises(pymysql.MySQLError, match="on a cluster"):
+            run(ann, f"CREATE {text}")
+    run(client, "CREATE DEFINER = ann TRIGGER g AFTER INSERT ON t FOR EACH ROW INSERT INTO log VALUES (NEW.id)")
+    run(ann, "INSERT INTO t VALUES (5)")
+    assert run(client, "SELECT id FROM log") == ((5,),)
+
+
 def test_set_global_holds_for_new_sessions(group: Cluster, client: pymysql.Connection, ann: pymysql.Connection) -> None:
     run(client, "SET GLOBAL group_concat_max_len = 5")
     try:
@@ -73,6 +86,18 @@ def test_a_foreign_key_does_not_tell_of_hidden_tables(client: pymysql.Connection
     assert told.value.args == (1451, "Cannot delete or update a parent row: a foreign key constraint fails")
     with pytest.raises(pymysql.MySQLError, match="`relay`.`child`"):
         run(client, "DELETE FROM t")
+
+
+def test_the_same_text_is_another_statement_in_another_mode(client: pymysql.Connection, ann: pymysql.Connection) -> None:
+    run(client, "ALTER TABLE t ADD secret INT DEFAULT 7", "REVOKE ALL ON relay.* FROM ann", "GRANT SELECT (id) ON relay.t TO ann")
+    for _ in range(2):
+        assert run(ann, 'SELECT "secret" FROM t') == (("secret",),)
+    run(ann, "SET sql_mode = 'ANSI_QUOTES'")
+    for _ in range(2):
+        with pytest.raises(pymysql.MySQLError, match="column 'secret'"):
+            run(ann, 'SELECT "secret" FROM t')
+    run(client, "GRANT SELECT ON relay.t TO ann")
+    assert run(ann, 'SELECT "secret" FROM t') == ((7,),)
 
 
 @pytest.mark.long

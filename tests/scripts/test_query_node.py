@@ -14,6 +14,7 @@ _ONE_SHARD = "a cluster has one shard: PARTITION BY KEY is read, and says nothin
 _VIEW_S_COLLATION = "the catalog of a query node does not know in which collation a view was made"
 _IN_PREPARED = "USE and SET in a prepared statement are done as if they had been sent by themselves"
 _LITERAL = "the server gets a literal in the place of USER()"
+_VARIABLES = "variables are remembered by the query node: FLUSH leaves them, and a session that moves has them as plain values"
 _XA = "clients' XA is error 1235 on a cluster"
 _SNAPSHOT = "data nodes have innodb_snapshot_isolation on, with which there are no lost updates; the recorded answers are without"
 
@@ -26,6 +27,8 @@ DIFFERENT = {
     ("functions/collations", 74): _LITERAL,
     ("functions/information", 4): "the statement before it was one of the query node's own",
     ("functions/information", 68): "IS_USED_LOCK gives the server's number of the session, CONNECTION_ID the query node's",
+    **{("information_schema/user_variables", line): _VARIABLES for line in (20, 35, 37)},
+    ("query/found_rows_elsewhere", 22): "the node has read the variable that the SELECT has set",
     ("query/fetch_first", 93): "the server's own text of the view, which names the table once more",
     **{("session/prepared_elsewhere", line): _IN_PREPARED for line in (120, 331, 338, 349, 352)},
     **{("transactions/basics", line): _XA for line in (201, 203, 205)},
@@ -42,6 +45,13 @@ NOT_COMPARED = {
         [name for name in script.names() if name.startswith("transactions/xa")], "clients' XA is error 1235 on a cluster"
     ),
     "ddl/partition_by_key": _ONE_SHARD,
+    "triggers/rights": "triggers run with all rights on a cluster: who may not do everything makes none",
+    **{
+        name: "a body goes to the server as it is, like that of the others"
+        for name in script.names()
+        if name.startswith("routines/") and not any(word in name for word in ("function", "parameters", "cursors", "shown"))
+    },
+    "routines/compound_statements": "BEGIN NOT ATOMIC and its like are error 1235 on a cluster",
 }
 
 

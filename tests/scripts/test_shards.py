@@ -1,4 +1,4 @@
-"""The golden scripts with 2, 4 and 7 shards: the same answers as with one, but for what `DIFFERENT` lists."""
+"""The golden scripts with 4 shards, in long tests with 2 and 7: the same answers as with one, but for what `DIFFERENT` lists."""
 
 from __future__ import annotations
 
@@ -19,15 +19,25 @@ DIFFERENT = {
     ("ddl/alter_table", 39): _ROWS_BY_SHARD,
     ("ddl/alter_table", 162): _ROWS_BY_SHARD,
     **{("ddl/alter_table", line): _NUMBERED for line in (173, 175, 180, 199)},
+    **{("fulltext/natural_language", line): "1235: WITH QUERY EXPANSION over several shards" for line in (125, 130)},
+    **dict.fromkeys(
+        (("fulltext/boolean_mode", 144), ("fulltext/natural_language", 15)), "how rare a word is is known of one shard"
+    ),
     ("ddl/foreign_keys", 197): "1235: ON DUPLICATE KEY UPDATE of a shard key",
     **dict.fromkeys(
         (("functions/json", 119), ("functions/json", 135), ("query/select", 206)), "warnings come in the order of the shards"
     ),
 }
-NOT_COMPARED = {"transactions/isolation_serializable": "who waits for whom depends on the shards that the rows are on"}
+NOT_COMPARED = {
+    "transactions/isolation_serializable": "who waits for whom depends on the shards that the rows are on",
+    **{
+        name: "a body's own statements run by themselves, like those of the other scripts"
+        for name in script.names() if name.startswith("routines/") and "function" not in name
+    },
+}  # fmt: skip
 
 
-@pytest.fixture(scope="module", params=[2, 4, 7])
+@pytest.fixture(scope="module", params=[pytest.param(2, marks=pytest.mark.long), 4, pytest.param(7, marks=pytest.mark.long)])
 def spread_server(request: pytest.FixtureRequest) -> Iterator[tuple[Server, int]]:
     with faunadb.start("--shards", str(request.param)) as server:
         yield server, request.param

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Final
 
@@ -90,8 +90,8 @@ def seen_by(rights: Rights, catalog: Catalog) -> Catalog:
 
 def _seen(rights: Rights, database: Database) -> Database:
     relations = {each.name: each for each in _relations(rights, database)}
-    procedures = {each.name.lower(): each for each in _procedures(rights, database)}
-    return replace(database, relations=relations, procedures=procedures)
+    procedures, functions = [_routines(rights, database, each) for each in (database.procedures, database.functions)]
+    return replace(database, relations=relations, procedures=procedures, functions=functions)
 
 
 def _relations(rights: Rights, database: Database) -> Iterator[Relation]:
@@ -101,7 +101,5 @@ def _relations(rights: Rights, database: Database) -> Iterator[Relation]:
             yield relation
 
 
-def _procedures(rights: Rights, database: Database) -> Iterator[Procedure]:
-    for procedure in database.procedures.values():
-        if sees_routine(rights, database.name, "PROCEDURE", procedure.name):
-            yield procedure
+def _routines(rights: Rights, database: Database, routines: Mapping[str, Procedure]) -> dict[str, Procedure]:
+    return {key: each for key, each in routines.items() if sees_routine(rights, database.name, each.kind, each.name)}

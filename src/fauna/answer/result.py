@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from typing import Final
 
 from fauna.answer import ResultColumn, Row, Ticket
 from fauna.answer.packets import Packets, PacketSource
@@ -11,6 +12,10 @@ from fauna.answer.packets import Packets, PacketSource
 
 def _nothing() -> None:
     pass
+
+
+OUT_PARAMETERS: Final = 1 << 12
+"""In a result's status: its row has what a procedure gives back to a prepared CALL (the protocol's SERVER_PS_OUT_PARAMS)."""
 
 
 class Result:

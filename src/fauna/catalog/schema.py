@@ -17,8 +17,11 @@ from typing import Final
 from typing import Literal as OneOf
 
 from fauna.answer import CHARS, DEFAULT_COLLATION, INTEGERS, Kind, SqlType, Stored
+from fauna.catalog.events import Event
+from fauna.catalog.partitioning import Partitioning
 from fauna.catalog.policies import RowSecurity
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
+from fauna.catalog.triggers import Trigger, Triggers
 
 MASK: Final = "<secret>"
 """What is shown in the place of a secret."""
@@ -96,6 +99,8 @@ class Index:
     comment: str = ""
     using: str = ""
     generated: bool = False  # came with a foreign key: goes when another index serves as well
+    words: str = ""  # of a FULLTEXT key: how texts are cut, see sql.fulltext.words.Rules
+    ignored: bool = False  # IGNORED: kept up to date, and not to be named in a hint
 
     @property
     def unique(self) -> bool:
@@ -146,6 +151,8 @@ class Table:
     origin: int = 0  # the id that it had before ALTER first copied it, to which its encrypted values are bound; 0: its own
     retention: str = ""  # how long its changes are kept: '90 days', see catalog.retention; '' for good
     row_security: RowSecurity = RowSecurity()
+    triggers: Triggers = ()
+    partitioning: Partitioning | None = None
     by_name: Mapping[str, Column] = field(default_factory=dict, compare=False, repr=False)
 
     def __post_init__(self) -> None:
@@ -227,17 +234,19 @@ Relation = Table | View | Sequence
 
 @dataclass(frozen=True, slots=True)
 class Parameter:
-    """Of a procedure; text is its type as written."""
+    """Of a routine; text is its type as written.  mode: 'IN', 'OUT' or 'INOUT'."""
 
     name: str
     sql_type: SqlType
     text: str
+    mode: str = "IN"
 
 
 @dataclass(frozen=True, slots=True)
 class Procedure:
-    """body: its text, parsed again when called, under the sql_mode it was made with.
+    """A procedure, or a function, which has `returns`, its type.
 
+    body            its text, parsed again when called, under the sql_mode it was made with
     parameter_list  the parameters as written, for SHOW CREATE PROCEDURE"""
 
     schema: str
@@ -255,17 +264,28 @@ class Procedure:
     character_set_client: str = ""  # of who made it, and holds while it runs; '': it was made before that was kept
     collation_connection: str = ""
     database_collation: str = ""  # as it was then
+    returns: Parameter | None = None
+    altered: str = ""  # UTC; '': never
+
+    @property
+    def kind(self) -> OneOf["PROCEDURE", "FUNCTION"]:
+        return "PROCEDURE" if self.returns is None else "FUNCTION"
 
 
 @dataclass(frozen=True, slots=True)
 class Database:
-    """procedures: by lower-case name."""
+    """procedures, functions, events: by lower-case name."""
 
     name: str
     collation: str = DEFAULT_COLLATION
     comment: str = ""
     relations: Mapping[str, Relation] = field(default_factory=dict)
     procedures: Mapping[str, Procedure] = field(default_factory=dict)
+    functions: Mapping[str, Procedure] = field(default_factory=dict)
+    events: Mapping[str, Event] = field(default_factory=dict)
+
+    def routines(self, kind: OneOf["PROCEDURE", "FUNCTION"]) -> Mapping[str, Procedure]:
+        return self.procedures if kind == "PROCEDURE" else self.functions
 
 
 class _Lookup:
@@ -368,8 +388,25 @@ class Catalog:
         return replace(self, version=self.version + 1, databases=databases, _lookup=self._found().exchanged([old]))
 
     def procedure(self, schema: str, name: str) -> Procedure | None:
+        return self.routine("PROCEDURE", schema, name)
+
+    def routine(self, kind: OneOf["PROCEDURE", "FUNCTION"], schema: str, name: str) -> Procedure | None:
         database = self.databases.get(schema)
-        return database.procedures.get(name.lower()) if database else None
+        return database.routines(kind).get(name.lower()) if database else None
+
+    def event(self, schema: str, name: str) -> Event | None:
+        database = self.databases.get(schema)
+        return database.events.get(name.lower()) if database else None
+
+    def trigger(self, schema: str, name: str) -> tuple[Table, Trigger] | None:
+        """With its table.  Names are case-sensitive, as those of tables."""
+        database = self.databases.get(schema)
+        for relation in database.relations.values() if database else ():
+            if isinstance(relation, Table):
+                for trigger in relation.triggers:
+                    if trigger.name == name:
+                        return relation, trigger
+        return None
 
     def with_database(self, database: Database) -> Catalog:
         databases = {**self.databases, database.name: database}

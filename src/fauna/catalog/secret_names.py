@@ -23,7 +23,10 @@ def secret_names(catalog: Catalog) -> frozenset[str]:
         (relation.name.lower(), relation.text)
         for database in catalog.databases.values() for relation in database.relations.values() if isinstance(relation, View)
     ]  # fmt: skip
-    texts += [(name, each.body) for database in catalog.databases.values() for name, each in database.procedures.items()]
+    texts += [
+        (name, each.body)
+        for database in catalog.databases.values() for name, each in (*database.procedures.items(), *database.functions.items())
+    ]  # fmt: skip
     words = [(name, {word.lower() for word in WORD.findall(text)}) for name, text in texts]
     while found := {name for name, named in words if name not in names and not names.isdisjoint(named)}:
         names |= found

@@ -2,7 +2,8 @@
 
     catalog_meta(version, next_id)                      one row
     catalog_entries(kind, schema, name, definition)     kind: 'database', 'table', 'view', 'sequence', 'procedure',
-                                                        'slots'; 'account' and 'role' are those of fauna.access
+                                                        'function', 'event', 'slots'; 'account' and 'role' are
+                                                        those of fauna.access
     auto_increment(table_id, next)                      see sqlite_schema
 
 `save_statements` writes only what differs, to run in the transaction that runs the DDL's own script.  Every definition
@@ -14,9 +15,11 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 from typing import Any, Final
+from typing import Literal as OneOf
 
 from fauna.answer import Kind, SqlType, Stored
-from fauna.catalog import difference, policies
+from fauna.catalog import difference, events, partitioning, policies, triggers
+from fauna.catalog.events import Event
 from fauna.catalog.expressions import expression_default_text, with_bare_columns
 from fauna.catalog.schema import (
     TEMPORARY_IDS,
@@ -80,8 +83,10 @@ def save_statements(old: Catalog, new: Catalog) -> tuple[ScriptLine, ...]:
             continue
         if after is None:
             script.append((_DELETE, ("database", name, "")))
-        procedures = after.procedures if after is not None else {}
-        script += [(_DELETE, ("procedure", name, key)) for key in database.procedures if key not in procedures]
+        for kind in _ROUTINES:
+            left = after.routines(kind) if after is not None else {}
+            script += [(_DELETE, (kind.lower(), name, key)) for key in database.routines(kind) if key not in left]
+        script += [(_DELETE, ("event", name, key)) for key in database.events if after is None or key not in after.events]
     for relation in difference.lost(old, new):
         now = new.relation(relation.schema, relation.name)
         if now is None or _kind(now) != _kind(relation):
@@ -93,8 +98,13 @@ def save_statements(old: Catalog, new: Catalog) -> tuple[ScriptLine, ...]:
         if before is None or (before.collation, before.comment) != (database.collation, database.comment):
             script.append((_SAVE, ("database", name, "", _dump(_database_json(database)))))
         script += [
-            (_SAVE, ("procedure", name, key, _dump(_procedure_json(procedure)))) for key, procedure in database.procedures.items()
-            if before is None or before.procedures.get(key) != procedure
+            (_SAVE, (kind.lower(), name, key, _dump(_procedure_json(procedure))))
+            for kind in _ROUTINES for key, procedure in database.routines(kind).items()
+            if before is None or before.routines(kind).get(key) != procedure
+        ]
+        script += [
+            (_SAVE, ("event", name, key, _dump(events.saved(event)))) for key, event in database.events.items()
+            if before is None or before.events.get(key) != event
         ]
     for relation in difference.made(old, new):
         if old.relation(relation.schema, relation.name) != relation:
@@ -130,15 +140,22 @@ def _relation_json(relation: Relation) -> dict[str, Any]:
 
 
 def _procedure_json(procedure: Procedure) -> dict[str, Any]:
-    parameters = [[each.name, _type_json(each.sql_type), each.text] for each in procedure.parameters]
     saved = _fields(procedure, _PROCEDURE_FIELDS) | _brief(procedure, _PROCEDURE_SURROUNDINGS)
-    return {**saved, "parameters": parameters}
+    if procedure.returns is not None:
+        saved["returns"] = _parameter_json(procedure.returns)
+    return {**saved, "parameters": [_parameter_json(each) for each in procedure.parameters]}
 
 
+def _parameter_json(parameter: Parameter) -> list[Any]:
+    saved = [parameter.name, _type_json(parameter.sql_type), parameter.text]
+    return saved if parameter.mode == "IN" else [*saved, parameter.mode]
+
+
+_ROUTINES: Final[tuple[OneOf["PROCEDURE", "FUNCTION"], ...]] = ("PROCEDURE", "FUNCTION")
 _PROCEDURE_FIELDS: Final = (
     "name", "body", "sql_mode", "security", "comment", "definer", "created", "parameter_list", "deterministic", "data_access",
 )
-_PROCEDURE_SURROUNDINGS: Final = ("character_set_client", "collation_connection", "database_collation")
+_PROCEDURE_SURROUNDINGS: Final = ("character_set_client", "collation_connection", "database_collation", "altered")
 _TABLE_FIELDS: Final = ("id", "collation", "comment", "engine", "placement", "next_column", "created", "row_format")
 _COLUMN_FIELDS: Final = (
     "name", "number", "nullable", "has_default", "default_expr", "default_text", "on_update_now", "auto_increment", "generated",
@@ -161,6 +178,8 @@ def _table_json(table: Table) -> dict[str, Any]:
         **_fields(table, _TABLE_FIELDS),
         **_brief(table, ("retention", "origin")),
         **policies.saved(table.row_security),
+        **triggers.saved(table.triggers),
+        **partitioning.saved(table.partitioning),
         "shard_key": list(table.shard_key),
         "columns": [_column_json(column) for column in table.columns],
         "indexes": [_index_json(index) for index in table.indexes],
@@ -187,7 +206,7 @@ def _type_json(sql_type: SqlType) -> dict[str, Any]:
 
 def _index_json(index: Index) -> dict[str, Any]:
     parts = [[part.column, part.length, part.descending] for part in index.parts]
-    return {**_brief(index, ("name", "kind", "physical", "comment", "using", "generated")), "parts": parts}
+    return {**_brief(index, ("name", "kind", "physical", "comment", "using", "generated", "words", "ignored")), "parts": parts}
 
 
 def _foreign_key_json(key: ForeignKey) -> dict[str, Any]:
@@ -204,7 +223,8 @@ def load(meta: tuple[int, int], rows: Iterable[tuple[str, str, str, str]]) -> Ca
     """The catalog from the rows of LOAD_META and LOAD_ENTRIES."""
     databases: dict[str, tuple[dict[str, Any], dict[str, Relation]]] = {}
     relations: list[Relation] = []
-    procedures: dict[str, dict[str, Procedure]] = {}
+    of_databases: dict[str, dict[str, Event]] = {}
+    routines: dict[tuple[str, str], dict[str, Procedure]] = {}
     slots = ONE_SHARD
     for kind, schema, name, definition in rows:
         if kind in (ACCOUNT, ROLE):
@@ -214,14 +234,19 @@ def load(meta: tuple[int, int], rows: Iterable[tuple[str, str, str, str]]) -> Ca
             databases[schema] = saved, {}
         elif kind == "slots":
             slots = SlotMap.from_json(saved)
-        elif kind == "procedure":
-            procedures.setdefault(schema, {})[name] = _procedure(schema, saved)
+        elif kind in ("procedure", "function"):
+            routines.setdefault((kind, schema), {})[name] = _procedure(schema, saved)
+        elif kind == "event":
+            of_databases.setdefault(schema, {})[name] = events.loaded(schema, saved)
         else:
             relations.append(_relation(kind, schema, name, saved))
     for relation in relations:
         databases[relation.schema][1][relation.name] = relation
     made = {
-        name: Database(name, saved["collation"], saved["comment"], of_database, procedures.get(name, {}))
+        name: Database(
+            name, saved["collation"], saved["comment"], of_database, routines.get(("procedure", name), {}),
+            routines.get(("function", name), {}), of_databases.get(name, {}),
+        )
         for name, (saved, of_database) in databases.items()
     }
     return Catalog(meta[0], meta[1], made, slots)
@@ -262,6 +287,8 @@ def _table(schema: str, name: str, saved: dict[str, Any]) -> Table:
         checks=tuple(Check(**check) for check in saved["checks"]),
         shard_key=tuple(saved.pop("shard_key", ())),
         row_security=policies.loaded(saved),
+        triggers=triggers.loaded(saved),
+        partitioning=partitioning.loaded(saved),
         **{key: value for key, value in saved.items() if key not in ("columns", "checks")},
     )
 
@@ -277,8 +304,14 @@ def _forget_table_names(saved: dict[str, Any]) -> None:
 
 
 def _procedure(schema: str, saved: dict[str, Any]) -> Procedure:
-    parameters = tuple(Parameter(name, _type(sql_type), text) for name, sql_type, text in saved.pop("parameters"))
-    return Procedure(schema, parameters=parameters, **saved)
+    parameters = tuple([_parameter(each) for each in saved.pop("parameters")])
+    returns = _parameter(saved.pop("returns")) if "returns" in saved else None
+    return Procedure(schema, parameters=parameters, returns=returns, **saved)
+
+
+def _parameter(saved: list[Any]) -> Parameter:
+    name, sql_type, text, *mode = saved
+    return Parameter(name, _type(sql_type), text, *mode)
 
 
 def _type(saved: dict[str, Any]) -> SqlType:

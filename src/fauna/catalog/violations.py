@@ -19,6 +19,7 @@ _NOT_NULL: Final = re.compile(r"NOT NULL constraint failed: t(\d+)\.(c\d+)")
 _CHECK: Final = re.compile(r"CHECK constraint failed: t(\d+)([#:])(.*)", re.DOTALL)
 _NULL: Final = re.compile(r"null:(\d+)\.(c\d+):(\d+)")
 _FOREIGN: Final = re.compile(r"fk:(child|parent):(\d+)\.(\d+)")
+_PARTITION: Final = re.compile(r"partition:(?:(\d+):(.*)|row)", re.DOTALL)
 _QUOTED: Final = re.compile(r"column '(.*)' at row (\d+)", re.DOTALL)
 _INCORRECT: Final = re.compile(r"Incorrect (integer|decimal|double|float) value: '(.*)' for column", re.DOTALL)
 
@@ -27,15 +28,17 @@ _INCORRECT: Final = re.compile(r"Incorrect (integer|decimal|double|float) value:
 class Violation:
     """kind    'unique', 'null', 'check', 'child' (no parent row) or 'parent' (a child row exists)
     index, column, check, foreign_key   the one that fits the kind
-    row        of a NULL that ALTER TABLE met"""
+    row        of a NULL that ALTER TABLE met
+    value      for which there is no partition"""
 
-    kind: Literal["unique", "null", "check", "child", "parent"]
+    kind: Literal["unique", "null", "check", "child", "parent", "partition"]
     table: Table
     index: Index | None = None
     column: Column | None = None
     check: Check | None = None
     foreign_key: ForeignKey | None = None
     row: int = 1
+    value: str = ""
 
     def to_error(self, values: Sequence[Stored] = (), *, altering: bool = False) -> SqlError:
         """MySQL's error.  values: of the index's columns in the offending row, for 1062.  altering: the rows were being
@@ -49,6 +52,8 @@ class Violation:
         if self.check is not None:
             name = f"{self.table.name}.{self.check.name}" if self.check.column else self.check.name
             return error("CONSTRAINT_FAILED", name, self.table.schema, self.table.name)
+        if self.kind == "partition":
+            return error("NO_PARTITION_FOR_GIVEN_VALUE", self.value)
         assert self.foreign_key is not None
         condition = "NO_REFERENCED_ROW" if self.kind == "child" else "ROW_IS_REFERENCED"
         problem = error(condition, foreign_keys.constraint_text(self.table, self.foreign_key))
@@ -60,6 +65,12 @@ def explain_violation(catalog: Catalog, message: str) -> Violation | None:
     found = _FOREIGN.search(message)
     if found is not None:
         return _foreign(catalog, "child" if found[1] == "child" else "parent", int(found[2]), int(found[3]))
+    found = _PARTITION.search(message)
+    if found is not None:
+        table = catalog.table_by_id(int(found[1])) if found[1] else None
+        if table is None:
+            raise error("ROW_DOES_NOT_MATCH_PARTITION")
+        return Violation("partition", table, value=found[2])
     found = _NULL.search(message)
     if found is not None:
         table = catalog.table_by_id(int(found[1]))

@@ -19,7 +19,7 @@ from __future__ import annotations
 import random
 import re
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
@@ -397,6 +397,18 @@ class Database(_Queries):
         not, those with 'ok' on which shards everything is.  Others go on writing."""
         _must_be_faunadb(self._link, "verify()")
         return self.query("CALL fauna.verify(%s)", (table,))
+
+    def create_function(
+        self, name: str, function: Callable[..., Any] | None, *, arguments: Sequence[object] | None = None, returns: object = None
+    ) -> None:
+        """Have SQL call a function of this program, in a database that it embeds: SELECT name(column) FROM …
+
+        Types are those that it is annotated with, or `arguments` and `returns`: Python's, or SQL's as text ("DECIMAL(10,2)").
+        All connections to the directory have it, for as long as it is open here.  None takes it away."""
+        create = getattr(self._link, "create_function", None)
+        if create is None:
+            raise not_supported("create_function() on a server: CREATE FUNCTION makes one there")
+        create(name, function, arguments, returns)
 
     # ── the connection ─────────────────────────────────────────────────────────────────────────────────────────
 

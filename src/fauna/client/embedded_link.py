@@ -15,6 +15,7 @@ import shlex
 import threading
 import weakref
 from collections import deque
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -66,11 +67,14 @@ def _close_lost() -> None:
 
 
 def _open(path: Path, settings: Settings) -> _Shared:
+    from fauna.session.event_scheduler import EventScheduler
     from fauna.session.node import Node
 
     if not is_memory(path):
         try:
-            return _Shared(Node.open(path, settings), None)
+            node = Node.open(path, settings)
+            EventScheduler(node)
+            return _Shared(node, None)
         except InUse as problem:
             raise _shared_by_a_server(path, problem) from None
     memory = MemoryDirectory()
@@ -202,6 +206,27 @@ class EmbeddedLink:
         if session is None:
             raise InterfaceError(0, "the connection is closed")
         return str(session.variable("character_set_client")), "NO_BACKSLASH_ESCAPES" not in str(session.variable("sql_mode"))
+
+    def create_function(
+        self, name: str, call: Callable[..., Any] | None, arguments: Sequence[object] | None, returns: object
+    ) -> None:
+        """Have statements of all connections to the directory call it; call: None takes it away."""
+        from fauna.session.routines.program import defined
+
+        session = self._session
+        if session is None:
+            raise InterfaceError(0, "the connection is closed")
+        functions = session.node.functions
+        try:
+            if call is None:
+                functions.remove(name)
+            else:
+                functions.add(defined(session, name, call, arguments, returns))
+        except SqlError as problem:
+            raise from_sql_error(problem) from None
+        except ValueError as problem:
+            raise InterfaceError(0, str(problem)) from None
+        session.node.sessions.ask_rights()  # which has them plan anew
 
     @property
     def in_transaction(self) -> bool:

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, Final
 
 from fauna.answer import MustWait, ResultColumn, Row
-from fauna.answer.result import LocalInfile, Result
+from fauna.answer.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError, unsupported
 from fauna.link.exceptions import error_of, from_sql_error
@@ -150,7 +150,9 @@ class EmbeddedStatements:
         if stream:
             return self._streamed(result, decoding.shape, rows, following)
         listed = list(rows)
-        return Answer(decoding.shape, listed, len(listed), result.insert_id, result.warnings, result.info)
+        answer = Answer(decoding.shape, listed, len(listed), result.insert_id, result.warnings, result.info)
+        answer.out = bool(result.status & OUT_PARAMETERS)
+        return answer
 
     def _text_answer(self, result: Result, stream: bool, following: Iterator[Answer] | None) -> Answer:
         if result.columns is None:

@@ -15,15 +15,17 @@ from fauna.answer import BYTES_MAX, CHARS, TEXTS, Kind, SqlType
 from fauna.catalog.expressions import expression_default_text, names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.schema import Check, Column, IndexPart, Table
-from fauna.ddl import encrypted_columns, foreign_keys, hashed_columns, keys, policies, rebuild
+from fauna.ddl import encrypted_columns, foreign_keys, hashed_columns, keys, partitions, policies, rebuild, triggers
 from fauna.ddl.collation_clause import bytes_per_character, resolve
 from fauna.ddl.column_definition import check_column_name, define_column, with_default
 from fauna.ddl.create_table import add_attributes, add_column, add_foreign_key, with_options
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.draft import Draft, finish
+from fauna.ddl.partitions_in_engine import must_have_partitions
 from fauna.ddl.placement_clause import check_keeps_places, check_shard_key, place_again
 from fauna.errors import error, unsupported
 from fauna.sql import ast
+from fauna.sql.ast.partitions import PartitionBy
 
 
 class Alteration:
@@ -42,6 +44,7 @@ class Alteration:
         self.dropped_columns: list[Column] = []
         self.new_name: tuple[str, str] | None = None
         self.placement: ast.TableOptions | None = None
+        self.partitions: list[ast.PartitionAction] = []
 
     def position(self, name: str) -> int | None:
         """Where the column with this name before the statement, or added by it, now stands."""
@@ -219,6 +222,18 @@ def _rename_key(alteration: Alteration, action: ast.RenameKey) -> None:
     alteration.draft.keys[alteration.draft.keys.index(found)] = replace(found, name=action.new_name)
 
 
+def _ignore_key(alteration: Alteration, action: ast.IgnoreKey) -> None:
+    found = next((key for key in alteration.draft.keys if key.name.lower() == action.name.lower()), None)
+    if found is None:
+        if not action.if_exists:
+            raise error("KEY_DOES_NOT_EXIST", action.name, alteration.old.name)
+        alteration.work.notes.add("KEY_DOES_NOT_EXIST", action.name, alteration.old.name)
+        return
+    if found.kind == "PRIMARY" and action.ignored:
+        raise error("PK_INDEX_CANT_BE_IGNORED")
+    alteration.draft.keys[alteration.draft.keys.index(found)] = replace(found, ignored=action.ignored)
+
+
 def _convert_charset(alteration: Alteration, action: ast.ConvertCharset) -> None:
     draft = alteration.draft
     default = alteration.work.catalog.databases[draft.table.schema].collation
@@ -274,6 +289,10 @@ def _enable_keys(alteration: Alteration, action: ast.EnableKeys) -> None:
     alteration.work.notes.add("ILLEGAL_HA", "InnoDB", alteration.old.schema, alteration.old.name)
 
 
+def _change_partitions(alteration: Alteration, action: ast.PartitionAction) -> None:
+    alteration.partitions.append(action)
+
+
 # The order in which kinds of actions are applied, whatever order they are written in.
 _ACTIONS: Final[dict[type, Callable[[Alteration, Any], None]]] = {
     ast.DropForeignKey: _drop_foreign_key,
@@ -286,6 +305,7 @@ _ACTIONS: Final[dict[type, Callable[[Alteration, Any], None]]] = {
     ast.RenameColumn: _rename_column,
     ast.AddColumn: _add_column,
     ast.AlterColumnDefault: _alter_default,
+    ast.IgnoreKey: _ignore_key,
     ast.RenameKey: _rename_key,
     ast.AddKey: _add_key,
     ast.AddForeignKey: _add_foreign_key,
@@ -294,6 +314,7 @@ _ACTIONS: Final[dict[type, Callable[[Alteration, Any], None]]] = {
     ast.EnableKeys: _enable_keys,
     ast.RenameTableTo: _rename_to,
 }
+_ACTIONS.update(dict.fromkeys(partitions.ACTIONS, _change_partitions))
 _ORDER: Final = {kind: at for at, kind in enumerate(_ACTIONS)}
 # Columns are changed and added in the order written, so that AFTER finds them.
 _ORDER_SHARED: Final = {ast.RenameColumn: _ORDER[ast.ChangeColumn], ast.AddColumn: _ORDER[ast.ChangeColumn]}
@@ -321,9 +342,10 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     alteration.draft.checks = [*alteration.kept_checks, *alteration.draft.checks]
     without = work.catalog if old.temporary else work.catalog.without_relation(old.schema, old.name)
     if alteration.placement is not None:
-        place_again(alteration.draft, alteration.placement, work.notes)
+        place_again(alteration.draft, alteration.placement)
     new = finish(alteration.draft, without, work.context, work.notes)
     policies.check_columns(new, work.context)
+    partitions.check(new, work.context)
     check_shard_key(new.by_name, new.shard_key)
     check_keeps_places(work.catalog, old, new, renamed=alteration.new_name not in (None, (old.schema, old.name)))
     if work.context.foreign_key_checks:
@@ -348,6 +370,7 @@ def _drop_lonely_checks(alteration: Alteration) -> None:
 def _install(work: DdlWork, alteration: Alteration, new: Table, *, ignore: bool) -> None:
     old = alteration.old
     new = rebuild.apply(work, old, new, renames=alteration.renames, auto_increment=alteration.auto_increment, ignore=ignore)
+    new = _partitioned(work, alteration, new)
     work.put(new)
     if alteration.renames:
         here = (old.schema, old.name)
@@ -355,6 +378,19 @@ def _install(work: DdlWork, alteration: Alteration, new: Table, *, ignore: bool)
     if alteration.new_name is not None and alteration.new_name != (old.schema, old.name):
         rename_table(work, ast.TableName(old.name, old.schema), ast.TableName(alteration.new_name[1], alteration.new_name[0]))
     rebuild.check_new_foreign_keys(work, old, new)
+
+
+def _partitioned(work: DdlWork, alteration: Alteration, new: Table) -> Table:
+    """What is said of partitions comes last, of the rows as they are by then."""
+    for action in alteration.partitions:
+        new = partitions.altered(work, new, action)
+    by = alteration.placement.partition_by if alteration.placement is not None else None
+    if isinstance(by, PartitionBy):
+        new = partitions.partitioned(new, by, work.context)
+        if new.partitioning is not None:
+            work.count_rows = f"SELECT count(*) FROM {new.physical}"
+            work.late_script += must_have_partitions(new, work.context)
+    return new
 
 
 def _apply_renames(alteration: Alteration) -> None:
@@ -384,6 +420,7 @@ def _apply_renames(alteration: Alteration) -> None:
         replace(draft.table, shard_key=tuple(renamed(name) for name in draft.table.shard_key)),
         policies.with_renamed_columns(alteration.old, names, context),
     )
+    draft.table = partitions.renamed(draft.table, names, context)
 
     def rewrite(text: str) -> tuple[ast.Expr, str]:
         expr = rename_columns(context.parse_expression(text), names)
@@ -471,7 +508,7 @@ def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
         for key in relation.foreign_keys
     )
     own_policies = policies.with_renamed_table(relation, new.name, work.context)
-    renamed = replace(relation, schema=schema, name=new.name, foreign_keys=own)
+    renamed = replace(triggers.with_renamed_table(relation, schema, new.name), schema=schema, name=new.name, foreign_keys=own)
     work.put(policies.with_policies(renamed, own_policies))
     if not relation.temporary:
         work.catalog = foreign_keys.rename_in_references(work.catalog, (relation.schema, relation.name), (schema, new.name))

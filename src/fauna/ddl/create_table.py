@@ -11,7 +11,7 @@ from fauna.catalog.policies import RowSecurity
 from fauna.catalog.retention import FOREVER, retention_of
 from fauna.catalog.schema import Check, Column, Table
 from fauna.catalog.sqlite_secrets import json_check
-from fauna.ddl import drop, foreign_keys, hashed_columns, keys, policies, sqlite_tables
+from fauna.ddl import drop, foreign_keys, hashed_columns, keys, partitions, policies, sqlite_tables
 from fauna.ddl.collation_clause import resolve
 from fauna.ddl.column_definition import NAME_MAX, define_column, sized_text
 from fauna.ddl.ddl_work import DdlWork
@@ -19,6 +19,7 @@ from fauna.ddl.draft import Draft, finish
 from fauna.ddl.placement_clause import place
 from fauna.errors import error, unsupported
 from fauna.sql import ast
+from fauna.sql.ast.partitions import PartitionBy
 from fauna.sql.bind.forms import HASH, HASHED
 from fauna.sql.declared import DECLARED
 
@@ -68,8 +69,9 @@ def _like(work: DdlWork, statement: ast.CreateTable, schema: str) -> Table:
     made = replace(
         model, schema=schema, name=statement.table.name, id=number, indexes=indexes, foreign_keys=(),
         temporary=statement.temporary, created=work.context.now_utc[:19], origin=0, row_security=RowSecurity(),
+        triggers=(),
     )
-    return replace(made, shard_key=(), placement="", retention=FOREVER) if statement.temporary else made
+    return replace(made, shard_key=(), placement="", retention=FOREVER, partitioning=None) if statement.temporary else made
 
 
 def _defined(work: DdlWork, statement: ast.CreateTable, schema: str) -> tuple[Table, int]:
@@ -87,9 +89,11 @@ def _defined(work: DdlWork, statement: ast.CreateTable, schema: str) -> tuple[Ta
     if not draft.columns:
         raise error("TABLE_MUST_HAVE_COLUMNS")
     draft.table = replace(draft.table, id=work.new_id(temporary=statement.temporary))
-    place(draft, options, work.notes)
+    place(draft, options)
     hashed_columns.note_passwords(draft.columns, work.notes)
     table = finish(draft, work.catalog, work.context, work.notes)
+    if isinstance(options.partition_by, PartitionBy):
+        table = partitions.partitioned(table, options.partition_by, work.context)
     return policies.with_options(table, options, work.context), options.auto_increment or 1
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from fauna.catalog import foreign_keys
 from fauna.catalog.number_table import is_fixed, numbers_of
 from fauna.catalog.schema import Catalog, Database, Relation, ScriptLine, Sequence, Table, is_reserved
-from fauna.ddl import sqlite_tables
+from fauna.ddl import partitions_in_engine, sqlite_tables
 from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.planned import DdlContext, DdlPlan, Notes
 from fauna.errors import SqlError, error
@@ -125,7 +125,8 @@ class DdlWork:
         if catalog is not self.before or stale:
             catalog = replace(catalog, version=self.before.version + 1)
         drops, makes = foreign_keys.trigger_changes(self.before, catalog)
+        gone, made = partitions_in_engine.changes(self.before, catalog, self.context)
         return DdlPlan(
-            catalog, (*drops, *self.script, *makes, *self.late_script), tuple(self.notes.items), self.fill, self.temporaries,
-            self.commits or self._lasts, self.database, self.affected_rows, self.count_rows, self.hashes,
+            catalog, (*drops, *gone, *self.script, *makes, *made, *self.late_script), tuple(self.notes.items), self.fill,
+            self.temporaries, self.commits or self._lasts, self.database, self.affected_rows, self.count_rows, self.hashes,
         )

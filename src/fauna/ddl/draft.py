@@ -16,12 +16,15 @@ from fauna.catalog.expressions import (
     with_bare_columns,
 )
 from fauna.catalog.schema import Catalog, Check, Column, ForeignKey, Index, Table
-from fauna.ddl import encrypted_columns, foreign_keys, hashed_columns, keys
+from fauna.ddl import encrypted_columns, foreign_keys, fulltext_keys, hashed_columns, keys
 from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.keys import Key
 from fauna.ddl.planned import DdlContext, Notes
 from fauna.errors import error
 from fauna.sql import ast
+from fauna.sql.bind.functions import must_be_native
+from fauna.sql.fulltext.words import Rules
+from fauna.sql.parse.trees import walk
 
 COLUMNS_MAX: Final = 1017  # InnoDB's
 ROW_BYTES_MAX: Final = 65_535
@@ -71,7 +74,9 @@ def finish(draft: Draft, catalog: Catalog, context: DdlContext, notes: Notes) ->
     in_keys = [part.column for key in resolved for part in key.parts]
     hashed_columns.check(columns, [*in_keys, *draft.table.shard_key], checks, context)
     table = replace(draft.table, columns=tuple(draft.columns), checks=tuple(checks), next_column=draft.next_number())
-    table = replace(table, indexes=_indexes(table, resolved))
+    if table.temporary and any(key.kind == "FULLTEXT" for key in resolved):
+        raise error("INNODB_NO_FT_TEMP_TABLE")
+    table = replace(table, indexes=_indexes(table, resolved, context.words))
     table = replace(table, foreign_keys=_foreign_keys(draft, table, catalog, context))
     encrypted_columns.check(table, catalog, context)
     return table
@@ -150,17 +155,26 @@ def _check_expressions(draft: Draft, checks: list[Check], columns: Mapping[str, 
     for column in draft.columns:
         if column.generated:
             expr = context.parse_expression(column.generated)
+            _check_functions(expr, "GENERATED ALWAYS AS", column.name)
             _check_generated(expr, column, columns, before)
             _check_unchanging(expr, "GENERATED ALWAYS AS", column.name, context)
         elif column.default_expr:
             expr = context.parse_expression(column.default_expr)
+            _check_functions(expr, "DEFAULT", column.name)
             check_names(expr, columns, "DEFAULT")
             _check_default(expr, column, columns, before)
         before.add(column.name.lower())
     for check in checks:
         expr = context.parse_expression(check.text)
+        _check_functions(expr, "CHECK", check.name)
         _check_check(expr, check, columns)
         _check_unchanging(expr, "CHECK", check.name, context)
+
+
+def _check_functions(expr: ast.Expr, clause: str, name: str) -> None:
+    for node in walk(expr):
+        if isinstance(node, ast.Call):
+            must_be_native(node, clause, name)
 
 
 def _check_unchanging(expr: ast.Expr, clause: str, name: str, context: DdlContext) -> None:
@@ -200,7 +214,7 @@ def _check_check(expr: ast.Expr, check: Check, columns: Mapping[str, Column]) ->
             raise error("GENERATED_FUNCTION_NOT_ALLOWED", "AUTO_INCREMENT", "CHECK", f"`{columns[name.lower()].name}`")
 
 
-def _indexes(table: Table, resolved: list[Key]) -> tuple[Index, ...]:
+def _indexes(table: Table, resolved: list[Key], words: Rules) -> tuple[Index, ...]:
     """Indexes with their SQLite names: those of before keep theirs; the rowid as a key has none."""
     bare = replace(table, indexes=tuple(keys.to_index(key, "") for key in resolved))
     by_rowid = bare.rowid_column is not None
@@ -218,7 +232,11 @@ def _indexes(table: Table, resolved: list[Key]) -> tuple[Index, ...]:
         elif not physical:
             number += 1
             physical = f"{prefix}{number}"
-        indexes.append(keys.to_index(key, physical))
+        index = keys.to_index(key, physical)
+        if key.kind == "FULLTEXT":
+            rules = replace(words, ngram=words.ngram if key.parser == "ngram" else 0)
+            index = fulltext_keys.with_rules(index, table, rules)
+        indexes.append(index)
     return tuple(indexes)
 
 

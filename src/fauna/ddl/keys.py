@@ -16,18 +16,21 @@ from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.planned import Notes
 from fauna.errors import error, unsupported
 from fauna.sql import ast
+from fauna.sql.declared import GEOMETRIES
 
 KEY_BYTES_MAX: Final = 3072
 KEYS_MAX: Final = 64
 PARTS_MAX: Final = 32
 COMMENT_MAX: Final = 1024
+SPATIAL_BYTES: Final = 32  # that a rectangle takes
 Kinds = Literal["PRIMARY", "UNIQUE", "INDEX", "FULLTEXT", "SPATIAL"]
 
 
 @dataclass(frozen=True, slots=True)
 class Key:
     """A key being defined.  generated: made for a foreign key, and dropped when another key serves as well.
-    previous: the index of the table being altered that this one stands for."""
+    previous: the index of the table being altered that this one stands for.
+    parser: of a FULLTEXT key, what cuts its texts where it is not the usual one."""
 
     kind: Kinds
     name: str
@@ -36,12 +39,14 @@ class Key:
     using: str = ""
     generated: bool = False
     previous: Index | None = field(default=None, compare=False)
+    parser: str = ""
+    ignored: bool = False
 
 
 def define_key(key: ast.KeyDef, notes: Notes) -> Key:
     """The key as written, without a look at the table.  An empty name is chosen later."""
-    if key.kind in ("FULLTEXT", "SPATIAL"):
-        raise unsupported(f"{key.kind} KEY")
+    if key.parser and key.parser.lower() != "ngram":
+        raise error("FUNCTION_NOT_DEFINED", key.parser)
     if len(key.comment) > COMMENT_MAX:
         raise error("TOO_LONG_INDEX_COMMENT", key.name or "", COMMENT_MAX)
     parts = tuple(IndexPart(part.column, part.length, part.descending) for part in key.parts)
@@ -49,12 +54,14 @@ def define_key(key: ast.KeyDef, notes: Notes) -> Key:
     if key.kind == "PRIMARY":
         if name and name.upper() != "PRIMARY":
             notes.add("NAME_IGNORED_FOR_PRIMARY", name, level="Warning")
+        if key.ignored:
+            raise error("PK_INDEX_CANT_BE_IGNORED")
         name = "PRIMARY"
     elif len(name) > NAME_MAX:
         raise error("TOO_LONG_IDENT", name)
     elif name.upper() == "PRIMARY" or (name and name.endswith(" ")):
         raise error("WRONG_NAME_FOR_INDEX", name)
-    return Key(key.kind, name, parts, key.comment, key.using.upper())
+    return Key(key.kind, name, parts, key.comment, key.using.upper(), parser=key.parser.lower(), ignored=key.ignored)
 
 
 def column_key(definition: ast.ColumnDef) -> list[Key]:
@@ -130,6 +137,10 @@ def resolve_keys(keys: Sequence[Key], columns: Mapping[str, Column], notes: Note
 def _resolve(key: Key, columns: Mapping[str, Column], notes: Notes) -> Key:
     if len(key.parts) > PARTS_MAX:
         raise error("TOO_MANY_KEY_PARTS", PARTS_MAX)
+    if key.kind == "FULLTEXT":
+        return resolve_fulltext(key, columns)
+    if key.kind == "SPATIAL":
+        return resolve_spatial(key, columns)
     parts: list[IndexPart] = []
     total = 0
     hashed = False
@@ -154,6 +165,43 @@ def _resolve(key: Key, columns: Mapping[str, Column], notes: Notes) -> Key:
         return replace(key, parts=plain, using="HASH")
     was_hashed = key.kind == "UNIQUE" and key.previous is not None and key.using == "HASH"
     return replace(key, parts=tuple(parts), using="" if was_hashed else key.using)
+
+
+def resolve_spatial(key: Key, columns: Mapping[str, Column]) -> Key:
+    """The key checked against its column.  columns: by lower-case name."""
+    found = [columns.get(part.column.lower()) for part in key.parts]
+    for part, column in zip(key.parts, found, strict=True):
+        if column is None:
+            raise error("KEY_COLUMN_DOES_NOT_EXIST", part.column)
+        if len(found) > 1 or column.declared.upper() not in GEOMETRIES:
+            raise error("WRONG_ARGUMENTS", "SPATIAL INDEX")
+        if column.nullable:
+            raise error("SPATIAL_CANT_HAVE_NULL")
+        if column.secret or column.generated and not column.stored:
+            raise unsupported(f"a SPATIAL key on '{column.name}'")
+        return replace(key, parts=(IndexPart(column.name, SPATIAL_BYTES),), using="")
+    raise AssertionError("a key has a part")
+
+
+def resolve_fulltext(key: Key, columns: Mapping[str, Column]) -> Key:
+    """The key checked against its columns.  A length is ignored, as in MariaDB.  columns: by lower-case name."""
+    parts: list[IndexPart] = []
+    collation = ""
+    for part in key.parts:
+        column = columns.get(part.column.lower())
+        if column is None:
+            raise error("KEY_COLUMN_DOES_NOT_EXIST", part.column)
+        if any(other.column == column.name for other in parts):
+            raise error("DUP_FIELDNAME", part.column)
+        if column.sql_type.kind not in CHARS or collation not in ("", column.sql_type.collation):
+            raise error("BAD_FT_COLUMN", column.name)
+        if column.secret:
+            raise unsupported(f"a FULLTEXT key on '{column.name}', which would keep its words in plain text")
+        if column.generated and not column.stored:
+            raise error("GENERATED_UNSUPPORTED_ALTER")
+        collation = column.sql_type.collation
+        parts.append(IndexPart(column.name))
+    return replace(key, parts=tuple(parts), using="")
 
 
 def _resolve_part(key: Key, part: IndexPart, column: Column, notes: Notes) -> tuple[IndexPart, int, bool]:
@@ -207,7 +255,7 @@ def sort_keys(keys: Iterable[Key], columns: Mapping[str, Column]) -> list[Key]:
         if key.kind == "UNIQUE":
             nullable = any(columns[part.column.lower()].nullable for part in key.parts)
             return 2 if nullable else 1, prefixed
-        return 3, 0
+        return 4 if key.kind == "FULLTEXT" else 3, 0
 
     return sorted(keys, key=rank)
 
@@ -236,11 +284,12 @@ def _same(one: Key, other: Key) -> bool:
 
 
 def to_index(key: Key, physical: str) -> Index:
-    return Index(key.name, key.kind, key.parts, physical, key.comment, key.using, key.generated)
+    words = key.previous.words if key.previous is not None else ""
+    return Index(key.name, key.kind, key.parts, physical, key.comment, key.using, key.generated, words, key.ignored)
 
 
 def of_index(index: Index) -> Key:
-    return Key(index.kind, index.name, index.parts, index.comment, index.using, index.generated, index)
+    return Key(index.kind, index.name, index.parts, index.comment, index.using, index.generated, index, ignored=index.ignored)
 
 
 def row_bytes(column: Column) -> int:

@@ -15,7 +15,6 @@ from fauna.catalog.placement import keeps_places
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.shard_slots import may_be_hashed
 from fauna.ddl.draft import Draft
-from fauna.ddl.planned import Notes
 from fauna.errors import error, unsupported
 from fauna.sql import ast
 
@@ -23,14 +22,11 @@ PARTITIONS_MAX: Final = 8192
 SHARD_KEY_COLUMNS_MAX: Final = 32  # MariaDB's
 
 
-def place(draft: Draft, options: ast.TableOptions, notes: Notes) -> None:
+def place(draft: Draft, options: ast.TableOptions) -> None:
     """Give a table that is being made its placement.  Its columns and keys must be known."""
-    if options.partition_by:
-        raise unsupported("PARTITION BY other than KEY")
     if options.placement and options.shard_key is not None:
         raise error("WRONG_USAGE", options.placement, "PARTITION BY")
     _check_temporary(draft.table, options)
-    _check_partitions(options.partitions, notes)
     draft.table = replace(draft.table, placement=options.placement, shard_key=())
     if options.shard_key is not None:
         shard_key = check_shard_key(draft.by_name(), options.shard_key or _own_key(draft))
@@ -43,16 +39,6 @@ def _check_temporary(table: Table, options: ast.TableOptions) -> None:
         raise error("FEATURE_NOT_SUPPORTED_WITH_PARTITIONING", "CREATE TEMPORARY TABLE")
     if table.temporary and options.placement:
         raise error("WRONG_USAGE", "TEMPORARY", options.placement)
-
-
-def _check_partitions(count: int | None, notes: Notes) -> None:
-    if count is None:
-        return
-    if count == 0:
-        raise error("NO_PARTS", "partitions")
-    if count > PARTITIONS_MAX:
-        raise error("TOO_MANY_PARTITIONS")
-    notes.add("UNKNOWN_ERROR", f"PARTITIONS {count} is not kept: rows are spread over all shards, however many there are")
 
 
 def _own_key(draft: Draft) -> tuple[str, ...]:
@@ -92,10 +78,12 @@ def _check_column(column: Column) -> None:
         raise error("BLOB_FIELD_IN_PART_FUNC")
 
 
-def place_again(draft: Draft, options: ast.TableOptions, notes: Notes) -> None:
+def place_again(draft: Draft, options: ast.TableOptions) -> None:
     """ALTER TABLE with a placement: only the one that the table has."""
     old = draft.table
-    place(draft, options, notes)
+    if options.shard_key is None and not options.placement and not old.shard_key:
+        return  # partitions alone: a row stays where it is
+    place(draft, options)
     if (draft.table.placement, draft.table.shard_key) != (old.placement, old.shard_key):
         raise unsupported("ALTER TABLE to another placement")
 

@@ -16,12 +16,15 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fauna.catalog.schema import Catalog
-from fauna.ddl import alter_table, create_table, databases, drop, policies, procedures, sequences, views
+from fauna.ddl import alter_table, create_table, databases, drop, events, policies, procedures, sequences, triggers, views
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.planned import DdlContext, DdlPlan
 from fauna.errors import unsupported
 from fauna.sql import ast
+from fauna.sql.ast import events as event_ast
 from fauna.sql.ast import policies as policy_ast
+from fauna.sql.ast import triggers as trigger_ast
+from fauna.sql.ast.routines import AlterRoutine
 
 _PLANNERS: Final[dict[type[ast.Statement], Callable[[DdlWork, Any], None]]] = {
     ast.CreateTable: create_table.create_table,
@@ -36,8 +39,14 @@ _PLANNERS: Final[dict[type[ast.Statement], Callable[[DdlWork, Any], None]]] = {
     ast.DropDatabase: databases.drop_database,
     ast.CreateSequence: sequences.create_sequence,
     ast.DropSequence: sequences.drop_sequences,
-    ast.CreateProcedure: procedures.create_procedure,
-    ast.DropProcedure: procedures.drop_procedure,
+    ast.CreateProcedure: procedures.create_routine,
+    ast.DropProcedure: procedures.drop_routine,
+    AlterRoutine: procedures.alter_routine,
+    trigger_ast.CreateTrigger: triggers.create_trigger,
+    trigger_ast.DropTrigger: triggers.drop_trigger,
+    event_ast.CreateEvent: events.create_event,
+    event_ast.AlterEvent: events.alter_event,
+    event_ast.DropEvent: events.drop_event,
     policy_ast.CreatePolicy: policies.create_policy,
     policy_ast.AlterPolicy: policies.alter_policy,
     policy_ast.DropPolicy: policies.drop_policy,

@@ -13,6 +13,7 @@ from fauna.errors import CONDITIONS
 from fauna.plan.context import Warning_
 from fauna.sql import ast
 from fauna.sql.ast.accounts import AccountName
+from fauna.sql.fulltext.words import Rules
 
 Temporaries = Mapping[tuple[str, str], Table]
 STRICT_MODES = frozenset({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"})
@@ -46,6 +47,10 @@ class DefinerRights:
     may_decrypt: Callable[[str, str, str], bool] = lambda database, table, column: True
 
 
+def _no_value(expr: ast.Expr) -> tuple[SqlType, Stored]:
+    raise AssertionError("the definition has no expressions")
+
+
 @dataclass(frozen=True, slots=True)
 class DdlContext:
     """What planning may know of the session, and the functions of the SQL layer that it needs (the catalog is below
@@ -59,12 +64,15 @@ class DdlContext:
     store_expression    (source type, target type, SQLite text, column) -> SQLite text that converts, raising as an
                         assignment in strict mode does
     select_columns      of a query
+    evaluate            type and value of an expression that names no column
     character_set_client, collation_connection  which views and procedures keep
     now_utc, now_local  'YYYY-MM-DD HH:MM:SS.ffffff'
     temporaries         the session's temporary tables
     temporary_id        a number for a new one, from TEMPORARY_IDS: unlike other ids it is in no catalog
     is_cheap_to_copy    whether a table's rows are so few, and definitions so many, that a copy costs less than what SQLite does
                         to add a column: it reads every definition there is again
+    must_be_setting     error 1193 for a name that no system variable has
+    words               how new full-text indexes cut texts; ngram: for those WITH PARSER ngram
     of_server           it is the server itself that defines: also in the databases that are its own
     """
 
@@ -87,6 +95,9 @@ class DdlContext:
     temporary_id: Callable[[], int] = lambda: TEMPORARY_IDS + secrets.randbits(48)
     is_cheap_to_copy: Callable[[Table], bool] = lambda table: False
     of_server: bool = False
+    must_be_setting: Callable[[str], object] = lambda name: None
+    words: Rules = Rules("", ngram=2)
+    evaluate: Callable[[ast.Expr], tuple[SqlType, Stored]] = _no_value
 
     @property
     def strict(self) -> bool:

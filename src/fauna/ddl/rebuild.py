@@ -152,16 +152,20 @@ def _same_checks(work: DdlWork, old: Table, new: Table, renames: Mapping[str, st
 
 
 def _change_in_place(work: DdlWork, old: Table, new: Table) -> None:
-    before = {index.physical: sqlite_tables.create_index(old, index) for index in old.indexes if index.physical}
+    before = {index: sqlite_tables.create_index(old, index) for index in old.indexes if index.physical}
     after = {index.physical: sqlite_tables.create_index(new, index) for index in new.indexes if index.physical}
-    work.script += [(f"DROP INDEX {name}", ()) for name, line in before.items() if after.get(name) != line]
+    for index, lines in before.items():
+        if after.get(index.physical) != lines:
+            work.script += sqlite_tables.drop_index(index)
     numbers = {column.number for column in old.columns}
     for column in sorted(new.columns, key=lambda each: each.number):
         if column.number not in numbers:
             value = None if column.generated else _value_for_old_rows(work, column)
             work.script.append(sqlite_tables.add_column(new, column, value, work.context))
-    made = [line for name, line in after.items() if before.get(name) != line]
-    work.script += reversed(made)
+    had = {index.physical: lines for index, lines in before.items()}
+    for name, lines in reversed(after.items()):
+        if had.get(name) != lines:
+            work.script += lines
 
 
 def _value_for_old_rows(work: DdlWork, column: Column) -> int | float | str | bytes | None:

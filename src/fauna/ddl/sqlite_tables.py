@@ -10,6 +10,7 @@ A CHECK is named "t<id>#<name>", a column's own "t<id>:c<number>", so that SQLit
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Final
 
 from fauna.answer import BLOBS, TEXTS, Stored
 from fauna.catalog.expressions import names_in
@@ -17,8 +18,10 @@ from fauna.catalog.literals import sqlite_literal, sqlite_name
 from fauna.catalog.schema import Check, Column, Index, IndexPart, ScriptLine, Table
 from fauna.catalog.sqlite_schema import ROWID, collate_clause, column_class, column_collation
 from fauna.catalog.sqlite_secrets import json_check
+from fauna.ddl import fulltext_keys, spatial_keys
 from fauna.ddl.planned import DdlContext
 
+_KEPT_BY_TRIGGERS: Final = ("FULLTEXT", "SPATIAL")
 
 def column_text(table: Table, column: Column, context: DdlContext, checks: Sequence[Check] = ()) -> str:
     """One column of a CREATE TABLE, with the checks that belong to it."""
@@ -65,10 +68,14 @@ def create_table(table: Table, context: DdlContext) -> ScriptLine:
     return f"CREATE TABLE {table.physical} ({', '.join(items)}) STRICT", ()
 
 
-def create_index(table: Table, index: Index) -> ScriptLine:
+def create_index(table: Table, index: Index) -> list[ScriptLine]:
+    if index.kind == "FULLTEXT":
+        return fulltext_keys.create(table, index)
+    if index.kind == "SPATIAL":
+        return spatial_keys.create(table, index)
     unique = "UNIQUE " if index.unique else ""
     parts = ", ".join(_part_text(table, index, part) for part in index.parts)
-    return f"CREATE {unique}INDEX {index.physical} ON {table.physical}({parts})", ()
+    return [(f"CREATE {unique}INDEX {index.physical} ON {table.physical}({parts})", ())]
 
 
 def _part_text(table: Table, index: Index, part: IndexPart) -> str:
@@ -90,7 +97,11 @@ def _cut(index: Index, part: IndexPart, column: Column) -> bool:
 
 def create_indexes(table: Table) -> list[ScriptLine]:
     """Last first: SQLite checks the index made last before the others, MySQL the first."""
-    return [create_index(table, index) for index in reversed(table.indexes) if index.physical]
+    return [line for index in reversed(table.indexes) if index.physical for line in create_index(table, index)]
+
+
+def drop_index(index: Index) -> list[ScriptLine]:
+    return fulltext_keys.drop(index) if index.kind in _KEPT_BY_TRIGGERS else [(f"DROP INDEX {index.physical}", ())]
 
 
 def start_auto_increment(table: Table, first: int) -> list[ScriptLine]:
@@ -119,6 +130,9 @@ def raise_auto_increment(table: Table, least: int, before: Table | None = None) 
 
 def drop_table(table: Table) -> list[ScriptLine]:
     script: list[ScriptLine] = [(f"DROP TABLE {table.physical}", ())]
+    for index in table.indexes:
+        if index.kind in _KEPT_BY_TRIGGERS and index.physical:
+            script += fulltext_keys.drop_words(index)
     if table.auto_column is not None:
         script.append(("DELETE FROM auto_increment WHERE table_id = ?", (table.id,)))
     return script

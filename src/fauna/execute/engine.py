@@ -33,10 +33,12 @@ from fauna.shard.engines.sqlite.shard import Callbacks, NodeParts, SqliteShard
 from fauna.shard.engines.sqlite.stored_columns import StoredColumns
 from fauna.shard.engines.sqlite.without_tables import WithoutTables
 from fauna.shard.scratch import ScratchPool
+from fauna.shard.typed import ANY_DEPTH
 from fauna.sql.arithmetic import register_arithmetic
 from fauna.sql.collation import casefold_key
 from fauna.sql.collation_callbacks import register_collations
 from fauna.sql.convert import register_conversions
+from fauna.sql.fulltext.callbacks import register_fulltext
 from fauna.sql.functions.sqlite import register_all
 from fauna.sql.hashed import register_hashed
 from fauna.sql.information_schema import virtual_tables
@@ -60,12 +62,14 @@ def configure(connection: apsw.Connection) -> None:
     """Everything of ours that SQLite calls back, on a new connection."""
     register_collations(connection)
     connection.create_collation(SAME_SECRET, _compare_secrets)
+    connection.create_collation(ANY_DEPTH, lambda one, other: 0)
     register_conversions(connection)
     register_arithmetic(connection)
     register_all(connection)
     register_operator_callbacks(connection)
     register_statement_callbacks(connection)
     register_hashed(connection)
+    register_fulltext(connection)
     virtual_tables.register(connection)
     # What CHECKs of ENCRYPTED columns name.  Where definitions are only repeated there may be no keys, and none are asked for.
     connection.create_scalar_function("fauna_replaying", lambda *arguments: 1, 0)

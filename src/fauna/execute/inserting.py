@@ -63,7 +63,7 @@ def _queried(run: Run, plan: InsertPlan, args: Args) -> Iterator[Row]:
     assert selected is not None
     run.context.row = 0  # tick() counts
     rows = run.read(selected.statement, selected.distribution, args, selected.reads(args, run.supply), False)
-    first = selected.reads_target or plan.place or plan.upsert or plan.replacement or plan.ignore
+    first = selected.reads_target or plan.place or plan.upsert or plan.replacement or plan.ignore or plan.triggered
     source: Iterable[Row] = RowsKept(rows.fetch) if first else rows
     for row in source:
         yield row[1:]
@@ -73,7 +73,7 @@ _Placed = tuple[int, int, Sequence[Stored]]
 """A row of a batch: its place there, its number in the statement, what is written."""
 
 
-class _Inserter:
+class Inserter:
     """home       of a table that is on one shard alone
     names      of the row's columns, where others are to know them
     extras     of the present row of INSERT … SELECT, for ON DUPLICATE KEY UPDATE
@@ -319,7 +319,7 @@ class _Inserter:
                 fence = self.run.transaction.writer(shards[0]).branch
                 fence.savepoint(_ROW)
             written = self._write(plan.insert, row, shards)
-            self._claim_late(shards[0], written.last_rowid)
+            self._is_written(shards[0], written.last_rowid)
             if self.parents:
                 hold_parents(self.run.transaction, self.run.shards, self.parents, self._referring(row))
             if fence is not None:
@@ -333,6 +333,8 @@ class _Inserter:
                 fence.rollback_to(_ROW)
                 fence.release(_ROW)
             found = self.run.explain(problem, plan.table, row, plan.columns)
+            if plan.triggered and counts.records == 1:
+                self.numbering.refused(problem)
             if not plan.ignore or not isinstance(problem, (UniqueViolation, NotNullViolation, RaisedByTrigger, CheckViolation)):
                 raise found from None
             if isinstance(problem, CheckViolation):
@@ -397,12 +399,12 @@ class _Inserter:
                 self._claim_updated(upsert, shards[0], rows[0][-1])
             rows = [row[:-1] for row in rows]
         if plan.auto >= 0 and rows:  # its last column is the AUTO_INCREMENT column
-            self.numbering.own_id = _number(rows[0][-1])
+            self.numbering.own_id = number_of(rows[0][-1])
             rows = [row[:-1] for row in rows]
         if plan.returning is not None:
             counts.rows.extend(rows)
         if not context.matched:
-            self._claim_late(shards[0], written.last_rowid)
+            self._is_written(shards[0], written.last_rowid)
             if self.parents:
                 hold_parents(self.run.transaction, self.run.shards, self.parents, self._referring(row))
             counts.affected += 1
@@ -415,8 +417,8 @@ class _Inserter:
             counts.insert_id = self.numbering.own_id
             self.numbering.seen()
 
-    def _claim_late(self, shard: int, rowid: int) -> None:
-        """The keys that the engine has computed, of a row that is there now, must be free on the other shards."""
+    def _is_written(self, shard: int, rowid: int) -> None:
+        """The row is there now.  The keys that the engine has computed must be free on the other shards."""
         plan, run = self.plan, self.run
         if plan.late_keys:
             row = whole_row(run.transaction.writer(shard), plan.table, rowid)
@@ -444,16 +446,18 @@ class _Inserter:
             self.numbering.save(self.home or self.last_writer or self.run.transaction.writer(SINGLE_SHARD))
 
 
-def _number(value: Stored) -> int:
+def number_of(value: Stored) -> int:
     return from_unsigned(value) if isinstance(value, bytes) else int(value or 0) & UINT64_MAX
 
 
-def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
+def insert(
+    run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args, make: type[Inserter] = Inserter
+) -> Counts:
     """Insert the rows of `plans`, which differ only in the shape of their rows; `tail` are the arguments of the rest of the
-    statement (ON DUPLICATE KEY UPDATE, a SELECT)."""
+    statement (ON DUPLICATE KEY UPDATE, a SELECT).  make: of an inserter that does what such a plan asks for."""
     plan = plans[0][0]
     counts, rows_known = Counts(), _count(plans)
-    inserter = _Inserter(run, plan, counts, rows_known, tail)
+    inserter = make(run, plan, counts, rows_known, tail)
     hashes = run.context.session.hashes if plan.needs.hashes else None
     if rows_known == 1 and plan.is_plain and not plan.parents and not plan.late_keys:
         rows = _rows(run, plans)

@@ -258,7 +258,7 @@ def _put_together(
         for placed in gathers:
             scratch.make(placed.gather.table, placed.gather.columns)
         fetches = _fetches(gathers, run, scratch)
-        if run.locking:
+        if run.locking or run.context.in_one_thread:
             for fetch in fetches:
                 fetch()
         else:

@@ -12,6 +12,7 @@ from fauna.errors import SqlError
 from fauna.execute.auto_increment import AutoIncrement
 from fauna.execute.engine import COMPILER
 from fauna.execute.row_ids import RowIds
+from fauna.execute.triggers import Fire, no_triggers
 from fauna.plan.context import StatementContext
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ConstantRefused, Parameters, ShardStatement, Supply
@@ -41,8 +42,9 @@ class Counts:
 
 class Read(Protocol):
     def __call__(
-        self, statement: ShardStatement, distribution: Distribution | None, args: Args, reads: Sequence[TableAccess], lock: bool
-    ) -> Rows: ...
+        self, statement: ShardStatement, distribution: Distribution | None, args: Args, reads: Sequence[TableAccess],
+        lock: bool | MatchCheck,
+    ) -> Rows: ...  # fmt: skip
 
 
 @dataclass(slots=True)
@@ -51,10 +53,11 @@ class Run:
 
     shards   how many there are
     row_ids  gives hidden row ids, for plans that want them (`numbers_rows`)
-    read     rows of a query; `lock`: locked, at the latest state
+    read     rows of a query; `lock`: locked, at the latest state, all that are read or those that match
     explain  turns an engine's complaint into MySQL's error, given the values of the row at fault
     must_be_current  raises NoSuchObject when the plan was made for an older catalog
     encrypted  what a DETERMINISTIC column of that secret name holds for a value
+    fire     carries out triggers, of plans whose rows meet some
     """
 
     transaction: Transaction
@@ -73,6 +76,7 @@ class Run:
     auto_increment_increment: int = 1
     auto_increment_offset: int = 1
     forced_id: int = 0  # SET insert_id
+    fire: Fire = no_triggers
 
 
 def check(run: Run, statement: ShardStatement, args: Args, table: str) -> MatchCheck:
@@ -98,6 +102,13 @@ def replaced(written: Written) -> int:
 
 def whole_row(writer: Statements, table: Table, rowid: Stored) -> dict[str, Stored]:
     """A row as it is, by lower-case column name."""
+    row = row_if_there(writer, table, rowid)
+    assert row is not None
+    return row
+
+
+def row_if_there(writer: Statements, table: Table, rowid: Stored) -> dict[str, Stored] | None:
     text = COMPILER.row_statement(ReadRow(table, tuple([column.physical for column in table.columns])))
-    (row,) = writer.query(text, (rowid,), (), inline=False)
-    return dict(zip([column.name.lower() for column in table.columns], row, strict=True))
+    for row in list(writer.query(text, (rowid,), (), inline=False)):
+        return dict(zip([column.name.lower() for column in table.columns], row, strict=True))
+    return None

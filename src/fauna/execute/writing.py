@@ -13,17 +13,27 @@ from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents, parents_changed, parents_went
 from fauna.execute.row_moves import move_row
 from fauna.execute.rows_kept import RowsKept
-from fauna.execute.run import Args, Counts, Run, assignments, check, whole_row
+from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, whole_row
+from fauna.execute.triggers import settle_nulls
 from fauna.execute.unique_keys import claim
+from fauna.plan.parameters import ShardStatement
 from fauna.plan.placement import RowPlace
 from fauna.plan.steps import WriteOnShards
-from fauna.plan.writing import DeletePlan, RowwiseDeletePlan, RowwiseUpdatePlan, TargetDelete, TargetUpdate, UpdatePlan
+from fauna.plan.writing import (
+    DeletePlan,
+    RowwiseDeletePlan,
+    RowwisePlan,
+    RowwiseUpdatePlan,
+    TargetDelete,
+    TargetUpdate,
+    UpdatePlan,
+)
 from fauna.shard.engine_errors import (
     EngineError,
     UniqueViolation,
 )
 from fauna.shard.row_statements import ReadOther, ReadRow
-from fauna.shard.shard import Statements
+from fauna.shard.shard import MatchCheck, Statements
 
 BATCH_ROWS: Final = 256
 _ROW: Final = "fauna_row"
@@ -131,7 +141,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
                 seen.add(values[0])
                 matched += 1
                 shards = _shards_of_found(run, target.place, row)
-                changed += [_update_row(run, plan, target, shard, values) for shard in shards][0]
+                changed += update_row(run, target, shards, values, ignore=plan.ignore)
             auto = target.table.auto_column
             if auto is not None and auto.name.lower() in target.columns and changed:
                 run.autos.updated(target.table, run.transaction, run.shards)
@@ -141,13 +151,17 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
     return Counts(matched if run.found_rows else changed, matched, changed)
 
 
-def _rows_of(run: Run, plan: RowwiseUpdatePlan | RowwiseDeletePlan, args: Args) -> RowsKept:
+def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowsKept:
     """What a rowwise plan has found, all of it; with what it stores in HASHED columns."""
-    hashes = run.context.session.hashes
+    hashes, lock = run.context.session.hashes, True if plan.match is None else _matching(run, plan, plan.match, args)
     if not plan.needs.hashes or hashes is None:
-        return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), True).fetch)
+        return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
     with hashes.ahead():
-        return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), True).fetch)
+        return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
+
+
+def _matching(run: Run, plan: RowwisePlan, match: ShardStatement, args: Args) -> MatchCheck:
+    return check(run, match, args, plan.targets[0].table.physical)
 
 
 def _shards_of_found(run: Run, place: RowPlace | None, row: Row) -> Sequence[int]:
@@ -159,13 +173,41 @@ def _shards_of_found(run: Run, place: RowPlace | None, row: Row) -> Sequence[int
     return (place.shard_of([row[position] for position in place.positions]),)
 
 
-def _update_row(run: Run, plan: RowwiseUpdatePlan, target: TargetUpdate, shard: int, values: Row) -> int:
-    """1 when the row has changed."""
+def update_row(run: Run, target: TargetUpdate, shards: Sequence[int], values: Row, *, ignore: bool) -> int:
+    """1 when the row, of which each of `shards` has one, has changed.  values: its number, then those of the target's columns."""
+    if not target.triggered:
+        return [_update_row(run, target, shard, values, ignore=ignore) for shard in shards][0] or 0
+    table, writer = target.table, run.transaction.writer(shards[0])
+    old = row_if_there(writer, table, values[0])
+    if old is None:
+        return 0  # what triggers did for a row before it has taken it away
+    new = {name: value for name, value in old.items() if not table.by_name[name].generated}
+    new.update(zip(target.columns, values[1:], strict=False))
+    run.fire(table, "BEFORE", "UPDATE", old, new)
+    settle_nulls(run.context, table, new, target.columns)
+    values = (values[0], *[new[name] for name in target.columns])
+    changed = [_update_row(run, target, shard, values, ignore=ignore) for shard in shards]
+    if changed[0]:
+        number = table.rowid_column
+        rowid = new[number.name.lower()] if number is not None else values[0]
+        new = whole_row(run.transaction.writer(_shard_now(target, new, shards[0])), table, rowid)
+    run.fire(table, "AFTER", "UPDATE", old, new)  # as in MariaDB also of a row that IGNORE has left as it was
+    return changed[0] or 0
+
+
+def _shard_now(target: TargetUpdate, row: Mapping[str, Stored], shard: int) -> int:
+    """Where a row is that was on `shard`, and has been changed."""
+    move = target.move
+    return shard if move is None else move.shard_of([row[move.columns[position]] for position in move.positions])
+
+
+def _update_row(run: Run, target: TargetUpdate, shard: int, values: Row, *, ignore: bool) -> int | None:
+    """1 when the row has changed; None: it is left out, for it cannot be written."""
     context, writer = run.context, run.transaction.writer(shard)
     context.matched = context.changed = 0
     checked = context.foreign_key_checks
     children = target.children if checked else ()
-    fenced = plan.ignore and bool(target.move is not None or target.spread_keys or target.parents or children)
+    fenced = ignore and bool(target.move is not None or target.spread_keys or target.parents or children)
     if fenced:
         writer.branch.savepoint(_ROW)  # it may be refused for another shard's sake, when it has been changed on its own
     try:
@@ -178,16 +220,16 @@ def _update_row(run: Run, plan: RowwiseUpdatePlan, target: TargetUpdate, shard: 
             writer.branch.release(_ROW)
         return changed
     except EngineError as problem:
-        known = _row_with(writer, target, values) if isinstance(problem, UniqueViolation) and not plan.ignore else {}
+        known = _row_with(writer, target, values) if isinstance(problem, UniqueViolation) and not ignore else {}
         found = run.explain(problem, target.table, list(known.values()), list(known))
-        if not plan.ignore:
+        if not ignore:
             raise found from None
         if fenced:
             writer.branch.rollback_to(_ROW)
             writer.branch.release(_ROW)
         if not isinstance(problem, UniqueViolation):  # MariaDB leaves such rows without a word
             context.warn_error(found)
-        return 0
+        return None
 
 
 def _settle(run: Run, target: TargetUpdate, shard: int, values: Row, old: Mapping[str, Stored]) -> None:
@@ -245,7 +287,7 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
     if run.inline:
         raise MustMove
     rows = _rows_of(run, plan, args)
-    gone = 0
+    counts = Counts()
     run.transaction.begin_statement()
     kept = False
     try:
@@ -257,7 +299,10 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
                     continue
                 seen.add(rowid)
                 try:
-                    gone += _delete_row(run, target, _shards_of_found(run, target.place, row), rowid)
+                    gone = delete_row(run, target, _shards_of_found(run, target.place, row), rowid)
+                    counts.affected += gone
+                    if gone and plan.returning is not None:
+                        counts.rows.append(row[plan.returned_from :])
                 except EngineError as problem:
                     found = run.explain(problem, target.table, None, ())
                     if not plan.ignore:
@@ -266,10 +311,23 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
         kept = True
     finally:
         run.transaction.end_statement(keep=kept)
-    return Counts(gone)
+    return counts
 
 
-def _delete_row(run: Run, target: TargetDelete, shards: Sequence[int], rowid: Stored) -> int:
+def delete_row(run: Run, target: TargetDelete, shards: Sequence[int], rowid: Stored) -> int:
+    """How many rows have gone: of a copy on each of `shards` one."""
+    if target.triggered:
+        row = row_if_there(run.transaction.writer(shards[0]), target.table, rowid)
+        if row is None:
+            return 0  # it went with another
+        run.fire(target.table, "BEFORE", "DELETE", row, None)
+        gone = _delete_plainly(run, target, shards, rowid)
+        run.fire(target.table, "AFTER", "DELETE", row, None)
+        return gone
+    return _delete_plainly(run, target, shards, rowid)
+
+
+def _delete_plainly(run: Run, target: TargetDelete, shards: Sequence[int], rowid: Stored) -> int:
     transaction, children = run.transaction, target.children if run.context.foreign_key_checks else ()
     old: Mapping[str, Stored] = {}
     if children:

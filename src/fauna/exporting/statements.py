@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
+from fauna.exporting.programs import programs
 from fauna.exporting.snapshot import Column, Snapshot, short_float
 
 STATEMENT_CHARS: Final = 1 << 19
@@ -41,7 +42,7 @@ def statements(
                 with source.rows(name, columns) as found:
                     yield from _inserts(name, columns, found, progress)
     if tables is None:
-        yield from _procedures(source)
+        yield from _programs(source)
     yield from _views(source, [name for name, kind in objects.items() if kind == "VIEW" and (tables is None or name in tables)])
     yield _TAIL
 
@@ -80,16 +81,14 @@ def _literal(value: Any, column: Column) -> str:
     return f"X'{value.encode().hex()}'" if column.is_binary else f"'{value.translate(_ESCAPES)}'"
 
 
-def _procedures(source: Snapshot) -> Iterator[str]:
-    names = source.strings(
-        "SELECT routine_name FROM information_schema.routines WHERE routine_type = 'PROCEDURE' "
-        f"AND routine_schema = {quote_plain(source.database)}"
-    )
-    for name in names:
-        text = source.definition("PROCEDURE", name, 2)
-        yield f"\nSET sql_mode = {quote_plain(source.shown('PROCEDURE', name, 1))};\nDELIMITER ;;\n{text} ;;\nDELIMITER ;\n"
-    if names:
-        yield "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO';\n"
+def _programs(source: Snapshot) -> Iterator[str]:
+    any_ = False
+    for program in programs(source):
+        any_ = True
+        zone = f"SET time_zone = {quote_plain(program.time_zone)};\n" if program.time_zone else ""
+        yield f"\nSET sql_mode = {quote_plain(program.sql_mode)};\n{zone}DELIMITER ;;\n{program.text} ;;\nDELIMITER ;\n"
+    if any_:
+        yield "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00';\n"
 
 
 def _views(source: Snapshot, names: Iterable[str]) -> Iterator[str]:

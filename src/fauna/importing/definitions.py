@@ -14,7 +14,6 @@ KNOWN_COLLATIONS: Final = ("utf8mb4_nopad_bin", "utf8mb4_0900_ai_ci")
 """By characters, and by letters."""
 # By the word that the refusal has: what a table does without, though slower.
 _OPTIONAL: Final = {
-    "FULLTEXT": re.compile(r",\s*\n\s*FULLTEXT\s+(?:KEY|INDEX)\b[^\n]*?(?=,?\s*\n)", re.IGNORECASE),
     "SPATIAL": re.compile(r",\s*\n\s*SPATIAL\s+(?:KEY|INDEX)\b[^\n]*?(?=,?\s*\n)", re.IGNORECASE),
     "PARTITION": re.compile(r"\s*(?:/\*!\d+\s*)?PARTITION\s+BY\s(?!\s*KEY\b)[\s\S]*\Z", re.IGNORECASE),
 }

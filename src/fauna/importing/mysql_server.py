@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
+from fauna.exporting.programs import programs
 from fauna.exporting.snapshot import Snapshot
 from fauna.importing.definitions import in_any_order, make
 from fauna.importing.fresh import Databases
@@ -67,7 +68,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
 
         report.tables.append(_bring_table(link, old, name, report, told))
         done += sizes[name][0]
-    _bring_routines(link, old, report)
+    _bring_programs(link, old, report)
     views = {name: old.definition("VIEW", name) for name, kind in objects.items() if kind == "VIEW"}
     report.left_out += [f"the view {name}: {why}" for name, why in in_any_order(views, lambda sql: _tried(link, sql)).items()]
 
@@ -106,24 +107,16 @@ def _literal(value: str | bytes) -> str:
     return f"X'{value.hex()}'" if isinstance(value, bytes) else quote_plain(value)
 
 
-def _bring_routines(link: Link, old: Snapshot, report: Report) -> None:
-    """Procedures; functions, triggers and events are told of."""
-    where = f"= {quote_plain(old.database)}"
-    for name in old.strings(
-        f"SELECT routine_name FROM information_schema.routines WHERE routine_schema {where} AND routine_type = 'PROCEDURE'"
-    ):
-        mode = old.shown("PROCEDURE", name, 1)
-        text = old.definition("PROCEDURE", name, 2)
-        before = value_of(link, "SELECT @@sql_mode")
-        link.run(f"SET sql_mode = {quote_plain(mode)}")
-        why = _tried(link, text)
-        link.run(f"SET sql_mode = {quote_plain(before or '')}")
+def _bring_programs(link: Link, old: Snapshot, report: Report) -> None:
+    """Functions, procedures, triggers and events, which are the importing user's from now on."""
+    before = value_of(link, "SELECT @@sql_mode") or "", value_of(link, "SELECT @@time_zone") or "SYSTEM"
+    for program in programs(old):
+        _set(link, program.sql_mode, program.time_zone or before[1])
+        why = _tried(link, program.text)
         if why:
-            report.left_out.append(f"the procedure {name}: {why}")
-    for what, sql in {
-        "a function": f"SELECT routine_name FROM information_schema.routines WHERE routine_schema {where} AND routine_type "
-        f"= 'FUNCTION'",
-        "a trigger": f"SELECT trigger_name FROM information_schema.triggers WHERE trigger_schema {where}",
-        "an event": f"SELECT event_name FROM information_schema.events WHERE event_schema {where}",
-    }.items():
-        report.left_out += [f"{name}: {what}" for name in old.strings(sql)]
+            report.left_out.append(f"{program.what} {program.name}: {why}")
+    _set(link, *before)
+
+
+def _set(link: Link, sql_mode: str, time_zone: str) -> None:
+    link.run(f"SET sql_mode = {quote_plain(sql_mode)}, time_zone = {quote_plain(time_zone)}")

@@ -20,11 +20,12 @@ WARNINGS_MAX: Final = 64  # MySQL's max_error_count
 
 @dataclass(frozen=True, slots=True)
 class Warning_:
-    """One row of SHOW WARNINGS; level is 'Note', 'Warning' or 'Error'."""
+    """One row of SHOW WARNINGS; level is 'Note', 'Warning' or 'Error'.  sqlstate: "" for that of the number."""
 
     level: str
     errno: int
     message: str
+    sqlstate: str = ""
 
 
 class SequenceValues(Protocol):
@@ -64,6 +65,7 @@ class SessionCalls:
     may_wait     asked before a function waits: whether the statement may hold up its thread
     sequences    None where no statement can have sequences
     hashes       for HASHED columns; None where no statement can have them
+    function     runs a stored function: its database and name, the call's text, its arguments' types (`type_key`), and these
     may_decrypt  whether the values of a HASHED or ENCRYPTED column are shown, given its database, table and name"""
 
     now: Callable[[], str] = lambda: ""
@@ -72,6 +74,12 @@ class SessionCalls:
     sequences: SequenceValues | None = None
     hashes: Hashes | None = None
     may_decrypt: Callable[[str, str, str], bool] = lambda database, table, column: True
+    function: Callable[[str, str, str, str, tuple[Any, ...]], Any] | None = None
+
+
+READ: Final = "rows_read"
+LEFT: Final = "rows_left"
+"""What `StatementContext.scratch` has of an ANALYZE, by this and a table's SQL alias: see `sql.bind.measured`."""
 
 
 @dataclass(slots=True)
@@ -101,6 +109,8 @@ class StatementContext:
     muted: bool = False  # what a row is worth a warning for has been said: its expressions are computed once more
     session: SessionCalls = field(default_factory=SessionCalls)
     scratch: dict[object, object] = field(default_factory=dict)  # what a function keeps between its calls in one statement
+    is_of_value: bool = False  # it is of a function's RETURN
+    in_one_thread: bool = False  # stored functions run in the middle of it, or it in the middle of another one
 
     def warn(self, condition: str, *args: object, level: str = "Warning") -> None:
         """Add a warning: `condition` is a key of errors.CONDITIONS."""

@@ -73,11 +73,20 @@ class ShortSort:
 
 
 @dataclass(frozen=True, slots=True)
+class LockedRows:
+    """Rows of a table that a locking read aims at: `find` selects their rowids, in the first column; of
+    several shards those of all tables, in their order."""
+
+    find: ShardStatement
+    table: str
+
+
+@dataclass(frozen=True, slots=True)
 class QueryPlan:
     """A SELECT.
 
-    locking  FOR UPDATE / SHARE: "WAIT", "NOWAIT", "SKIP LOCKED" or for how many seconds; shared: SHARE; match selects the rowids
-             that it aims at, in the first column, and match_distribution says how several shards find them together
+    locking  FOR UPDATE / SHARE: "WAIT", "NOWAIT", "SKIP LOCKED" or for how many seconds; shared: SHARE; match: what it aims at,
+             by table, and match_distribution says how several shards find those of all tables together
     count    SQL_CALC_FOUND_ROWS
     past     it reads past states alone, which are the same in every transaction
     notes    warnings of each run
@@ -89,8 +98,7 @@ class QueryPlan:
     reads: Callable[[Sequence[Stored], Supply], list[TableAccess]]
     tables: tuple[str, ...]
     locking: str = ""
-    match: ShardStatement | None = None
-    match_table: str = ""
+    match: tuple[LockedRows, ...] = ()
     count: ShardStatement | None = None
     sequences: tuple[int, ...] = ()
     into: tuple[str, ...] = ()

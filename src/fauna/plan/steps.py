@@ -75,7 +75,7 @@ def to_read(
 def to_write(plan: InsertPlan | ChangePlan, args: Sequence[Stored], supply: Supply, shards: int) -> WriteOnShards:
     """Which of `shards` that there are a run may write; where each row of an INSERT goes is known when its values are."""
     if isinstance(plan, InsertPlan):
-        spread = plan.place is not None or bool(plan.parents or plan.children or plan.late_keys)
+        spread = plan.place is not None or plan.triggered or bool(plan.parents or plan.children or plan.late_keys)
         return WriteOnShards(range(shards)) if spread else _WRITE_ON_FIRST
     if not isinstance(plan, (UpdatePlan, DeletePlan)):
         return WriteOnShards(range(shards))

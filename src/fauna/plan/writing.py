@@ -65,6 +65,20 @@ class SelectedRows:
 
 
 @dataclass(frozen=True, slots=True)
+class UpsertByRow:
+    """The same for a table with triggers, which have to see both rows before anything is written.
+
+    finds    of each unique key, in the order in which they count: its columns, and what gives the rows that have its value
+    values   what is set: given the new row's values, and the number of the row that is there
+    target   how that one is then updated
+    """
+
+    finds: tuple[tuple[tuple[str, ...], str], ...]
+    values: ShardStatement
+    target: TargetUpdate
+
+
+@dataclass(frozen=True, slots=True)
 class Upsert:
     """ON DUPLICATE KEY UPDATE.
 
@@ -74,6 +88,7 @@ class Upsert:
     keys      unique keys of which it sets columns, that have to be looked for on other shards
     parents   foreign keys likewise, that are kept at the query node
     order     all unique keys, the one first whose row is updated when several are taken; nothing where one shard sees to that
+    by_row    where triggers are met
     """
 
     sql: str
@@ -81,6 +96,7 @@ class Upsert:
     keys: tuple[SpreadKey, ...]
     parents: tuple[ParentCheck, ...]
     order: tuple[SpreadKey, ...]
+    by_row: UpsertByRow | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,6 +125,8 @@ class InsertPlan:
     spread_keys   what has to be looked for on other shards; late_keys: whose columns the engine computes
     parents, children   foreign keys that are kept here
     numbers_rows  the hidden row id is one more parameter, right after the values: with several shards the node gives it
+    triggered     each row meets triggers; undefaulted: columns that are not given and have no default: NULL, or a
+                  number to come, unless a trigger sets them
     """
 
     table: Table
@@ -131,6 +149,8 @@ class InsertPlan:
     late_keys: tuple[SpreadKey, ...] = ()
     parents: tuple[ParentCheck, ...] = ()
     children: tuple[ChildAction, ...] = ()
+    triggered: bool = False
+    undefaulted: frozenset[str] = frozenset()
 
     @property
     def into(self) -> Into | None:
@@ -142,8 +162,8 @@ class InsertPlan:
 
     @property
     def is_plain(self) -> bool:
-        """Whether it only inserts: no IGNORE, REPLACE, ON DUPLICATE KEY UPDATE, RETURNING or SELECT."""
-        special = self.upsert is not None or self.replacement is not None or self.selected is not None
+        """Whether it only inserts: no IGNORE, REPLACE, ON DUPLICATE KEY UPDATE, RETURNING, SELECT or triggers."""
+        special = self.upsert is not None or self.replacement is not None or self.selected is not None or self.triggered
         return not (self.ignore or special) and self.returning is None
 
 
@@ -178,6 +198,7 @@ class TargetUpdate:
     place  where the rows are, as they were; its positions are in what the select gives; None: on the first shard
     move   when columns of the shard key are set
     spread_keys, parents, children   of which columns are set
+    triggered   each row meets triggers
     """
 
     table: Table
@@ -190,6 +211,7 @@ class TargetUpdate:
     spread_keys: tuple[SpreadKey, ...] = ()
     parents: tuple[ParentCheck, ...] = ()
     children: tuple[ChildAction, ...] = ()
+    triggered: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -201,11 +223,14 @@ class TargetDelete:
     position: int
     place: RowPlace | None = None
     children: tuple[ChildAction, ...] = ()
+    triggered: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class RowwiseUpdatePlan:
-    """UPDATE of several tables, or with ORDER BY/LIMIT or subqueries: rows are found first, then written by rowid."""
+    """UPDATE of several tables, or with ORDER BY/LIMIT, subqueries or triggers: rows are found first, then written by rowid.
+
+    match  the rows of one table that are wanted, so that these alone are locked; None: whatever is read"""
 
     select: ShardStatement
     targets: tuple[TargetUpdate, ...]
@@ -215,6 +240,7 @@ class RowwiseUpdatePlan:
     needs: Needs = NO_NEEDS
     distribution: Distribution | None = None
     notes: tuple[tuple[str, ...], ...] = ()
+    match: ShardStatement | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -234,7 +260,11 @@ class DeletePlan:
 
 @dataclass(frozen=True, slots=True)
 class RowwiseDeletePlan:
-    """DELETE from several tables, or with ORDER BY/LIMIT: the select gives one rowid per target."""
+    """DELETE from several tables, or with ORDER BY/LIMIT or triggers: the select gives one rowid per target.
+
+    match        as above
+    returning    of a DELETE from one table; from `returned_from` on the rows have its values
+    """
 
     select: ShardStatement
     targets: tuple[TargetDelete, ...]
@@ -243,6 +273,10 @@ class RowwiseDeletePlan:
     sequences: tuple[int, ...] = ()
     needs: Needs = NO_NEEDS
     distribution: Distribution | None = None
+    match: ShardStatement | None = None
+    returning: tuple[ResultColumn, ...] | None = None
+    returned_from: int = 0
 
 
-ChangePlan = UpdatePlan | DeletePlan | RowwiseUpdatePlan | RowwiseDeletePlan
+RowwisePlan = RowwiseUpdatePlan | RowwiseDeletePlan
+ChangePlan = UpdatePlan | DeletePlan | RowwisePlan

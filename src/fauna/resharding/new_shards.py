@@ -24,7 +24,7 @@ from fauna.txn.spread import SpreadTransaction
 from fauna.txn.storage import Storage
 
 _ROWS: Final = 500
-_SCHEMA: Final = "SELECT name, sql FROM sqlite_schema WHERE sql IS NOT NULL ORDER BY rowid"
+_SCHEMA: Final = "SELECT name, sql FROM sqlite_schema WHERE sql IS NOT NULL AND name NOT GLOB 'i*_*_*' ORDER BY rowid"
 
 
 def copied_tables(catalog: Catalog) -> list[Table]:

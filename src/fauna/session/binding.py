@@ -66,6 +66,7 @@ def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None
         anew=BoundAnew(session.statement.wide, by_row),
         volatile=by_row,
         policies=RowPolicies(session.security.reader()),
+        program=session.node.functions.by_name,
     )
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import nullcontext
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from fauna.answer import Kind, MustMove, SqlType, Stored, decimal_type, scaled_of, to_wide
@@ -181,7 +182,8 @@ def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
     try:
         with session.hashes.ahead() if any(plan.needs.hashes for plan, _ in planned) else nullcontext():
             for plan, args in planned:
-                _add(total, _change(session.executor, run_, plan, args))
+                change = partial(_change, session.executor, plan, args)
+                _add(total, run_plans.written(session, plan, run_, change))
     except BaseException:  # MustWait too: a row may be another's, and all is done anew
         if transaction.is_open:
             transaction.rollback_to(_POINT)
@@ -190,11 +192,22 @@ def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
     transaction.release(_POINT)
     if total.generated_id:
         session.diagnostics.last_insert_id = total.generated_id
-    returning = next((plan.returning for plan, _ in planned if isinstance(plan, (InsertPlan, DeletePlan))), None)
+    returns = (InsertPlan, DeletePlan, RowwiseDeletePlan)
+    returning = next((plan.returning for plan, _ in planned if isinstance(plan, returns)), None)
+    if planned:
+        _count(session, planned[0][0], total)
     return run_plans.finished(session, total, _info(planned, total, context.warnings_count), returning)
 
 
-def _change(executor: Executor, run_: Run, plan: Plan, args: Args) -> Counts:
+def _count(session: State, plan: Plan, total: Counts) -> None:
+    if isinstance(plan, InsertPlan):
+        session.tally.inserted(plan, total)
+    else:
+        deletes = isinstance(plan, (DeletePlan, RowwiseDeletePlan))
+        session.tally.changed("DELETE" if deletes else "UPDATE", total.affected if deletes else total.changed)
+
+
+def _change(executor: Executor, plan: Plan, args: Args, run_: Run) -> Counts:
     context = run_.context
     context.null_fails = context.strict
     if isinstance(plan, InsertPlan):

@@ -17,6 +17,7 @@ class Counters:
     connections       attempts to connect, refused ones too
     connections_max   the most that were open at once
     aborted_connects  attempts that did not come to a session
+    aborted_clients   sessions whose client went without a word
     traffic           bytes received and sent since the start
     """
 
@@ -24,6 +25,7 @@ class Counters:
     connections: int = 0
     connections_max: int = 0
     aborted_connects: int = 0
+    aborted_clients: int = 0
     traffic: Callable[[], tuple[int, int]] = lambda: (0, 0)
 
 

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from fauna.access.roster import NO_RIGHTS, ROOT, Roster
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.session.accounts_named import account_of
 
 if TYPE_CHECKING:
@@ -28,6 +28,14 @@ def must_exist(roster: Roster, definer: str) -> None:
         user, _, host = definer.rpartition("@")
         if roster.find(user, host) is None:
             raise error("NO_SUCH_USER", user, host)
+
+
+def note_missing(session: State, definer: str) -> None:
+    """A note that nobody can do yet what is made in that name."""
+    try:
+        must_exist(session.node.accounts.roster, definer)
+    except SqlError as problem:
+        session.diagnostics.context.warn_error(problem, "Note")
 
 
 @contextmanager

@@ -1,4 +1,5 @@
-"""Procedures as a dump of all databases has them without --routines: rows of `mysql.proc`, before their databases are made."""
+"""Procedures and functions as a dump of all databases has them without --routines: rows of `mysql.proc`, before their databases
+are made."""
 
 from __future__ import annotations
 
@@ -14,6 +15,9 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _PUT_OFF_MAX: Final = 10_000
+_NEEDED: Final = frozenset(
+    {"definer", "sql_data_access", "returns", "param_list", "is_deterministic", "security_type", "body", "sql_mode"}
+)
 
 
 def take(session: State, row: Mapping[str, Any]) -> None:
@@ -21,8 +25,10 @@ def take(session: State, row: Mapping[str, Any]) -> None:
     database = str(row["db"])
     if is_reserved(database):
         return
-    if row["type"] != "PROCEDURE":
-        session.diagnostics.context.warn("ROUTINE_NOT_TAKEN", row["type"], database, row["name"], "it is no procedure")
+    if row["type"] not in ("PROCEDURE", "FUNCTION"):
+        session.diagnostics.context.warn("ROUTINE_NOT_TAKEN", row["type"], database, row["name"], "it is no routine")
+    elif not row.keys() >= _NEEDED:
+        session.diagnostics.context.warn("ROUTINE_NOT_TAKEN", row["type"], database, row["name"], "a part of it is missing")
     elif session.has_database(database):
         _make(session, row)
     elif sum(map(len, session.dump.procedures.values())) < _PUT_OFF_MAX:
@@ -38,10 +44,11 @@ def _make(session: State, row: Mapping[str, Any]) -> None:
     """Under the sql_mode that it was written in."""
     user, _, host = _text(row["definer"]).rpartition("@")
     data_access = str(row["sql_data_access"]).replace("_", " ")
+    returns = f" RETURNS {_text(row['returns'])}" if row["type"] == "FUNCTION" else ""
     text = (
         f"CREATE OR REPLACE DEFINER={quote_name(user)}@{quote_name(host)} "
-        f"PROCEDURE {quote_name(row['db'])}.{quote_name(row['name'])}"
-        f"({_text(row['param_list'])}) {data_access} {'' if row['is_deterministic'] == 'YES' else 'NOT '}DETERMINISTIC "
+        f"{row['type']} {quote_name(row['db'])}.{quote_name(row['name'])}"
+        f"({_text(row['param_list'])}){returns} {data_access} {'' if row['is_deterministic'] == 'YES' else 'NOT '}DETERMINISTIC "
         f"SQL SECURITY {row['security_type']}\n{_text(row['body'])}"
     )
     mode, before = str(session.variables.values["sql_mode"]), list(session.diagnostics.context.warnings)
@@ -56,7 +63,7 @@ def _make(session: State, row: Mapping[str, Any]) -> None:
     context.warnings[:0] = before
     context.warnings_count += len(before)
     if refused:
-        context.warn("ROUTINE_NOT_TAKEN", "PROCEDURE", row["db"], row["name"], refused)
+        context.warn("ROUTINE_NOT_TAKEN", row["type"], row["db"], row["name"], refused)
 
 
 def _run(session: State, text: str) -> None:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.answer import MustMove, Stored, Ticket
 from fauna.answer.packets import PacketForms, Packets, PacketSource
 from fauna.catalog.slot_map import SlotMap
-from fauna.execute import inserting, over_shards, point_writes, writing
+from fauna.execute import inserting, over_shards, point_writes, triggered_inserting, writing
 from fauna.execute.executor import Locking, RowsMoved
 from fauna.execute.run import Counts, Run
 from fauna.plan.context import StatementContext
@@ -185,6 +185,8 @@ class EmbeddedShards:
         return shard.insert_row(change.table, rowid, change.write, values, self._user, session.must_be_current, counter)
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
+        if plans[0][0].triggered:
+            return triggered_inserting.insert(run, plans, tail)
         return inserting.insert(run, plans, tail)
 
     def change(self, run: Run, plan: ChangePlan, args: Args, step: WriteOnShards) -> Counts:

@@ -11,6 +11,7 @@ from fauna.execute.executor import RowsMoved
 from fauna.plan.query import QueryPlan
 from fauna.session import reading
 from fauna.session.binding import bind
+from fauna.session.function_calls import begin_calls, end_calls
 from fauna.sql import ast
 from fauna.sql.parse.raw_text import of_statement
 
@@ -54,8 +55,12 @@ def queried(session: State, query: ast.Query) -> tuple[list[SqlType], list[Row]]
     assert isinstance(plan, QueryPlan)
     if plan.sequences:
         session.sequences_ready(plan.sequences)
+    if plan.needs.calls:
+        begin_calls(session, plan)
     transaction = session.transactions.for_reading() if plan.tables else None
     reads = plan.reads(args, session.supply)
     rows = list(reading.read(session, transaction, plan.statement, plan.distribution, args, reads))
     session.sequences_moved()
+    if plan.needs.calls:
+        end_calls(session)
     return [column.sql_type for column in plan.columns], rows

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Final
 
 from fauna.answer import Kind, ResultColumn, Row, SqlType, varchar
@@ -22,9 +22,13 @@ from fauna.plan.parameters import ShardStatement
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import GatherAndFinish, GatherFrom, OnOneShard, ReadStep, to_read, to_write
-from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
-from fauna.session import explain_json, reading
+from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan, RowwiseUpdatePlan, UpdatePlan
+from fauna.session import analyze, explain_json, reading
+from fauna.session.access_paths import Access, Select
 from fauna.session.binding import bind_context, planned
+from fauna.session.explained_partitions import COLUMN as PARTITIONS
+from fauna.session.explained_partitions import with_partitions
+from fauna.session.information import info_context
 from fauna.session.rights import may_explain
 from fauna.session.state import State
 from fauna.sql import ast
@@ -42,6 +46,11 @@ EXPLAIN_COLUMNS: Final = (
     ResultColumn("rows", varchar(64)),
     ResultColumn("Extra", varchar(255)),
 )
+_SHARE: Final = SqlType(Kind.DOUBLE, 4, 2)
+ANALYZE_COLUMNS: Final = (
+    *EXPLAIN_COLUMNS[:9], ResultColumn("r_rows", SqlType(Kind.DOUBLE, 10, 2)), ResultColumn("filtered", _SHARE),
+    ResultColumn("r_filtered", _SHARE), EXPLAIN_COLUMNS[9],
+)  # fmt: skip
 _ACCESS: Final = re.compile(r"(?P<verb>SCAN|SEARCH) (?P<source>\S+)(?: USING (?P<how>.*))?")
 _INDEX: Final = re.compile(r"(?P<covering>COVERING )?INDEX (?P<name>\S+)(?: \((?P<tests>.*)\))?")
 # Start of a step -> select_type of what is below it.
@@ -66,36 +75,51 @@ class Step:
     detail: str
 
 
-@dataclass(slots=True)
-class _Select:
-    """One SELECT of the statement, as the rows of the answer show it."""
-
-    number: int
-    kind: str
-    rows: list[list[str | None]] = field(default_factory=list)
-    extra: list[str] = field(default_factory=list)
-
-
 def explained(steps: Sequence[Step], tables: Tables) -> list[Row]:
     """The rows of EXPLAIN."""
-    selects = [_Select(1, "PRIMARY")]
+    return [row for select in selects_of(steps, tables) for row in _rows(select)]
+
+
+def selects_of(steps: Sequence[Step], tables: Tables) -> list[Select]:
+    selects = [Select(1, "PRIMARY")]
     under = {0: selects[0]}
     derived: dict[str, int] = {}
     for step in steps:
         select = under.get(step.parent, selects[0])
         words = step.detail.split()
         if words[0] in _SELECTS:
-            select = _Select(len(selects) + 1, _SELECTS[words[0]])
+            select = Select(len(selects) + 1, _SELECTS[words[0]])
             selects.append(select)
             derived[words[-1]] = select.number
         elif words[:3] == ["USE", "TEMP", "B-TREE"]:
             select.extra.append(next((note for word, note in _TEMPORARY.items() if word in words), "Using temporary"))
+        elif looked_up := _looked_up(step.detail, tables):
+            if not select.rows and len(selects) > 1 and select is selects[-1]:
+                selects.pop()  # no query of the statement's own
+            _by_index(selects, *looked_up)
         elif access := _ACCESS.fullmatch(step.detail):
             select.rows.append(_access(access, tables, derived, joined=bool(select.rows)))
         under[step.number] = select
     if len(selects) == 1:
         selects[0].kind = "SIMPLE"
-    return [row for select in selects for row in _rows(select)]
+    return selects
+
+
+def _looked_up(detail: str, tables: Tables) -> tuple[str, Index] | None:
+    """The table's alias and its key, where a FULLTEXT or SPATIAL key is read, which is a table to the engine."""
+    words = detail.split()
+    if words[0] != "SCAN" or "VIRTUAL" not in words:
+        return None
+    found = ((alias, _index_of(table, words[1])) for alias, (table, _) in tables.items())
+    return next(((alias, index) for alias, index in found if index is not None), None)
+
+
+def _by_index(selects: Sequence[Select], alias: str, index: Index) -> None:
+    for select in selects:
+        for row in select.rows:
+            if row.alias == alias:
+                row.access = "fulltext" if index.kind == "FULLTEXT" else "range"
+                row.key, row.used = index.name, _parts(index, None)
 
 
 def noted(rows: Sequence[Row], note: str) -> list[Row]:
@@ -132,40 +156,48 @@ def analyzed(step: ReadStep, fetched: Sequence[Fetched], rows: int, started: flo
     return "\n".join(lines)
 
 
-def _rows(select: _Select) -> list[Row]:
-    rows = select.rows or [[None, None, None, "No tables used"]]
+def _rows(select: Select) -> list[Row]:
+    rows = select.rows or [Access(None, None, None, "No tables used")]
+    extras = [each.extra for each in rows]
     if select.extra:
-        notes = [note for note in (rows[0][-1], *dict.fromkeys(select.extra)) if note]
-        rows[0][-1] = "; ".join(notes)
+        extras[0] = "; ".join([note for note in (extras[0], *dict.fromkeys(select.extra)) if note])
     return [
-        (select.number, select.kind, table, access, None if access == "index" else key, key, None, None, None, extra or "")
-        for table, access, key, extra in rows
-    ]
+        (
+            select.number, select.kind, row.name, row.access, None if row.access == "index" else row.key, row.key, None, None,
+            None, extra,
+        )
+        for row, extra in zip(rows, extras, strict=True)
+    ]  # fmt: skip
 
 
-def _access(access: re.Match[str], tables: Tables, derived: Mapping[str, int], *, joined: bool) -> list[str | None]:
-    """table, type, key, Extra"""
+def _access(access: re.Match[str], tables: Tables, derived: Mapping[str, int], *, joined: bool) -> Access:
     source, how = access["source"], access["how"] or ""
     if access["source"] == "CONSTANT":
-        return [None, None, None, "No tables used"]
+        return Access(None, None, None, "No tables used")
     table, name = tables.get(source, (None, f"<derived{derived.get(source, '')}>"))
     one = "eq_ref" if joined else "const"
     if how.startswith("INTEGER PRIMARY KEY"):
-        return [name, one if "=" in how and "<" not in how and ">" not in how else "range", "PRIMARY", ""]
+        kind = one if "=" in how and "<" not in how and ">" not in how else "range"
+        return Access(name, kind, "PRIMARY", "", source, table, _parts(table.primary_key if table else None, 1))
     used = _INDEX.match(how)
     if used is None:
-        return [name, "ALL", None, ""]
+        return Access(name, "ALL", None, "", source, table)
     index = _index_of(table, used["name"])
     extra = "Using index" if used["covering"] else ""
     if access["verb"] == "SCAN":
-        return [name, "index", index.name if index else None, extra]
+        return Access(name, "index", index.name if index else None, extra, source, table, _parts(index, None))
     tests = used["tests"] or ""
     if "<" in tests or ">" in tests:
         kind = "range"
     else:
         whole = index is not None and index.unique and tests.count("=?") == len(index.parts)
         kind = one if whole else "ref"
-    return [name, kind, index.name if index else None, extra]
+    searched = _parts(index, len(tests.split(" AND ")))
+    return Access(name, kind, index.name if index else None, extra, source, table, searched)
+
+
+def _parts(index: Index | None, count: int | None) -> tuple[str, ...]:
+    return tuple([part.column for part in index.parts[:count]]) if index is not None else ()
 
 
 def _index_of(table: Table | None, physical: str) -> Index | None:
@@ -174,20 +206,26 @@ def _index_of(table: Table | None, physical: str) -> Index | None:
 
 def explain(session: State, statement: ast.Explain) -> Result:
     """The engine's own plan in EXPLAIN's columns."""
-    if statement.format not in ("", "TRADITIONAL", "JSON") or (statement.format == "JSON" and statement.analyze):
+    if statement.format not in ("", "TRADITIONAL", "JSON"):
         raise unsupported(f"{'ANALYZE' if statement.analyze else 'EXPLAIN'} FORMAT={statement.format}")
     context = bind_context(session, SlotTypes())
+    context.measured = statement.analyze and statement.format != ""
     plan = planned(session, context, statement.statement)
     may_explain(session, plan.needs)
     if not isinstance(plan, QueryPlan) or plan.tables:
         session.transactions.must_open_tables()
-    if statement.analyze:
+    if statement.analyze and not statement.format:
         return _explain_analyze(session, plan)
+    times = analyze.run(session, plan) if statement.analyze else None
     if isinstance(plan, InsertPlan) and plan.selected is None:
-        return _told(session, statement, [insert_row(plan.table)])
+        if statement.format == "JSON":
+            return _text(session, explain_json.inserted(plan.table, times), analyzed=statement.analyze)
+        return _told(session, statement, [insert_row(plan.table)], context.tables)
     reads = plan.selected if isinstance(plan, InsertPlan) else plan
     source = getattr(reads, "statement", None) or getattr(reads, "select", None)
     distribution: Distribution | None = getattr(reads, "distribution", None)
+    if statement.format == "JSON" or times is not None:
+        return _in_detail(session, plan, context.tables, source, distribution, times, in_json=statement.format == "JSON")
     shards = session.scope.slots.shards
     step = to_read(distribution, (), session.supply, shards)
     if isinstance(step, GatherAndFinish):
@@ -203,17 +241,48 @@ def explain(session: State, statement: ast.Explain) -> Result:
             rows = noted(rows, _where((step.shard,)))
         elif isinstance(plan, (UpdatePlan, DeletePlan)) and plan.spread:
             rows = noted(rows, _where(to_write(plan, (), session.supply, shards).shards))
-    return _told(session, statement, rows)
+    return _told(session, statement, rows, context.tables)
 
 
-def _told(session: State, statement: ast.Explain, rows: Sequence[Row]) -> Result:
-    if statement.format == "JSON":
-        return _text(session, explain_json.document(rows))
+def _told(session: State, statement: ast.Explain, rows: Sequence[Row], tables: Tables) -> Result:
+    if statement.partitions:
+        rows = with_partitions(session, statement.statement, rows, tables.values())
+        columns = (*EXPLAIN_COLUMNS[:3], PARTITIONS, *EXPLAIN_COLUMNS[3:])
+        return Result(columns, iter(rows), status=session.status, ready=True)
     return Result(EXPLAIN_COLUMNS, iter(rows), status=session.status, ready=True)
 
 
-def _text(session: State, text: str) -> Result:
-    return Result((ResultColumn("EXPLAIN", SqlType(Kind.LONGTEXT)),), iter([(text,)]), status=session.status, ready=True)
+def _in_detail(
+    session: State, plan: Plan, tables: Tables, source: ShardStatement | None, distribution: Distribution | None,
+    times: analyze.Measured | None, *, in_json: bool,
+) -> Result:  # fmt: skip
+    """EXPLAIN FORMAT=JSON, and ANALYZE: how many rows there are, how many were read, and how long it took."""
+    step = to_read(distribution, (), session.supply, session.scope.slots.shards)
+    if isinstance(step, GatherAndFinish):
+        gathers: list[tuple[ShardStatement | None, int]] = [(each.gather.statement, each.shards[0]) for each in step.gathers]
+    else:
+        gathers = [(source, step.shard)]
+    selects = [select for text, shard in gathers for select in selects_of(_steps(session, text, shard), tables)]
+    for number, select in enumerate(selects, 1):
+        select.number = number
+    sizes = info_context(session).statistics
+    verb = "update" if isinstance(plan, (UpdatePlan, RowwiseUpdatePlan)) else "delete"
+    changes = verb if isinstance(plan, (UpdatePlan, RowwiseUpdatePlan, DeletePlan, RowwiseDeletePlan)) else ""
+    if in_json:
+        text = explain_json.document(selects, lambda table: sizes(table).rows, times, changes)
+        return _text(session, text, analyzed=times is not None)
+    assert times is not None
+    rows = [
+        (*row[:8], str(read.estimate), read.read, 100.0, read.left, row[9])
+        for select in selects
+        for row, read in zip(_rows(select), explain_json.rows_read(select, lambda table: sizes(table).rows, times), strict=True)
+    ]
+    return Result(ANALYZE_COLUMNS, iter(rows), status=session.status, ready=True)
+
+
+def _text(session: State, text: str, *, analyzed: bool = False) -> Result:
+    name = "ANALYZE" if analyzed else "EXPLAIN"
+    return Result((ResultColumn(name, SqlType(Kind.LONGTEXT)),), iter([(text,)]), status=session.status, ready=True)
 
 
 def _steps(session: State, source: ShardStatement | None, shard: int) -> list[Step]:

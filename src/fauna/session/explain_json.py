@@ -1,35 +1,162 @@
-"""EXPLAIN FORMAT=JSON: the rows of EXPLAIN as the document that MariaDB makes of them, without its estimates."""
+"""EXPLAIN FORMAT=JSON and ANALYZE FORMAT=JSON: a plan as the document that MariaDB makes of one.
+
+What the engine does not tell is left out: how much of a table a condition is expected to leave, and what a key is compared with.
+"""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
-from itertools import groupby
-from typing import Any
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from fauna.answer import Row
+from fauna.answer import BYTES, CHARS, FLOATS, INT_BYTES, Kind
+from fauna.catalog.charsets import charset_of
+from fauna.catalog.schema import Column, Table
+from fauna.plan.context import LEFT, READ
+from fauna.session.access_paths import Access, Select
+
+if TYPE_CHECKING:
+    from fauna.session.analyze import Measured
+
+Rows = Callable[[Table], int]
+_ONE_ROW: Final = frozenset({"const", "eq_ref"})
+_WHOLE: Final = frozenset({"ALL", "index"})
+_MEMBERS: Final = frozenset({"UNION", "EXCEPT", "INTERSECT"})
 
 
-def document(rows: Sequence[Row]) -> str:
-    """Each SELECT is a block; all others are below the first."""
-    first, *others = [_block(list(block)) for _, block in groupby(rows, key=lambda row: row[0])]
+class RowsRead(NamedTuple):
+    """estimate   how many rows are expected; None: the engine does not say
+    loops      how often the table was looked into
+    read       rows read each time
+    left       of a hundred of them, how many the conditions left
+    """
+
+    estimate: int | None
+    loops: int | None = None
+    read: float | None = None
+    left: float | None = None
+
+
+def document(selects: Sequence[Select], rows: Rows, times: Measured | None, changes: str) -> str:
+    """changes: 'update' or 'delete', for a statement that does so."""
+    if changes:
+        found = _changed(selects[0], rows, times, changes)
+    else:
+        found = _queries(selects, rows, times)
+    return json.dumps({"query_block": found}, indent=2)
+
+
+def inserted(table: Table, times: Measured | None) -> str:
+    block: dict[str, Any] = {"select_id": 1}
+    if times is not None:
+        block["r_total_time_ms"] = times.total_ms
+    return json.dumps({"query_block": block | {"table": {"table_name": table.name}}}, indent=2)
+
+
+def rows_read(select: Select, rows: Rows, times: Measured | None) -> list[RowsRead]:
+    """Of each table of a SELECT, in the order in which they are joined."""
+    found, loops = [], 1
+    accesses: list[Access | None] = [*select.rows] or [None]
+    for access in accesses:
+        estimate = _estimate(access, rows)
+        if times is None or access is None or (READ, access.alias) not in times.counted:
+            changed = times.changed if times is not None else None
+            found.append(RowsRead(estimate) if changed is None else RowsRead(estimate, None, float(changed), 100.0))
+            continue
+        read, left = times.counted[READ, access.alias], times.counted.get((LEFT, access.alias), 0)
+        found.append(RowsRead(estimate, loops, read / loops if loops else 0.0, left * 100 / read if read else 100.0))
+        loops = left
+    return found
+
+
+def _estimate(access: Access | None, rows: Rows) -> int | None:
+    if access is None or access.table is None:
+        return None
+    return 1 if access.access in _ONE_ROW else rows(access.table) if access.access in _WHOLE else None
+
+
+# ── blocks ──
+
+
+def _queries(selects: Sequence[Select], rows: Rows, times: Measured | None) -> dict[str, Any]:
+    members = [select for select in selects if select.kind in _MEMBERS]
+    blocks = {select.number: _block(select, rows, times) for select in selects}
+    below = {f"<derived{select.number}>": blocks[select.number] for select in selects if select.kind == "DERIVED"}
+    for select in selects:
+        for place in blocks[select.number].get("nested_loop", ()):
+            derived = below.get(place["table"]["table_name"])
+            if derived is not None:
+                place["table"]["materialized"] = {"query_block": derived}
+    first = blocks[selects[0].number]
+    if members:
+        told = [blocks[each.number] | {"operation": each.kind} for each in members]
+        own = [first] if selects[0].rows else []
+        names = ",".join(str(block["select_id"]) for block in [*own, *told])
+        specified = [{"query_block": block} for block in [*own, *told]]
+        first = {"union_result": {"table_name": f"<union{names}>", "access_type": "ALL", "query_specifications": specified}}
+    others = [select for select in selects[1:] if select.kind not in _MEMBERS and select.kind != "DERIVED"]
     if others:
-        first["subqueries"] = [{"query_block": each} for each in others]
-    return json.dumps({"query_block": first}, indent=2)
+        first["subqueries"] = [{"query_block": blocks[select.number]} for select in others]
+    if times is not None:
+        first = {"r_total_time_ms": times.total_ms, **first} if members else _timed(first, times)
+    return first
 
 
-def _block(rows: Sequence[Row]) -> dict[str, Any]:
-    return {"select_id": rows[0][0], "nested_loop": [{"table": _table(row)} for row in rows]}
+def _timed(block: dict[str, Any], times: Measured) -> dict[str, Any]:
+    number = block.pop("select_id")
+    return {"select_id": number, "r_loops": 1, "r_total_time_ms": times.total_ms, **block}
 
 
-def _table(row: Row) -> dict[str, Any]:
-    _, _, name, access, possible, key, _, _, _, extra = row
+def _block(select: Select, rows: Rows, times: Measured | None) -> dict[str, Any]:
+    block: dict[str, Any] = {"select_id": select.number}
+    if not select.rows or select.rows[0].name is None:
+        return block | {"table": {"message": "No tables used"}}
+    read = rows_read(select, rows, times)
+    block["nested_loop"] = [{"table": _table(access, each)} for access, each in zip(select.rows, read, strict=True)]
+    for extra in dict.fromkeys(select.extra):
+        block["filesort" if extra == "Using filesort" else "temporary_table"] = {"select_id": select.number}
+    return block
+
+
+def _changed(select: Select, rows: Rows, times: Measured | None, changes: str) -> dict[str, Any]:
+    block: dict[str, Any] = {"select_id": select.number}
+    if times is not None:
+        block["r_total_time_ms"] = times.total_ms
+    access, read = select.rows[0] if select.rows else None, rows_read(select, rows, times)[0]
+    return block | {"table": {changes: 1} | (_table(access, read) if access is not None else {})}
+
+
+def _table(access: Access, read: RowsRead) -> dict[str, Any]:
+    key = access.key
     told = {
-        "table_name": name,
-        "access_type": access,
-        "possible_keys": [possible] if possible else None,
+        "table_name": access.name,
+        "access_type": access.access,
+        "possible_keys": [key] if key is not None and access.access != "index" else None,
         "key": key,
-        "using_index": True if extra == "Using index" else None,
-        "message": extra if extra != "Using index" else None,
+        "key_length": str(_key_length(access)) if access.used else None,
+        "used_key_parts": list(access.used) or None,
+        "r_loops": read.loops,
+        "rows": read.estimate,
+        "r_rows": read.read,
+        "r_filtered": read.left,
+        "using_index": True if access.extra == "Using index" else None,
     }
-    return {each: value for each, value in told.items() if value}
+    return {name: value for name, value in told.items() if value is not None}
+
+
+def _key_length(access: Access) -> int:
+    """Bytes that MySQL says of the parts of a key."""
+    if access.table is None:
+        return 0
+    return sum([_part_length(column) for name in access.used if (column := access.table.column(name)) is not None])
+
+
+def _part_length(column: Column) -> int:
+    sql_type, null = column.sql_type, 1 if column.nullable else 0
+    if sql_type.kind in CHARS or sql_type.kind in BYTES:
+        width = charset_of(sql_type.collation).maxlen if sql_type.kind in CHARS else 1
+        fixed = sql_type.kind in (Kind.CHAR, Kind.BINARY)
+        return min(sql_type.length * width, 3072) + (0 if fixed else 2) + null
+    if sql_type.kind in INT_BYTES:
+        return INT_BYTES[sql_type.kind] + null
+    return (4 if sql_type.kind in FLOATS else 8) + null

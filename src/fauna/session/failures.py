@@ -27,11 +27,14 @@ _NEAR: Final = re.compile(r"(?<= near ').*(?=' at line \d+\Z)", re.S)
 
 
 def failed(
-    session: State, problem: BaseException, args: Callable[[], Sequence[Stored]] = tuple, types: Sequence[SqlType] = ()
-) -> BaseException:
-    """What the client is told, after undoing the statement; args: of the statement, for errors that quote it."""
+    session: State, problem: BaseException, args: Callable[[], Sequence[Stored]] = tuple, types: Sequence[SqlType] = (), *,
+    undoes: bool = True,
+) -> BaseException:  # fmt: skip
+    """What the client is told, after undoing the statement; args: of the statement, for errors that quote it.
+    undoes: else it is a part of another one, which may go on."""
     explicit = session.transactions.explicit
-    session.transactions.statement_failed(problem)
+    if undoes:
+        session.transactions.statement_failed(problem)
     session.hashes.forget()
     if isinstance(problem, EngineError):
         found = explain_violation(session.catalog, problem.text)

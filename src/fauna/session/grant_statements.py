@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
+from typing import Literal as OneOf
 
 from fauna.access import granting
 from fauna.access.granting import SERVER, Granted, Level
@@ -213,7 +214,8 @@ def _existing(session: State, level: Level, privileges: Granted) -> Granted:
     """With columns as the catalog writes them; the error for a table, column or routine that does not exist."""
     if level.routine:
         is_ours = level.database == system_procedures.SCHEMA and level.table in system_procedures.NAMES
-        found = level.routine == "PROCEDURE" and session.catalog.procedure(level.database, level.table) is not None
+        kind: OneOf["PROCEDURE", "FUNCTION"] = "FUNCTION" if level.routine == "FUNCTION" else "PROCEDURE"
+        found = session.catalog.routine(kind, level.database, level.table) is not None
         if not (is_ours or found):
             raise error("SP_DOES_NOT_EXIST", "FUNCTION or PROCEDURE", level.table)
         return privileges

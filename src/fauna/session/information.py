@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import time
+from collections import Counter
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
@@ -14,6 +15,7 @@ import apsw
 from fauna.access.privileges import Need
 from fauna.access.sight import seen_by
 from fauna.answer import MustMove, Row, Stored
+from fauna.catalog.partitions import number as partition_number
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table
 from fauna.catalog.secret_names import secret_names
@@ -23,9 +25,12 @@ from fauna.execute.table_sizes import Read, size_of
 from fauna.follow import status as follower_status
 from fauna.session import show_policies
 from fauna.session.accounts_named import lacks
+from fauna.session.ddl.table_expressions import compile_expression, parse_expression
 from fauna.session.node import Node
+from fauna.session.open_transactions import open_transactions, with_waits
 from fauna.session.row_sight import is_held
 from fauna.session.state import State
+from fauna.session.tally import shown
 from fauna.session.variables import SERVER_VERSION
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import Shard
@@ -52,15 +57,19 @@ def info_context(session: State) -> InfoContext:
         lambda: session.now()[:19],
         SERVER_VERSION,
         next_auto_increment=partial(_next_auto_increment, session),
+        user_variables=lambda: [(name, *kept) for name, kept in session.variables.user_defined.items()],
         names_of=node.names.of,
         rights=session.security.rights,
         is_hidden=lambda name: session.storage.catalog.database(name) is not None,
+        last_executed=node.event_runs.last_executed,
+        transactions=partial(open_transactions, session),
+        partition_rows=partial(_partition_rows, session),
     )
 
 
 def _processes(session: State) -> list[Process]:
     """Those of others are for who has PROCESS."""
-    found = session.node.sessions.processes(secret_names(session.storage.catalog))
+    found = with_waits(session, session.node.sessions.processes(secret_names(session.storage.catalog)))
     if not lacks(session, Need("PROCESS")):
         return found
     return [process for process in found if process.user == session.client.user]
@@ -155,6 +164,19 @@ class _Statistics:
         return TableStatistics(size.rows, size.data_bytes, size.index_bytes)
 
 
+def _partition_rows(session: State, table: Table) -> dict[int, int]:
+    if table.partitioning is None or is_held(session, table):
+        return {}
+    if session.statement.inline:
+        raise MustMove
+    number, _ = compile_expression(session, table, parse_expression(partition_number(table.partitioning)))
+    counted: Counter[int] = Counter()
+    for read in _readers_of(session, table):
+        for at, rows in read(f"SELECT {number}, count(*) FROM {table.physical} GROUP BY 1", ()):
+            counted[int(at)] += int(rows)
+    return dict(counted)
+
+
 def _next_auto_increment(session: State, table: Table) -> int:
     following = session.node.numbers.auto_increments.peek(table) or 0
     if following:
@@ -187,16 +209,23 @@ def _status(session: State, scope: str) -> list[tuple[str, str]]:
     node, sessions = session.node, session.node.sessions
     counters = sessions.counters
     received, sent = counters.traffic()
+    tallies = [session.tally] if scope == "SESSION" else sessions.tallies()
     return [
+        *shown(tallies),
+        ("Aborted_clients", str(counters.aborted_clients)),
         ("Aborted_connects", str(counters.aborted_connects)),
         ("Bytes_received", str(received)),
         ("Bytes_sent", str(sent)),
         ("Connections", str(counters.connections)),
         ("Max_used_connections", str(counters.connections_max)),
         ("Prepared_stmt_count", str(node.sessions.prepared_count.count)),
+        ("Queries", str(counters.questions)),
         ("Questions", str(counters.questions)),
         ("Ssl_cipher", session.client.tls_cipher),
         ("Ssl_version", session.client.tls_version),
+        # A client is served by the event loop: no thread is made for it, and so none is kept for the next one.
+        ("Threads_cached", "0"),
+        ("Threads_created", "0"),
         ("Threads_connected", str(len(sessions))),
         ("Threads_running", str(sessions.running)),
         ("Uptime", str(int(time.monotonic() - node.sessions.started))),

@@ -153,9 +153,11 @@ class _Load:
             plan, front = self._plain(plan)
             rows = self._rows(pieces, context, front)
             with session.hashes.at_once():
-                counts = session.executor.insert(run_plans.run_of(session, transaction, context), [(plan, rows)], ())
+                run, file = run_plans.run_of(session, transaction, context), [(plan, rows)]
+                counts = run_plans.written(session, plan, run, lambda run: session.executor.insert(run, file, ()))
             if counts.generated_id:
                 session.diagnostics.last_insert_id = counts.generated_id
+            session.tally["Innodb_rows_inserted"] += counts.records - (0 if replacing else counts.duplicates)
             counts.insert_id = 0
             deleted, skipped = (counts.duplicates, 0) if replacing else (0, counts.duplicates)
             info = f"Records: {counts.records}  Deleted: {deleted}  Skipped: {skipped}  Warnings: {context.warnings_count}"

@@ -82,6 +82,7 @@ def _insert(session: State, kept: KeyedWrite, rowid: int, row: Sequence[Stored],
         return None  # the usual way meets the same, and says it
     if durable is not None:
         session.diagnostics.row_count = 1
+        session.tally.changed("INSERT", 1)
         session.transactions.stood_alone_writing()
     return durable
 
@@ -110,7 +111,9 @@ def _numbers(session: State) -> AutoIncrement:
 def _is_alone(session: State) -> bool:
     """Whether the statement is a transaction, and nothing else is committed with it."""
     transactions, statement = session.transactions, session.statement
-    if transactions.explicit or transactions.current is not None or transactions.is_xa or transactions.next.is_read_only:
+    if transactions.explicit or transactions.current is not None or transactions.is_xa or transactions.within:
+        return False
+    if transactions.next.is_read_only:
         return False
     if session.storage.read_only or session.hashes.used or session.sequences.moved or transactions.besides.lines:
         return False

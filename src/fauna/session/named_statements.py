@@ -38,7 +38,11 @@ def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmedia
         else:
             prepared = session.named.must_named(statement.name, "EXECUTE")
         arguments = _arguments(session, prepared, statement.using)
-    return session.run_prepared(prepared, arguments, inline=session.statement.inline)
+    session.calls.using = statement.using
+    try:
+        return session.run_prepared(prepared, arguments, inline=session.statement.inline)
+    finally:
+        session.calls.using = None
 
 
 def _arguments(session: State, prepared: PreparedStatement, using: Sequence[ast.Expr]) -> Params:

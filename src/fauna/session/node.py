@@ -31,10 +31,12 @@ from fauna.execute.over_shards import Means
 from fauna.follow.inbox import followed, is_follower
 from fauna.link.address import Address
 from fauna.plan.context import current
+from fauna.plan.program_functions import ProgramFunctions
 from fauna.resharding.mover import Mover
 from fauna.session.audit.trail import Trail
 from fauna.session.chain_services import ChainServices
 from fauna.session.current_names import CurrentNames
+from fauna.session.event_runs import EventRuns
 from fauna.session.numbers import Numbers
 from fauna.session.plan_cache import PlanCache
 from fauna.session.sessions import Sessions
@@ -62,6 +64,7 @@ class Node:
 
     secrets   what encrypts and decrypts the values of ENCRYPTED columns
     storage   the shards, the catalog, and transactions
+    functions  of the program that embeds the database
     chain     None in a database without one, as is `past`
     follower  None, unless it follows another server
     """
@@ -114,6 +117,8 @@ class Node:
             directory.path, storage.database, lambda: [shard.chain.for_proofs() for shard in storage.shards if settings.chain]
         )
         self.sessions = Sessions()
+        self.event_runs = EventRuns()
+        self.functions = ProgramFunctions()
         self.audit: Trail = Trail(storage, settings.audit_retention, self.sessions.ask_rights)
         self.accounts.published = self.sessions.ask_rights
         self.verifier = Verifier(directory.path)
@@ -175,6 +180,7 @@ class Node:
         """Roll back what is open, sync, and let go of the directory.  Idempotent."""
         if self.sessions.closing:
             return
+        self.event_runs.close()
         self.sessions.closing = True
         self.storage.growth.close()
         if self.follower is not None:

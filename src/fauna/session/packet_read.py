@@ -94,6 +94,7 @@ def answer(session: State, read: PacketRead, packet: bytes) -> Packets | None:
         statement.runs = False
     if packets is None:
         return None
+    session.tally["Com_select"] += 1
     diagnostics = session.diagnostics
     diagnostics.row_count = -1
     diagnostics.found_rows = packets.count

@@ -78,6 +78,8 @@ def _point_of(plan: Plan | None) -> PointWrite | None:
     """How it writes one row, if that is all there is to it."""
     if not isinstance(plan, (InsertPlan, UpdatePlan, DeletePlan)):
         return None
+    if plan.needs.calls:
+        return None
     if plan.sequences or plan.needs.hashes or isinstance(plan, (InsertPlan, UpdatePlan)) and (plan.notes or plan.ignore):
         return None
     return plan.point if plan.point is not None and plan.point.shard_of is None else None
@@ -161,6 +163,7 @@ def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
     if outcome == LEFT:
         return None
     counts = _counts(session, kept, outcome, rowid)
+    session.tally.changed(kept.change.op, counts.changed if kept.updates else counts.affected)
     session.diagnostics.row_count = counts.affected
     return counts
 

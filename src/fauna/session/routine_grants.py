@@ -1,5 +1,5 @@
-"""What CREATE PROCEDURE and DROP PROCEDURE do to the accounts, as MariaDB's automatic_sp_privileges has it: who makes one may
-call, change and drop it, and with a procedure goes what was granted on it."""
+"""What making and dropping a routine does to the accounts, as MariaDB's automatic_sp_privileges has it: who makes one may
+call, change and drop it, and with a routine goes what was granted on it."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 _GIVEN: Final = ("EXECUTE", "ALTER ROUTINE")
 
 
-def procedure_made(session: State, name: ast.TableName) -> None:
-    level, rights = _level(session, name), session.security.rights
+def routine_made(session: State, statement: ast.CreateProcedure) -> None:
+    level, rights = _level(session, statement), session.security.rights
     needs = [Need(privilege, level.database, level.table, None, level.routine) for privilege in _GIVEN]
     if rights is None or rights.first_lacking(needs) is None:
         return
@@ -32,8 +32,8 @@ def procedure_made(session: State, name: ast.TableName) -> None:
     _change(session, changed)
 
 
-def procedure_dropped(session: State, name: ast.TableName) -> None:
-    level = _level(session, name)
+def routine_dropped(session: State, statement: ast.DropProcedure) -> None:
+    level = _level(session, statement)
 
     def changed(roster: Roster) -> Roster:
         for holder in _holders(roster, level):
@@ -52,8 +52,9 @@ def _holders(roster: Roster, level: Level) -> list[Name]:
     return [name for name in names if (document := roster.document(name)) is not None and held(document.grants, level)]
 
 
-def _level(session: State, name: ast.TableName) -> Level:
-    return Level(name.schema or session.database or "", name.name.lower(), "PROCEDURE")
+def _level(session: State, statement: ast.CreateProcedure | ast.DropProcedure) -> Level:
+    name = statement.procedure
+    return Level(name.schema or session.database or "", name.name.lower(), statement.kind)
 
 
 def _change(session: State, changed: Callable[[Roster], Roster]) -> None:

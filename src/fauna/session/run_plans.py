@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
 from itertools import islice
@@ -23,13 +23,15 @@ from fauna.plan.parameters import ShardStatement
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan, ShortSort
 from fauna.plan.steps import ON_FIRST, OnOneShard, ReadStep, WriteOnShards, to_read, to_write
-from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
+from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseDeletePlan, RowwisePlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.session import reading, system_time
 from fauna.session.audit import noted
 from fauna.session.ddl.table_expressions import compile_expression, parse_expression
+from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.lone_insert import insert_alone
 from fauna.session.packet_rows import PacketRows
 from fauna.session.rights import must_hold_all
+from fauna.session.triggers import Firing, done_once
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
 from fauna.shard.shard import MatchCheck, Rows, Transaction
 from fauna.sql.bind.expression_text import with_arguments
@@ -40,6 +42,8 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 BATCH_ROWS: Final = 512
+LOCKED_ROWS_MAX: Final = 10_000
+"""Who locks more on several shards at once locks all that is read."""
 FIRST: Final = (SINGLE_SHARD,)
 Args = Sequence[Stored]
 
@@ -47,7 +51,9 @@ Args = Sequence[Stored]
 def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None) -> Result:
     """Run `plan` once.  forms: the answer of a query may be given in packets."""
     if isinstance(plan, QueryPlan):
-        return query(session, plan, args, forms) if not plan.needs.hashes else _with_known_hashes(session, plan, args)
+        result = query(session, plan, args, forms) if not plan.needs.hashes else _with_known_hashes(session, plan, args)
+        session.tally["Com_select"] += 1
+        return result
     if isinstance(plan, InsertPlan):
         return insert(session, [(plan, (args,))])
     return change(session, plan, args)
@@ -63,6 +69,8 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
         must_hold_all(session, plan.needs)
     if plan.locking:
         session.must_be_writable()  # it would keep blocks from being applied
+    if plan.needs.calls:
+        begin_calls(session, plan)
     context = session.new_context(storing=False)
     for condition, *parts in plan.notes:
         context.warn(condition, *parts)
@@ -100,7 +108,7 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
         session.diagnostics.found_rows = _counted_rows(session, transaction, plan, args)
     if plan.into:
         return _into(session, plan, rows)
-    if plan.sequences or plan.locking and not session.transactions.explicit:
+    if plan.sequences or plan.needs.calls or plan.locking and not session.transactions.explicit:
         return _all_at_once(session, plan, rows, context)
     return _result(session, plan, rows, context, args, sort)
 
@@ -153,7 +161,7 @@ def _in_transaction(
             transaction.lock_wait_timeout_s = 0.0
         elif plan.locking.isdigit():
             transaction.lock_wait_timeout_s = float(plan.locking)
-        match = _match(session, transaction, plan, args) if plan.match is not None else None
+        match = _match(session, transaction, plan, args) if plan.match else None
         locking = Locking(match, plan.shared, inline)
         return session.executor.lock_and_read(transaction, step, statement, args, reads, locking)
     except EngineError as problem:
@@ -162,18 +170,28 @@ def _in_transaction(
         raise problem.sql_error() from None
 
 
-def _match(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> MatchCheck:
-    """The rows that a locking read aims at."""
-    assert plan.match is not None
-    params = plan.match.params.build(args, session.supply)
-    match = MatchCheck(plan.match.sql, params, plan.match_table, plan.locking == "SKIP LOCKED")
+def _match(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> MatchCheck | None:
+    """The rows that a locking read aims at; None: they are too many to tell apart."""
+    skips = plan.locking == "SKIP LOCKED"
     if plan.match_distribution is None:
-        return match
+        found = [(each.find, each.find.params.build(args, session.supply), each.table) for each in plan.match]
+        return _together([MatchCheck(find.sql, params, table, skips) for find, params, table in found])
     # Each shard by itself would lock as many rows as all of them together may: first see which they are.
-    looking = Locking(replace(match, looks=True), plan.shared, session.statement.inline)
-    rows = reading.lock_and_read(session, transaction, plan.match, plan.match_distribution, args, (), looking)
+    looking = _together([MatchCheck("", (), each.table, skips, looks=True) for each in plan.match])
+    locking = Locking(looking, plan.shared, session.statement.inline)
+    rows = reading.lock_and_read(session, transaction, plan.match[0].find, plan.match_distribution, args, (), locking)
     with closing(rows):
-        return replace(match, chosen=frozenset([int(row[0]) for row in rows]))  # type: ignore[arg-type]
+        numbers = [row[: len(plan.match)] for row in islice(rows, LOCKED_ROWS_MAX + 1)]
+    if len(numbers) > LOCKED_ROWS_MAX:
+        return None
+    return _together([
+        MatchCheck("", (), each.table, skips, frozenset([int(row[at]) for row in numbers if row[at] is not None]))  # type: ignore[arg-type]
+        for at, each in enumerate(plan.match)
+    ])  # fmt: skip
+
+
+def _together(checks: Sequence[MatchCheck]) -> MatchCheck:
+    return replace(checks[0], also=tuple(checks[1:])) if len(checks) > 1 else checks[0]
 
 
 def _counted_rows(session: State, transaction: Transaction | None, plan: QueryPlan, args: Args) -> int:
@@ -276,7 +294,7 @@ def _into(session: State, plan: QueryPlan, rows: Rows) -> Result:
         raise error("TOO_MANY_ROWS")
     if len(plan.into) != len(plan.columns):
         raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
-    durable = session.transactions.end_statement() if plan.locking else None
+    durable = session.transactions.end_statement() if plan.locking or plan.needs.calls else None
     if listed:
         for name, column, value in zip(plan.into, plan.columns, listed[0], strict=False):
             session.variables.user_defined[name.lower()] = kept(column.sql_type, value)
@@ -318,11 +336,16 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
             must_hold_all(session, each.needs)
     if session.statement.inline and plan.selected is not None:
         raise MustMove
+    if session.transactions.within:
+        must_not_be_used(session, plan)
+    if plan.needs.calls:
+        begin_calls(session, plan)
     listed = plan.selected is not None or len(plans) > 1 or len(plan.rows) > 1
     many = listed or not isinstance(first, (list, tuple)) or len(first) > 1
     tail = first[0] if isinstance(first, (list, tuple)) else ()
-    done = insert_alone(session, plan, tail) if not many else None
+    done = insert_alone(session, plan, tail) if not many and not plan.needs.calls else None
     if done is not None:
+        session.tally.changed("INSERT", 1)
         return done
     transaction = writable(session)
     named = not many and plan.point is not None and session.transactions.explicit
@@ -341,16 +364,31 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     if counts is None:
         if named:
             _lock(session, transaction, plan, ())
-        counts = session.executor.insert(run_of(session, transaction, context), plans, tail)
+        run = run_of(session, transaction, context)
+        counts = written(session, plan, run, lambda run: session.executor.insert(run, plans, tail))
     if counts.generated_id:
         session.diagnostics.last_insert_id = counts.generated_id
     if context.insert_id is not None:
         session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
+    session.tally.inserted(plan, counts)
     session.variables.values["insert_id"] = 0
     info = ""
     if many:
         info = f"Records: {counts.records}  Duplicates: {counts.duplicates}  Warnings: {context.warnings_count}"
     return finished(session, counts, info, plan.returning)
+
+
+def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]) -> Counts:
+    """What `write` comes to, which writes rows of the plan; they meet the triggers that there are."""
+    if isinstance(plan, InsertPlan):
+        triggered = plan.triggered
+    else:
+        triggered = isinstance(plan, RowwisePlan) and any(target.triggered for target in plan.targets)
+    if not triggered:
+        return write(run)
+    begin_calls(session, plan)
+    with done_once(session):
+        return write(replace(run, fire=Firing(session)))
 
 
 def change(session: State, plan: ChangePlan, args: Args) -> Result:
@@ -359,6 +397,10 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
         noted.planned(session, plan)
     if plan.needs.held_by is not session.security.rights:
         must_hold_all(session, plan.needs)
+    if session.transactions.within:
+        must_not_be_used(session, plan)
+    if plan.needs.calls:
+        begin_calls(session, plan)
     transaction = writable(session)
     named = session.transactions.explicit and isinstance(plan, (UpdatePlan, DeletePlan)) and plan.point is not None
     step = None if named else _lock(session, transaction, plan, args)
@@ -376,9 +418,11 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
     counts = session.executor.write_row(transaction, context, plan, args) if step is None else None
     if counts is None:
         step = step or _lock(session, transaction, plan, args)
-        counts = session.executor.change(run_of(session, transaction, context), plan, args, step)
+        run, on_shards = run_of(session, transaction, context), step
+        counts = written(session, plan, run, lambda run: session.executor.change(run, plan, args, on_shards))
+    session.tally.changed("UPDATE" if updates else "DELETE", counts.changed if updates else counts.affected)
     if not updates:
-        return finished(session, counts, "", plan.returning if isinstance(plan, DeletePlan) else None)
+        return finished(session, counts, "", plan.returning if isinstance(plan, (DeletePlan, RowwiseDeletePlan)) else None)
     info = f"Rows matched: {counts.matched}  Changed: {counts.changed}  Warnings: {context.warnings_count}"
     if context.insert_id is not None:
         session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
@@ -399,7 +443,9 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
         session.scope.slots.shards,
         session.node.numbers.row_ids,
         lambda statement, distribution, args, reads, lock: (
-            reading.lock_and_read(session, transaction, statement, distribution, args, reads, LOCKED)
+            reading.lock_and_read(
+                session, transaction, statement, distribution, args, reads, LOCKED if lock is True else Locking(lock)
+            )
             if lock
             else reading.read(session, transaction, statement, distribution, args, reads)
         ),

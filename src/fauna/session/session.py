@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from fauna.access.hashes import HashesWanted
 from fauna.access.privileges import Need
@@ -39,9 +39,10 @@ from fauna.session.packet_write import packet_write, write
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
 from fauna.session.rights import must_hold
+from fauna.session.routines import functions
 from fauna.session.secrets import may_decrypt
 from fauna.session.sequences import NoValuesLeft
-from fauna.session.state import State
+from fauna.session.state import Found, State
 from fauna.session.state_changes import StateChanges, state_changes
 from fauna.session.statement import Params, Statement
 from fauna.session.supplies import supplied
@@ -244,7 +245,10 @@ class Session(State):
         types = tuple([sql_type for sql_type, _ in params])
         return self.guarded(lambda: run_plans.run(self, bind(self, statement, types, args), args))
 
-    def guarded(self, attempt: Callable[[], Result]) -> Result:
+    def stored_function(self, schema: str, name: str, text: str, types: str, values: tuple[Any, ...]) -> Stored:
+        return functions.value_of(self, schema, name, text, types, values)
+
+    def guarded(self, attempt: Callable[[], Found]) -> Found:
         """Plan and run; anew when the schema moved under it, a DECIMAL did not fit 64 bits, or a sequence ran short."""
         statement = self.statement
         for wanted in range(REPLANS_MAX):
@@ -280,7 +284,7 @@ class Session(State):
                 self.transactions.statement_failed()
                 raise awaited(self) from None
             except SystemTableWritten as written:
-                return dumped_system_tables.write(self, written)
+                return cast(Found, dumped_system_tables.write(self, written))
             except NoValuesLeft as short:
                 self.transactions.statement_failed()
                 self.sequences.reserve(short.number, self.transactions.locked, 1000 << 2 * wanted)
@@ -350,11 +354,11 @@ class Session(State):
             if statement.home is not None and statement.home != home:
                 with self.prepared.at_home(statement.home):
                     if isinstance(statement.statement, CACHED):
-                        return self._run_kept(statement, params, self.packet_forms)
+                        return self.run_kept(statement, params, self.packet_forms)
                     return self.run_statement(statement.statement, params, inline)
             if isinstance(statement.statement, CACHED):
                 result = self._run_again(statement, params)
-                return result if result is not None else self._run_kept(statement, params, self.packet_forms)
+                return result if result is not None else self.run_kept(statement, params, self.packet_forms)
             return self.run_statement(statement.statement, params, inline)
         except (MustWait, MustMove):
             self.hashes.goes_on = self.hashes.used
@@ -373,7 +377,7 @@ class Session(State):
         """A statement that is a part of the running one; its plan is kept as long as the syntax tree of that is."""
         running = self.statement
         if isinstance(statement, CACHED):
-            return self._run_kept(self.prepared.inner(statement), running.params)
+            return self.run_kept(self.prepared.inner(statement), running.params)
         return self.run_statement(statement, running.params, running.inline)
 
     def _run_again(self, statement: PreparedStatement, params: Params) -> Result | None:
@@ -392,7 +396,7 @@ class Session(State):
             self.transactions.statement_failed()
             return None
 
-    def _run_kept(self, statement: PreparedStatement, params: Params, forms: PacketForms | None = None) -> Result:
+    def run_kept(self, statement: PreparedStatement, params: Params, forms: PacketForms | None = None) -> Result:
         types = tuple([sql_type for sql_type, _ in params])
         args = [value for _, value in params]
         return self.guarded(lambda: run_plans.run(self, self.plan_prepared(statement, types, args), args, forms))

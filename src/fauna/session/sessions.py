@@ -16,6 +16,9 @@ from fauna.session.counters import Counters, PreparedCount
 from fauna.session.plan_scope import PlanScope
 from fauna.session.security_context import SecurityContext
 from fauna.session.statement import Statement
+from fauna.session.tally import Tally
+from fauna.session.transactions import Transactions
+from fauna.session.variables import SessionVariables
 from fauna.sql.information_schema import Process
 
 
@@ -28,6 +31,9 @@ class Connected(Protocol):
     scope: PlanScope
     security: SecurityContext
     statement: Statement
+    tally: Tally
+    transactions: Transactions
+    variables: SessionVariables
 
     def ask_rights(self) -> None: ...
     def interrupt(self) -> None: ...
@@ -46,6 +52,7 @@ class Sessions:
         self.counters = Counters()
         self.admission = Admission()
         self.prepared_count = PreparedCount()
+        self._gone = Tally()  # what sessions have done that are over
         self.temporaries_left: list[Table] = []  # of sessions that are over
         self.started = time.monotonic()
         self._changing = threading.Lock()
@@ -67,6 +74,21 @@ class Sessions:
         with self._changing:
             if self._by_id.get(session.client.connection_id) is session:
                 del self._by_id[session.client.connection_id]
+                self._gone.add(session.tally)
+
+    def begin_anew(self, tally: Tally) -> None:
+        """FLUSH STATUS: what a session has done counts on for the server alone."""
+        with self._changing:
+            self._gone.add(tally)
+            tally.clear()
+
+    def tallies(self) -> list[Tally]:
+        """Of all sessions since the start."""
+        with self._changing:
+            return [self._gone, *[session.tally for session in self._by_id.values()]]
+
+    def listed(self) -> list[Connected]:
+        return list(self._by_id.values())
 
     def owner(self, connection_id: int) -> Name | None:
         """The account of a connection."""
@@ -104,7 +126,8 @@ class Sessions:
         uptime = int(time.monotonic() - self.started)
         return (
             f"Uptime: {uptime}  Threads: {len(self._by_id)}  Questions: {self.counters.questions}  "
-            "Slow queries: 0  Opens: 0  Open tables: 0  Queries per second avg: 0.0"
+            f"Slow queries: {sum(each.get('Slow_queries', 0) for each in self.tallies())}  Opens: 0  Open tables: 0  "
+            f"Queries per second avg: {self.counters.questions / max(uptime, 1):.3f}"
         )
 
     def processes(self, names: frozenset[str] = frozenset()) -> list[Process]:

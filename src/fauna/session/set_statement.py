@@ -54,6 +54,8 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
             raise
         if session.statement.note is None and session.node.audit.rules.on:
             noted.stated(session, statement)  # with this it begins
+    if session.node.variables.values["event_scheduler"] != before[2]["event_scheduler"]:
+        session.node.event_runs.changed()
     result = session.done()
     result.durable = ticket
     return result

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from fauna.access.hashes import Hashes
 from fauna.answer import MustMove, SqlType, Stored
@@ -26,11 +26,13 @@ from fauna.session.diagnostics import Diagnostics
 from fauna.session.loaded_dump import LoadedDump
 from fauna.session.plan_scope import PlanScope
 from fauna.session.prepared_statement import Home, PreparedStatement
+from fauna.session.routines.kept import KeptBodies
 from fauna.session.security_context import SecurityContext
 from fauna.session.sequences import SessionSequences
 from fauna.session.sight import must_see
 from fauna.session.statement import Params, Statement
 from fauna.session.system_tables import SYSTEM_SCHEMAS
+from fauna.session.tally import Tally
 from fauna.session.temporary_tables import TemporaryTables
 from fauna.session.transactions import Transactions
 from fauna.session.variables import SessionVariables
@@ -51,6 +53,9 @@ STATUS_AUTOCOMMIT = 0x0002
 STATUS_NO_BACKSLASH_ESCAPES = 0x0200
 SELECT_LIMIT_NONE = (1 << 63) - 1
 
+Found = TypeVar("Found")
+"""What an attempt gives."""
+
 
 class NamedStatements(Protocol):
     """The statements of PREPARE name FROM …"""
@@ -70,6 +75,8 @@ class State:
     temporaries  the session's own tables, by schema and lower-case name
     executor     what carries out its plans
     hashes       what the running statement has had hashed
+    tally        what it has done so far, for SHOW STATUS
+    bodies       of routines and triggers, as it runs them
     """
 
     def __init__(self, node: Node, client: ClientInfo) -> None:
@@ -80,11 +87,13 @@ class State:
             node.accounts, client, lambda: node.audit.rules.asks_of_rows(client.user)
         )
         self.watch = Watch()
+        self.tally: Tally = Tally()
         self.hashes: Hashes = Hashes(node.means.hashing, leave_the_event_loop)
         self.killed = False
         self.database: str | None = None
         self.temporaries = TemporaryTables()
         self.calls = UnfinishedCalls()
+        self.bodies = KeptBodies()
         self.dump: LoadedDump = LoadedDump()
         self.named: NamedStatements
         self.executor: Executor
@@ -97,6 +106,11 @@ class State:
         self.current_scope()
         if client.interactive:
             self.variables.values["wait_timeout"] = self.variables.values["interactive_timeout"]
+
+    def timed(self) -> None:
+        """A statement that took its time is over."""
+        if time.time() - self.statement.started_s >= self.variables.values["long_query_time"]:
+            self.tally["Slow_queries"] += 1
 
     def forget(self) -> None:
         """What a client can set is as it is at the start; its transaction must be over."""
@@ -164,7 +178,7 @@ class State:
         self.diagnostics.reusable = None
         self.scope = PlanScope(
             settings,
-            self.node.plans.scope_key((settings, catalog.version, slots.version, own)),
+            self.node.plans.scope_key((settings, catalog.version, slots.version, own, self.node.functions.version)),
             catalog,
             slots,
             slots is not catalog.slots,
@@ -261,9 +275,10 @@ class State:
             limits=SizeLimits(values["group_concat_max_len"], values["max_allowed_packet"]),
             session=SessionCalls(
                 self.now, self.watch.stop_reason, lambda: not self.statement.inline, self.sequences, self.hashes,
-                self.security.may_decrypt,
+                self.security.may_decrypt, self.stored_function,
             ),  # fmt: skip
         )
+        context.in_one_thread = self.statement.calls or self.transactions.within > 0
         last.context = last.reusable = context
         this_thread.context = context
         return context
@@ -328,6 +343,10 @@ class State:
 
     # ── what a statement may ask of the session that it runs in ──
 
+    def stored_function(self, schema: str, name: str, text: str, types: str, values: tuple[Any, ...]) -> Stored:
+        """What a stored function gives: see `SessionCalls`."""
+        raise NotImplementedError
+
     def supply(self, name: str) -> Any:
         """The value of a SessionValue: a stored one, or what only the engine's own functions understand."""
         raise NotImplementedError
@@ -340,6 +359,10 @@ class State:
         """A statement that is a part of the running one; its plan is kept as long as the syntax tree of that is."""
         raise NotImplementedError
 
+    def run_kept(self, statement: PreparedStatement, params: Params) -> Result:
+        """Likewise of one whose plans are kept with it."""
+        raise NotImplementedError
+
     def run_prepared(self, statement: PreparedStatement, params: Params, *, inline: bool) -> Result | LocalInfile:
         """Execute with bound parameters."""
         raise NotImplementedError
@@ -350,6 +373,6 @@ class State:
         """The plan for parameters of these types, which may be kept."""
         raise NotImplementedError
 
-    def guarded(self, attempt: Callable[[], Result]) -> Result:
+    def guarded(self, attempt: Callable[[], Found]) -> Found:
         """Plan and run; anew when the schema moved under it, a DECIMAL did not fit 64 bits, or a sequence ran short."""
         raise NotImplementedError

@@ -20,16 +20,18 @@ class Statement:
     runs              it is not over yet
     has_context       it has a list of warnings of its own
     wide              planned with wide DECIMALs, for it left 64 bits with narrow ones
+    calls             stored functions run in the middle of it
     constants_by_row  planned so that a constant is refused only where a row asks for it
     times             that it names, if it names any
     past_states       tables, and the times as of which it reads them
     noted             gets what is fetched from several shards, for EXPLAIN ANALYZE
+    used              tables of the statements that it runs in the middle of, by database and name
     note              what the audit trail is to say of it; None: nothing, or nothing yet
     """
 
     __slots__ = (
-        "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "runs", "started_s", "text",
-        "times", "wide",
+        "calls", "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "runs", "started_s",
+        "text", "times", "used", "wide",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -38,8 +40,9 @@ class Statement:
         self.inline = inline
         self.started_s = started_s
         self.runs = True
-        self.has_context = self.wide = self.constants_by_row = False
+        self.has_context = self.calls = self.wide = self.constants_by_row = False
         self.times: list[int | None] = []
         self.past_states: list[tuple[int, int]] = []
         self.noted: list[Fetched] | None = None
         self.note: object | None = None
+        self.used: set[tuple[str, str]] = set()

@@ -13,7 +13,11 @@ from fauna.access.readers import GOVERNING
 from fauna.errors import error
 from fauna.session.accounts_named import account_of, lacks
 from fauna.sql import ast
+from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
+from fauna.sql.ast.partitions import DropPartitions, ExchangePartition, TruncatePartitions
 from fauna.sql.ast.policies import AlterPolicy, CreatePolicy, DropPolicy
+from fauna.sql.ast.routines import AlterRoutine
+from fauna.sql.ast.triggers import CreateTrigger, DropTrigger
 from fauna.sql.parse.trees import walk
 
 if TYPE_CHECKING:
@@ -83,9 +87,13 @@ def _parents(session: State, statement: ast.Statement) -> Iterator[Need]:
 
 def alter_table(session: State, statement: ast.AlterTable) -> Iterator[Need]:
     renames = [action.table for action in statement.actions if isinstance(action, ast.RenameTableTo)]
-    yield from on_table(session, statement.table, *(("DROP",) if renames else ()), "INDEX" if statement.of_index else "ALTER")
+    exchanged = [action.table for action in statement.actions if isinstance(action, ExchangePartition)]
+    drops = bool(renames) or any(isinstance(action, (DropPartitions, TruncatePartitions)) for action in statement.actions)
+    yield from on_table(session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER")
     for name in renames:
         yield from on_table(session, name, "INSERT", "CREATE")
+    for name in (statement.table, *exchanged) if exchanged else ():
+        yield from on_table(session, name, "ALTER", "DROP", "INSERT", "CREATE")
     yield from _parents(session, statement)
 
 
@@ -152,12 +160,12 @@ def drop_database(session: State, statement: ast.DropDatabase) -> Iterator[Need]
     yield Need("DROP", statement.name)
 
 
-def create_procedure(session: State, statement: ast.CreateProcedure) -> Iterator[Need]:
+def create_routine(session: State, statement: ast.CreateProcedure) -> Iterator[Need]:
     yield Need("CREATE ROUTINE", _schema(session, statement.procedure))
     if statement.or_replace:
         schema, name = _schema(session, statement.procedure), statement.procedure.name
-        if session.catalog.procedure(schema, name) is not None:
-            yield Need("ALTER ROUTINE", schema, name.lower(), None, "PROCEDURE")
+        if session.catalog.routine(statement.kind, schema, name) is not None:
+            yield Need("ALTER ROUTINE", schema, name.lower(), None, statement.kind)
     yield from _definer(session, statement.definer)
 
 
@@ -167,8 +175,32 @@ def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[Need]:
         yield Need("SUPER", instead=("SET USER",))
 
 
-def drop_procedure(session: State, statement: ast.DropProcedure) -> Iterator[Need]:
-    yield Need("ALTER ROUTINE", _schema(session, statement.procedure), statement.procedure.name.lower(), None, "PROCEDURE")
+def drop_routine(session: State, statement: ast.DropProcedure) -> Iterator[Need]:
+    yield Need("ALTER ROUTINE", _schema(session, statement.procedure), statement.procedure.name.lower(), None, statement.kind)
+
+
+def alter_routine(session: State, statement: AlterRoutine) -> Iterator[Need]:
+    yield Need("ALTER ROUTINE", _schema(session, statement.routine), statement.routine.name.lower(), None, statement.kind)
+
+
+def create_trigger(session: State, statement: CreateTrigger) -> Iterator[Need]:
+    schema = statement.trigger.schema or _schema(session, statement.table)
+    yield Need("TRIGGER", schema, statement.table.name)
+    yield from _definer(session, statement.definer)
+
+
+def drop_trigger(session: State, statement: DropTrigger) -> Iterator[Need]:
+    found = session.catalog.trigger(_schema(session, statement.trigger), statement.trigger.name)
+    if found is not None:
+        yield Need("TRIGGER", found[0].schema, found[0].name)
+
+
+def event(session: State, statement: CreateEvent | AlterEvent | DropEvent) -> Iterator[Need]:
+    yield Need("EVENT", _schema(session, statement.event))
+    if isinstance(statement, AlterEvent) and statement.new_name is not None:
+        yield Need("EVENT", _schema(session, statement.new_name))
+    if not isinstance(statement, DropEvent):
+        yield from _definer(session, statement.definer)
 
 
 def set_transaction(session: State, statement: ast.SetTransaction) -> Iterator[Need]:

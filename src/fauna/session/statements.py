@@ -26,7 +26,6 @@ from fauna.session import (
     set_statement,
     show_needs,
     show_statement,
-    signal,
     statement_needs,
     table_maintenance,
     transaction_statements,
@@ -37,12 +36,17 @@ from fauna.session.audit import noted
 from fauna.session.call import stored_procedures
 from fauna.session.ddl import run_ddl
 from fauna.session.evaluation import evaluate
+from fauna.session.event_definitions import define_event
 from fauna.session.rights import must_hold
 from fauna.session.state import State
 from fauna.session.statement_needs import Needs, asks_itself, nothing, on_server
+from fauna.session.tally import counted
 from fauna.sql import ast
 from fauna.sql.ast import accounts as account_ast
+from fauna.sql.ast import events as event_ast
 from fauna.sql.ast import policies as policy_ast
+from fauna.sql.ast import routines as routine_ast
+from fauna.sql.ast import triggers as trigger_ast
 from fauna.sql.parameter_substitution import filled
 
 # What looks at its expressions itself, and is not run often enough to be worth a plan for other values.
@@ -86,6 +90,9 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     if session.security.rights is not None:
         must_hold(session, tuple(kind.needs(session, statement)))
     result = kind.run(session, statement)
+    name = counted(statement)
+    if name is not None:
+        session.tally[name] += 1
     if isinstance(result, Result) and result.columns:
         session.diagnostics.row_count = -1  # whichever statement the rows are from
     return result
@@ -140,15 +147,15 @@ def _define(session: State, statement: ast.Statement) -> Result:
     return result
 
 
-def _create_procedure(session: State, statement: ast.CreateProcedure) -> Result:
+def _create_routine(session: State, statement: ast.CreateProcedure) -> Result:
     result = _define(session, statement)
-    routine_grants.procedure_made(session, statement.procedure)
+    routine_grants.routine_made(session, statement)
     return result
 
 
-def _drop_procedure(session: State, statement: ast.DropProcedure) -> Result:
+def _drop_routine(session: State, statement: ast.DropProcedure) -> Result:
     result = _define(session, statement)
-    routine_grants.procedure_dropped(session, statement.procedure)
+    routine_grants.routine_dropped(session, statement)
     return result
 
 
@@ -177,8 +184,14 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     ast.DropDatabase: _ddl(statement_needs.drop_database),
     ast.CreateSequence: _ddl(statement_needs.create_sequence),
     ast.DropSequence: _ddl(statement_needs.drop_sequence),
-    ast.CreateProcedure: _ddl(statement_needs.create_procedure, _create_procedure),
-    ast.DropProcedure: _ddl(statement_needs.drop_procedure, _drop_procedure),
+    ast.CreateProcedure: _ddl(statement_needs.create_routine, _create_routine),
+    ast.DropProcedure: _ddl(statement_needs.drop_routine, _drop_routine),
+    routine_ast.AlterRoutine: _ddl(statement_needs.alter_routine),
+    trigger_ast.CreateTrigger: _ddl(statement_needs.create_trigger),
+    trigger_ast.DropTrigger: _ddl(statement_needs.drop_trigger),
+    event_ast.CreateEvent: _ddl(statement_needs.event, define_event),
+    event_ast.AlterEvent: _ddl(statement_needs.event, define_event),
+    event_ast.DropEvent: _ddl(statement_needs.event),
     policy_ast.CreatePolicy: _ddl(statement_needs.policy),
     policy_ast.AlterPolicy: _ddl(statement_needs.policy),
     policy_ast.DropPolicy: _ddl(statement_needs.policy),
@@ -206,8 +219,8 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     ast.ExecuteStatement: Kind(named_statements.execute, asks_itself, anew=False),
     ast.ExecuteImmediate: Kind(named_statements.execute, asks_itself, anew=False),
     ast.DeallocateStatement: Kind(named_statements.deallocate, nothing, anew=False),
-    ast.Signal: Kind(signal.signal, asks_itself, long=True),
-    ast.CallProcedure: Kind(stored_procedures.call, asks_itself),
+    ast.CallProcedure: Kind(stored_procedures.call, asks_itself, anew=False),
+    routine_ast.Compound: Kind(stored_procedures.run_compound, asks_itself, anew=False),
     # what there is
     ast.Show: Kind(show_statement.show, show_needs.show, anew=False),
     ast.Describe: Kind(show_statement.show, show_needs.describe, anew=False),

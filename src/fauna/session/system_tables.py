@@ -9,7 +9,7 @@ from fauna.answer import ResultColumn
 from fauna.sql import fauna_schema
 from fauna.sql.information_schema import TABLES, mysql_tables
 
-SYSTEM_SCHEMAS: Final = frozenset({"information_schema", fauna_schema.SCHEMA, mysql_tables.SCHEMA})
+SYSTEM_SCHEMAS: Final = frozenset({"information_schema", "performance_schema", fauna_schema.SCHEMA, mysql_tables.SCHEMA})
 SYSTEM_TABLES: Final[dict[tuple[str, str], Sequence[ResultColumn]]] = {
     **{("information_schema", name.lower()): table.columns for name, table in TABLES.items()},
     **{(mysql_tables.SCHEMA, name): columns for name, columns in mysql_tables.COLUMNS.items()},

@@ -7,10 +7,11 @@ from collections.abc import Iterator
 from fauna.access.roster import Roster
 from fauna.answer import Row
 from fauna.answer.result import Result
-from fauna.errors import SqlError, error, unsupported
+from fauna.errors import SqlError, error
 from fauna.session.changed_accounts import change
 from fauna.session.show_statement import table_result
 from fauna.session.state import State
+from fauna.session.table_checksum import checksum_tables
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Isolation, Shard, Terms, lock_now
 from fauna.sql import ast
@@ -27,6 +28,11 @@ def flush(session: State, statement: ast.Flush) -> Result:
         session.node.accounts.blocked.forget()
         if any(account.document.until_flush for account in session.node.accounts.roster.accounts.values()):
             change(session, Roster.flushed)
+    if "STATUS" in statement.what:
+        session.node.sessions.begin_anew(session.tally)
+    if "USER_VARIABLES" in statement.what:
+        session.variables.user_defined.clear()
+        session.scope_changed()
     if "SSL" in statement.what:
         _read_certificate(session)
     if "HOSTS" in statement.what:
@@ -49,7 +55,7 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
     MariaDB."""
     session.transactions.must_be_ordinary()
     if statement.action == "CHECKSUM":
-        raise unsupported("CHECKSUM TABLE")
+        return checksum_tables(session, statement)
     ticket = session.transactions.commit()
     if ticket is not None:
         ticket.wait()

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import itertools
 import time
 from collections.abc import Callable, Collection
+from typing import Final, NamedTuple
 
 from fauna.answer import Stored, Ticket
 from fauna.catalog.placement import SINGLE_SHARD
@@ -15,6 +17,17 @@ from fauna.shard.watch import Watch
 from fauna.txn.storage import Storage
 
 Placed = Callable[[tuple[Stored, ...], Collection[int]], tuple[int, tuple[Stored, ...]] | None]
+
+
+class Opened(NamedTuple):
+    """Of the transaction that was begun last: its number, which later ones have higher, and when."""
+
+    number: int
+    at_s: float
+    isolation: Isolation
+
+
+_numbers: Final = itertools.count(1)
 
 
 class Besides:
@@ -66,6 +79,7 @@ class Besides:
 class Transactions:
     """explicit: a transaction is open until COMMIT or ROLLBACK.  current: the transaction that has begun, or that of an
     autocommit write which waits for its lock.  two_phase: the transaction may be prepared (XA).
+    within: how many bodies of functions and triggers are running: their statements are parts of one, which `part` says has begun.
     besides: what is committed with it.  status_elsewhere: the protocol's flags when another server has it, else -1."""
 
     __slots__ = (
@@ -80,9 +94,12 @@ class Transactions:
         "explicit",
         "heavy",
         "next",
+        "opened",
+        "part",
         "read_only",
         "savepoints",
         "status_elsewhere",
+        "within",
     )
 
     def __init__(
@@ -94,6 +111,7 @@ class Transactions:
         self._variables = variables
         self._watch = watch
         self.current: Transaction | None = None
+        self.opened = Opened(0, 0.0, Isolation.REPEATABLE_READ)
         self.explicit = False
         self.read_only = False
         self.heavy = False  # a statement that was too long for the event loop has written in it
@@ -103,6 +121,8 @@ class Transactions:
         self.besides: Besides = Besides()
         self._ended = ended  # told of each end, committed or not
         self.status_elsewhere = -1
+        self.within = 0
+        self.part = False
 
     @property
     def locked(self) -> Transaction | None:
@@ -128,6 +148,7 @@ class Transactions:
             self.current = self._open(self.next.take_isolation(), consistent_snapshot=True)
 
     def _open(self, isolation: Isolation, *, consistent_snapshot: bool = False, alone: bool = False) -> Transaction:
+        self.opened = Opened(next(_numbers), time.time(), isolation)
         transaction = self._storage.begin(
             isolation,
             read_only=False,
@@ -150,7 +171,7 @@ class Transactions:
         if self.current is not None and not self.current.is_open:
             self._forget()
         if not self.explicit and self._variables.values["autocommit"]:
-            return None
+            return self.current if self.within else None
         return self._begun()
 
     def stood_alone(self) -> None:
@@ -170,6 +191,19 @@ class Transactions:
         return self.for_writing()
 
     def for_writing(self) -> Transaction:
+        """As `_for_writing`; what a function or a trigger writes is undone with the statement that it runs in."""
+        transaction = self._for_writing()
+        if self.within and not self.part:
+            transaction.begin_statement()
+            self.part = True
+        return transaction
+
+    def _end_part(self, *, keep: bool) -> None:
+        self.part = False
+        if self.current is not None and self.current.is_open:
+            self.current.end_statement(keep=keep)
+
+    def _for_writing(self) -> Transaction:
         """The transaction a write runs in; outside a transaction one of its own, which the statement commits."""
         if self.current is not None and not self.current.is_open:
             self._forget()
@@ -208,11 +242,19 @@ class Transactions:
 
     def pause(self) -> None:
         """A statement is over, its transaction is not: others may write meanwhile."""
+        if self.within:
+            return
+        if self.part:
+            self._end_part(keep=True)
         if self.explicit and self.current is not None:
             self.current.pause()
 
     def end_statement(self) -> Ticket | None:
         """After a write: commit when it was on its own."""
+        if self.within:
+            return None
+        if self.part:
+            self._end_part(keep=True)
         if self.explicit or self.current is None:
             self.pause()
             return None
@@ -227,8 +269,10 @@ class Transactions:
 
     def statement_failed(self, problem: BaseException | None = None) -> None:
         """After an error, `problem`: the transaction of an autocommit statement goes; an engine may have ended any."""
-        if self.current is None:
+        if self.current is None or self.within and self.current.is_open:
             return
+        if self.part:
+            self._end_part(keep=False)
         if not self.explicit:
             transaction, self.current = self.current, None
             transaction.rollback()
@@ -272,7 +316,7 @@ class Transactions:
         self.current = None
         self.explicit = False
         self.read_only = False
-        self.heavy = False
+        self.heavy = self.part = False
         self.savepoints = []
         self._ended(committed=False)
 

@@ -76,5 +76,10 @@ class WaitGraph:
                 if not places:
                     del self._waits[owner]
 
+    def places(self, owner: Owner) -> list[tuple[Place | None, set[Owner]]]:
+        """Where it waits, and for whom now."""
+        with self.mutex:
+            return [(place, holders()) for place, holders in self._waits.get(owner, {}).items()]
+
     def waits(self, owner: Owner) -> bool:
         return owner in self._waits

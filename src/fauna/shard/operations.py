@@ -425,3 +425,28 @@ class GroupConcat(Operation):
     distinct: bool = False
     collation: str | None = None
     rows: tuple[object, object] | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Near(Operation):
+    """Whether the rectangles around a shape and around a row's meet, by an index.  Operands: the shape, the row's number."""
+
+    index: str
+
+
+@dataclass(frozen=True, slots=True)
+class Searched(Operation):
+    """A row's relevance for a full-text search.  Operands: what is looked for, the row's number, and its texts.
+
+    index   the engine's name of the index; "": there is none where the row is
+    words   how it cuts texts, see `sql.fulltext.words.Rules`
+    mode    NATURAL, BOOLEAN or EXPANSION
+    alone   nothing is known of other rows: how rare a word is does not count
+    tests   whether there is any, instead
+    """
+
+    index: str
+    words: str
+    mode: str
+    alone: bool = False
+    tests: bool = False

@@ -13,6 +13,7 @@ until it ends.
 
 from __future__ import annotations
 
+import time
 from collections import deque
 from collections.abc import Hashable, Iterable
 from enum import Enum
@@ -22,6 +23,7 @@ from fauna.clock import Clock, SystemClock
 from fauna.errors import FaunaError, error
 from fauna.shard.deadlines import Deadlines
 from fauna.shard.deadlocks import Owner, WaitGraph
+from fauna.shard.lock_report import LockWait
 from fauna.ticket import OneShot
 
 Key = tuple[Hashable, ...]
@@ -36,7 +38,7 @@ class _State(Enum):
 class RowTicket(OneShot):
     """A place among those who wait for a key.  Done when the key is ours (`check` passes) or never will be (1205, 1317)."""
 
-    __slots__ = ("_locks", "_state", "deadline_s", "key", "owner", "shared")
+    __slots__ = ("_locks", "_state", "deadline_s", "key", "owner", "shared", "since_s")
 
     def __init__(self, locks: RowLocks, owner: Owner, key: Key, *, shared: bool, deadline_s: float) -> None:
         super().__init__()
@@ -45,6 +47,7 @@ class RowTicket(OneShot):
         self.owner = owner
         self.key = key
         self.shared = shared
+        self.since_s = time.monotonic()
         self.deadline_s = deadline_s
 
     @property
@@ -178,6 +181,13 @@ class RowLocks:
         with self._mutex:
             owned = self._owned.get(owner)
             return [key for keys in owned.tables.values() for key in keys] if owned is not None else []
+
+    def wait_of(self, owner: Owner) -> LockWait | None:
+        """What it waits for here."""
+        for place, holders in self._graph.places(owner):
+            if isinstance(place, RowTicket) and place._locks is self:
+                return LockWait(place.key, place.shared, place.since_s, frozenset(holders))
+        return None
 
     def blocked(self, owner: Owner, keys: Iterable[Key], *, shared: bool = False) -> Key | None:
         """The first of `keys` that `take` would not get; takes nothing."""

@@ -9,6 +9,7 @@ it again in a worker thread with `inline=False`.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import Any, NamedTuple, Protocol, TypeVar
@@ -16,7 +17,9 @@ from typing import Any, NamedTuple, Protocol, TypeVar
 from fauna.answer import MustWait, Row, Stored, Ticket
 from fauna.answer.packets import PacketForm, PacketQuery, Packets, PacketSource
 from fauna.catalog.slot_map import SlotMap
+from fauna.shard.deadlocks import Owner
 from fauna.shard.keyed_change import KeyedChange
+from fauna.shard.lock_report import LockWait
 from fauna.shard.watch import Watch
 
 Params = Sequence[Any]
@@ -47,8 +50,9 @@ class MatchCheck:
     client means, though at the latest state they may match no more.
 
     skips_locked   of a locking read: rows that others have locked are passed over, which `sql` and the read tell by
-                   fauna_free(rowid)
-    chosen         the rowids that are wanted, of those; None: all.  looks: for finding them, nothing is locked
+                   fauna_free(rowid, table)
+    chosen         instead of `sql`, which is "": these rowids.  looks: for finding them, nothing is locked
+    also           of a locking read of several tables: the rows of the others
     """
 
     sql: str
@@ -57,6 +61,7 @@ class MatchCheck:
     skips_locked: bool = False
     chosen: frozenset[int] | None = None
     looks: bool = False
+    also: tuple[MatchCheck, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,6 +183,16 @@ class Transaction(Protocol):
         ...
 
     @property
+    def lock_owner(self) -> Owner:
+        """In whose name it locks."""
+        ...
+
+    @property
+    def changes_count(self) -> int:
+        """How many row changes it has made, as far as they are told apart."""
+        ...
+
+    @property
     def spans_shards(self) -> bool:
         """False: it is on the only shard that there was when it began."""
         ...
@@ -221,6 +236,10 @@ class Transaction(Protocol):
         ...
 
     def end_statement(self, *, keep: bool) -> None: ...
+    def aside(self) -> AbstractContextManager[None]:
+        """Others run inside, in the middle of a statement that is being carried out."""
+        ...
+
     def hold(self) -> Mapping[int, Branch]:
         """For XA PREPARE: the branches to prepare, by shard, which are the caller's from now on.  May raise MustWait.  Needs
         Terms(two_phase=True)."""
@@ -545,6 +564,14 @@ class Shard(Protocol):
         """INSERT a row as all that a transaction does, and commit that; `sql` is as for `Statements.write_row`.  must_be_current:
         called when nobody else writes.  counter: what is kept with the row.  None: nothing was done, use a transaction; an engine
         may always say so."""
+        ...
+
+    def locks_count(self, owner: Owner) -> int:
+        """How many rows and values of unique keys it has locked here."""
+        ...
+
+    def wait_of(self, owner: Owner) -> LockWait | None:
+        """What it waits for here."""
         ...
 
     def begin(self, terms: Terms, siblings: Siblings | None = None) -> Branch:

@@ -85,4 +85,13 @@ class Upsert:
     sets: Sets
 
 
-Statement = BoundQuery | Computed | Matching | Named | NewValues | ChangedRow | Update | Delete | Upsert
+@dataclass(frozen=True, slots=True)
+class UpsertValues:
+    """What such an INSERT would set, of the row that is there.  Its parameters come behind the values of the new row, and the
+    number of the other."""
+
+    insert: Insert
+    sets: Sets
+
+
+Statement = BoundQuery | Computed | Matching | Named | NewValues | ChangedRow | Update | Delete | Upsert | UpsertValues

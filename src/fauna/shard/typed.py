@@ -287,6 +287,8 @@ class BoundSelect:
     aggregate: bool = False
 
 
+ANY_DEPTH: Final = "any_depth"
+"""The collation of the column that counts a recursion's iterations: a row that comes again is no new one, however late."""
 RECURSIVE: Final = "RECURSIVE"
 
 
@@ -357,7 +359,8 @@ def indexed(node: Typed) -> bool:
     """Whether an index might give the rows in the order of this column."""
     if not isinstance(node, ColumnRef) or node.table is None:
         return node.type.kind not in CHARS or not isinstance(node, (ColumnRef, Op, Const, Slot, SessionValue))
-    return any(index.parts[0].column.lower() == node.name.lower() for index in node.table.indexes)
+    sorted_ones = [index for index in node.table.indexes if index.kind not in ("FULLTEXT", "SPATIAL")]
+    return any(index.parts[0].column.lower() == node.name.lower() for index in sorted_ones)
 
 
 def place_of(select: BoundSelect, key: OrderKey) -> int | None:

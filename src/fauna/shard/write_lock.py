@@ -11,6 +11,7 @@ wants the lock calls the holder's `give_up` and has it; if nobody came, the hold
 from __future__ import annotations
 
 import threading
+import time
 from collections import deque
 from collections.abc import Callable
 from enum import Enum
@@ -20,6 +21,7 @@ from fauna.clock import Clock, SystemClock
 from fauna.errors import FaunaError, error
 from fauna.shard.deadlines import Deadlines
 from fauna.shard.deadlocks import Owner, WaitGraph
+from fauna.shard.lock_report import LockWait
 from fauna.ticket import OneShot
 
 _T = TypeVar("_T")
@@ -38,7 +40,7 @@ class _State(Enum):
 class LockTicket(OneShot):
     """A place in the queue.  Done when the lock is ours (`check` passes) or will never be (`check` raises 1205)."""
 
-    __slots__ = ("_must_have", "_queue", "_state", "deadline_s", "owner")
+    __slots__ = ("_must_have", "_queue", "_state", "deadline_s", "owner", "since_s")
 
     def __init__(self, queue: WriteQueue, owner: Owner, deadline_s: float, *, must_have: bool = False) -> None:
         super().__init__()
@@ -46,6 +48,7 @@ class LockTicket(OneShot):
         self.owner = owner
         self._queue = queue
         self._state = _State.WAITING
+        self.since_s = time.monotonic()
         self.deadline_s = deadline_s
 
     @property
@@ -207,6 +210,13 @@ class WriteQueue:
             ticket._state = _State.GONE
         self._stop_waiting(ticket)
         ticket.complete(reason)
+
+    def wait_of(self, owner: Owner) -> LockWait | None:
+        """What it waits for here."""
+        for place, holders in self._graph.places(owner):
+            if isinstance(place, LockTicket) and place._queue is self:
+                return LockWait(None, False, place.since_s, frozenset(holders))
+        return None
 
     @property
     def held(self) -> bool:

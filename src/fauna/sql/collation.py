@@ -24,7 +24,7 @@ from __future__ import annotations
 
 import re
 import zlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
 from importlib import resources
 from typing import Any, Final
@@ -361,6 +361,12 @@ def weights_of_pages(collation: str) -> tuple[Callable[[int], list[str]] | None,
         return None, pads
     weights = _table(name)
     return lambda page: [weights[point] for point in range(page * _PAGE, (page + 1) * _PAGE)], pads
+
+
+def character_weights(collation: str) -> Mapping[int, str] | None:
+    """Code point -> its weights, each a character; None when each weighs itself."""
+    name = _must_table(collation)
+    return None if name == "" else _table(name)
 
 
 _PLAIN_TABLES: Final = _UPPER_TABLES | {"", "latin1_bin"}  # a space weighs a space

@@ -522,24 +522,36 @@ def _statement_pattern(flags: int) -> re.Pattern[str]:
 _STATEMENT_PATTERNS: Final[dict[int, re.Pattern[str]]] = {}
 
 
-_CREATES_BODY: Final = re.compile(
-    r"\s*CREATE\s+(?:OR\s+REPLACE\s+)?(?:DEFINER\s*=\s*\S+\s+)?(?:AGGREGATE\s+)?(?:PROCEDURE|FUNCTION|TRIGGER|EVENT)\b", re.I
+_HAS_BODY: Final = re.compile(
+    r"\s*(?:CREATE\s+(?:OR\s+REPLACE\s+)?(?:DEFINER\s*=\s*\S+\s+)?(?:AGGREGATE\s+)?(?:PROCEDURE|FUNCTION|TRIGGER|EVENT)"
+    r"|BEGIN\s+NOT\s+ATOMIC|IF|CASE|LOOP|WHILE|REPEAT|FOR)\b",
+    re.I,
 )
-_ENDS_OTHERWISE: Final = frozenset({"IF", "LOOP", "WHILE", "REPEAT", "FOR"})
+_CONTROL_WORDS: Final = frozenset({"IF", "LOOP", "WHILE", "REPEAT", "FOR"})
+# After these a statement of a body begins.  IF and REPEAT are functions, too, and FOR has other uses.
+_BEFORE_CONTROL: Final = frozenset({
+    ";", ":", "THEN", "ELSE", "DO", "BEGIN", "LOOP", "REPEAT", "ROW", "DETERMINISTIC", "SQL", "DATA", "INVOKER", "DEFINER",
+    "SQLEXCEPTION", "SQLWARNING", "FOUND",
+})  # fmt: skip
 
 
 def _blocks_opened(text: str, flags: int) -> int:
-    """How many BEGIN … END and CASE … END the text opens and does not close; it ends at a semicolon."""
+    """How many blocks and control statements, which all have their END, the text opens and does not close; it begins and ends at
+    a semicolon."""
     try:
         words = [token.key for token in tokenize(text, flags)]
     except SqlError:
         return 0
     opened = 0
-    for before, word, after in zip(["", *words[:-1]], words, [*words[1:], ""], strict=True):
-        if word == "BEGIN" or (word == "CASE" and before != "END"):
-            opened += 1
-        elif word == "END" and after not in _ENDS_OTHERWISE:
+    for before, word in zip([";", *words[:-1]], words, strict=True):
+        if word == "END":
             opened -= 1
+        elif before == "END":
+            continue
+        elif word in ("BEGIN", "CASE"):
+            opened += 1
+        elif word in _CONTROL_WORDS and (before in _BEFORE_CONTROL or before == ")" and word != "FOR"):
+            opened += 1
     return opened
 
 
@@ -561,7 +573,7 @@ def split_statements(text: str, flags: int = 0) -> list[str]:
     for found in pattern.finditer(text):
         if found[0] != ";":
             continue
-        if _CREATES_BODY.match(text, start):  # semicolons within its BEGIN … END are its own
+        if _HAS_BODY.match(text, start):  # semicolons within its BEGIN … END are its own
             depth += _blocks_opened(text[piece : found.start()], flags)
             piece = found.end()
             if depth > 0:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache, partial
 from typing import Final
+from typing import Literal as OneOf
 
 from fauna.answer import CHARS, Kind, ResultColumn, Row, SqlType, Stored
 from fauna.catalog.number_table import number_table
@@ -19,7 +20,7 @@ from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.catalog.values import column_type_text, text_of, type_text
 from fauna.errors import error, unsupported
 from fauna.plan.context import Warning_
-from fauna.sql import ast, fauna_schema, show_create
+from fauna.sql import ast, fauna_schema, show_create, show_routines, show_triggers
 from fauna.sql.collation import like, without_wildcards
 from fauna.sql.information_schema import (
     MYSQL_TABLES,
@@ -34,7 +35,9 @@ from fauna.sql.information_schema import (
 )
 from fauna.sql.information_schema.definitions import COLLATION, type_of
 from fauna.sql.information_schema.info_context import ALL_ON_COLUMN
+from fauna.sql.information_schema.innodb import monitor
 from fauna.sql.information_schema.surroundings import database_collation, made_under
+from fauna.sql.information_schema.triggers import may_know
 from fauna.sql.information_schema.wanted import Wanted, in_database, one_table
 from fauna.sql.privileges_listed import PRIVILEGES
 
@@ -222,6 +225,7 @@ _LISTS: Final[dict[str, _List]] = {
             ("Compiled", "IS_COMPILED"), ("Sortlen", "SORTLEN"),
         ),
     ),
+    "USER_VARIABLES": _List("user_variables", (("Variable_name", "VARIABLE_NAME"), ("Value", "VARIABLE_VALUE"))),
     "PLUGINS": _List("PLUGINS", _PLUGINS),
     "PLUGINS SONAME": _List("PLUGINS", _PLUGINS, "", 3),
     "TRIGGERS": _List(
@@ -465,31 +469,73 @@ def _create_database(statement: ast.Show, context: ShowContext) -> ShowResult:
     return ShowResult(_created("Database"), [(name, text)])
 
 
-def _create_procedure(statement: ast.Show, context: ShowContext) -> ShowResult:
+def _create_stored(statement: ast.Show, context: ShowContext) -> ShowResult:
     assert statement.table is not None
     name, schema = statement.table.name, statement.table.schema or context.info.database
     if not name:
         raise error("SP_WRONG_NAME", name)
     if schema is None:
         raise error("NO_DB")
-    procedure = context.info.catalog.procedure(schema, name)
+    kind: OneOf["PROCEDURE", "FUNCTION"] = "PROCEDURE" if statement.what.endswith("PROCEDURE") else "FUNCTION"
+    procedure = context.info.catalog.routine(kind, schema, name)
     if procedure is None:
-        raise error("SP_DOES_NOT_EXIST", "PROCEDURE", name)
+        raise error("SP_DOES_NOT_EXIST", kind, name)
     seen = context.info.sees_body(procedure)
-    text = show_create.show_create_procedure(procedure, name) if seen else None
+    text = show_routines.show_create_routine(procedure, name) if seen else None
     collation = database_collation(procedure, context.info.catalog)
     row = (name, routines.sql_mode_of(procedure), text, *made_under(procedure), collation)
-    heads = ("Procedure", "sql_mode", "Create Procedure", "character_set_client", "collation_connection", "Database Collation")
+    word = kind.capitalize()
+    heads = (word, "sql_mode", f"Create {word}", "character_set_client", "collation_connection", "Database Collation")
     return ShowResult(_heads(*((head, "varchar(1024)" if head.startswith("Create") else "varchar(64)") for head in heads)), [row])
+
+
+_MADE: Final = (
+    ("character_set_client", "varchar(32)"), ("collation_connection", "varchar(64)"), ("Database Collation", "varchar(64)"),
+)  # fmt: skip
+
+
+def _create_trigger(statement: ast.Show, context: ShowContext) -> ShowResult:
+    assert statement.table is not None
+    schema, name = statement.table.schema or context.info.database, statement.table.name
+    if schema is None:
+        raise error("NO_DB")
+    found = context.info.catalog.trigger(schema, name)
+    if found is None or not may_know(context.info, "TRIGGER", schema, found[0].name):
+        raise error("TRG_DOES_NOT_EXIST")
+    trigger = found[1]
+    heads = _heads(
+        ("Trigger", "varchar(64)"), ("sql_mode", "varchar(1024)"), ("SQL Original Statement", "varchar(1024)"), *_MADE,
+        ("Created", "datetime(2)"),
+    )  # fmt: skip
+    row = (
+        trigger.name, trigger.sql_mode, show_triggers.show_create_trigger(trigger), trigger.character_set_client,
+        trigger.collation_connection, trigger.database_collation, trigger.created,
+    )  # fmt: skip
+    return ShowResult(heads, [row])
+
+
+def _create_event(statement: ast.Show, context: ShowContext) -> ShowResult:
+    assert statement.table is not None
+    schema, name = statement.table.schema or context.info.database, statement.table.name
+    if schema is None:
+        raise error("NO_DB")
+    event = context.info.catalog.event(schema, name)
+    if event is None:
+        raise error("EVENT_DOES_NOT_EXIST", name)
+    heads = _heads(
+        ("Event", "varchar(64)"), ("sql_mode", "varchar(1024)"), ("time_zone", "varchar(64)"), ("Create Event", "varchar(1024)"),
+        *_MADE,
+    )  # fmt: skip
+    row = (
+        event.name, event.sql_mode, event.time_zone, show_triggers.show_create_event(event), event.character_set_client,
+        event.collation_connection, event.database_collation,
+    )  # fmt: skip
+    return ShowResult(heads, [row])
 
 
 def _create_routine(statement: ast.Show, context: ShowContext) -> ShowResult:
     assert statement.table is not None
     kind = statement.what.removeprefix("CREATE ")
-    if kind == "TRIGGER":
-        raise error("TRG_DOES_NOT_EXIST")
-    if kind == "EVENT":
-        raise error("EVENT_DOES_NOT_EXIST", statement.table.name)
     if not statement.table.name:
         raise error("SP_WRONG_NAME", "")
     raise error("SP_DOES_NOT_EXIST", kind, statement.table.name)
@@ -539,7 +585,7 @@ def _processlist(statement: ast.Show, context: ShowContext) -> ShowResult:
 
 def _engine_status(statement: ast.Show, context: ShowContext) -> ShowResult:
     heads = _heads(("Type", "varchar(10)"), ("Name", "varchar(512)"), ("Status", "varchar(10)"))
-    return ShowResult(heads, [("InnoDB", "", "")] if statement.what == "ENGINE STATUS" else [])
+    return ShowResult(heads, [("InnoDB", "", monitor(context.info))] if statement.what == "ENGINE STATUS" else [])
 
 
 def _binary_logs(statement: ast.Show, context: ShowContext) -> ShowResult:
@@ -580,8 +626,11 @@ _FORMS: Final[dict[str, Callable[[ast.Show, ShowContext], ShowResult]]] = {
     "CREATE VIEW": _create_view,
     "CREATE SEQUENCE": _create_sequence,
     "CREATE DATABASE": _create_database,
-    "CREATE PROCEDURE": _create_procedure,
-    **{f"CREATE {kind}": _create_routine for kind in ("TRIGGER", "FUNCTION", "EVENT", "PACKAGE", "PACKAGE BODY")},
+    "CREATE PROCEDURE": _create_stored,
+    "CREATE FUNCTION": _create_stored,
+    **{f"CREATE {kind}": _create_routine for kind in ("PACKAGE", "PACKAGE BODY")},
+    "CREATE TRIGGER": _create_trigger,
+    "CREATE EVENT": _create_event,
     "PRIVILEGES": _privileges,
     "VARIABLES": _variables,
     "STATUS": _variables,
@@ -610,6 +659,7 @@ _FORMS: Final[dict[str, Callable[[ast.Show, ShowContext], ShowResult]]] = {
         ("Server_id", "int(10) unsigned"), ("Host", "varchar(20)"), ("Port", "int(7) unsigned"), ("Master_id", "int(10) unsigned")
     ),
     "PROFILES": _empty(("Query_ID", "int(10) unsigned"), ("Duration", "double"), ("Query", "varchar(40)")),
+    "HELP": _empty(("name", "varchar(64)"), ("is_it_category", "varchar(1)")),  # as where the help tables are not filled
     "AUTHORS": _empty(*_PEOPLE),
     "CONTRIBUTORS": _empty(*_PEOPLE),
 }

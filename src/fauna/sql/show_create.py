@@ -16,10 +16,12 @@ from fauna.answer import CHARS, Kind
 from fauna.catalog import foreign_keys
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.literals import quote_name, quote_text
-from fauna.catalog.schema import Catalog, Column, Database, Index, IndexPart, Procedure, Sequence, Table, View
+from fauna.catalog.partitions import clause
+from fauna.catalog.schema import Catalog, Column, Database, Index, IndexPart, Sequence, Table, View
 from fauna.catalog.values import column_type_text
 from fauna.catalog.view_names import with_databases, without_database
 from fauna.sql import ast, show_policies
+from fauna.sql.fulltext.words import Rules
 from fauna.sql.parse import parse
 from fauna.sql.parse.deparse import deparse_query
 from fauna.sql.parse.lexer import PLACEMENT_VERSION
@@ -101,7 +103,7 @@ def on_update_text(column: Column) -> str:
 
 
 def _index(index: Index) -> str:
-    parts = ",".join(_part(part) for part in index.parts)
+    parts = ",".join(_part(part if index.kind != "SPATIAL" else IndexPart(part.column)) for part in index.parts)
     if index.kind == "PRIMARY":
         text = f"PRIMARY KEY ({parts})"
     else:
@@ -109,7 +111,10 @@ def _index(index: Index) -> str:
         text = f"{word} {quote_name(index.name)} ({parts})"
     if index.using:
         text += f" USING {index.using}"
-    return text + (f" COMMENT {quote_text(index.comment)}" if index.comment else "")
+    if index.words and Rules.load(index.words).ngram:
+        text += " /*!50100 WITH PARSER `ngram` */ "
+    text += f" COMMENT {quote_text(index.comment)}" if index.comment else ""
+    return text + (" IGNORED" if index.ignored else "")
 
 
 def _part(part: IndexPart) -> str:
@@ -133,6 +138,8 @@ def _options(table: Table, next_auto_increment: int) -> str:
 
 
 def _partition(table: Table) -> str:
+    if table.partitioning is not None:
+        return clause(table.partitioning)
     names = ",".join([quote_name(name) for name in table.shard_key])
     return f"\n PARTITION BY KEY ({names})" if names else ""
 
@@ -156,27 +163,13 @@ def show_create_view(view: View, catalog: Catalog, database: str | None) -> str:
     return text + (f" WITH {view.check_option} CHECK OPTION" if view.check_option else "")
 
 
-def show_create_procedure(procedure: Procedure, name: str) -> str:
-    """name: as the statement writes it, which is what MariaDB shows."""
-    user, _, host = procedure.definer.partition("@")
-    # Procedures of older data directories have no list as it was written.
-    parameters = procedure.parameter_list or ", ".join(f"IN {quote_name(p.name)} {p.text}" for p in procedure.parameters)
-    quote = _ansi_quoted if "ANSI_QUOTES" in procedure.sql_mode.split(",") else quote_name
-    lines = [f"CREATE DEFINER={quote(user)}@{quote(host)} PROCEDURE {quote(name)}({parameters})"]
-    lines += [f"    {procedure.data_access}"] if procedure.data_access != "CONTAINS SQL" else []
-    lines += ["    DETERMINISTIC"] if procedure.deterministic else []
-    lines += ["    SQL SECURITY INVOKER"] if procedure.security == "INVOKER" else []
-    lines += [f"    COMMENT {quote_text(procedure.comment)}"] if procedure.comment else []
-    return "\n".join([*lines, procedure.body])
-
-
-def _ansi_quoted(name: str) -> str:
+def ansi_quoted(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
 
 
 def with_ansi_quotes(text: str) -> str:
     """A statement of SHOW CREATE with its names in double quotes."""
-    return _QUOTED.sub(lambda found: _ansi_quoted(found[1].replace("``", "`")) if found[1] is not None else found[0], text)
+    return _QUOTED.sub(lambda found: ansi_quoted(found[1].replace("``", "`")) if found[1] is not None else found[0], text)
 
 
 def show_create_sequence(sequence: Sequence) -> str:

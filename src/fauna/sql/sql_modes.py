@@ -45,6 +45,12 @@ SQL_MODES: Final = (
 )
 
 
+def bits_of(modes: str) -> int:
+    """As a column of type SET holds them."""
+    given = modes.split(",")
+    return sum(1 << bit for bit, mode in enumerate(SQL_MODES) if mode in given)
+
+
 def in_order(modes: Iterable[str]) -> str:
     """As the variable shows them."""
     given = frozenset(modes)

@@ -10,6 +10,7 @@ onerow(count, value)        a scalar subquery's value; error 1242 when there is 
 row_key(…)                  one blob of several values
 tsl(text, zone, digits)     TIMESTAMP as stored (UTC) to the session's zone; ts_utc(text, zone, schema, table, column) back
 seq_next(id), seq_last(id), seq_set(id, value, used), seq_read(id, which)   sequences
+routine_(schema, name, text, types, …)   a stored function's value
 refuse_row(schema, table, what), refuse_auto(schema, table), refuse_changing(column)   errors of row policies
 json_(value, name, schema, table)   the value of an encrypted column, which must be JSON
 json_number, json_integer, json_real(text)  what JSON_EXTRACT has found, as a number
@@ -30,14 +31,15 @@ import apsw
 
 from fauna.answer import Kind, SqlType, scaled_of, to_unsigned
 from fauna.catalog.charsets import find_charset, must_charset
-from fauna.errors import error, unsupported
-from fauna.plan.context import SequenceValues, current
+from fauna.errors import CONDITIONS, error, unsupported
+from fauna.plan.context import LEFT, READ, SequenceValues, current
 from fauna.sql.arithmetic import rounded
 from fauna.sql.convert import Mode, StoreLabel, conversion, timestamp_from_utc
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.operand import decoded
 from fauna.sql.convert.timestamp import store_timestamp
 from fauna.sql.declared import bytes_of, checked, compared
+from fauna.sql.functions.geometry import bound
 from fauna.sql.functions.json_scalars import integer_of, number_text, real_of
 from fauna.sql.functions.json_text import is_json
 from fauna.sql.parse.raw_text import raw
@@ -77,6 +79,13 @@ def _uv_set(name: str, value: Any, key: str) -> Any:
     return variable[1]
 
 
+def _routine(schema: str, name: str, text: str, types: str, *values: Any) -> Any:
+    function = current().session.function
+    if function is None:
+        raise unsupported("a stored function here")
+    return function(schema, name, text, types, values)
+
+
 def _uv_get(name: str, key: str) -> Any:
     """The value as the type that the statement was bound for, whatever was assigned since."""
     found = current().user_variables.get(name)
@@ -90,6 +99,26 @@ def _uv_get(name: str, key: str) -> Any:
 def _set_insert_id(value: Any) -> Any:
     current().insert_id = value if isinstance(value, int) else int.from_bytes(value or b"\0", "big")
     return value
+
+
+def _rows_read(alias: str, rowid: Any, *columns: Any) -> int:
+    counted, key = current().scratch, (READ, alias)
+    counted[key] = counted.get(key, 0) + (rowid is not None)  # type: ignore[operator]
+    return 1
+
+
+def _rows_left(alias: str, rowid: Any, *columns: Any) -> int:
+    counted, key = current().scratch, (LEFT, alias)
+    counted[key] = counted.get(key, 0) + (rowid is not None)  # type: ignore[operator]
+    return 1
+
+
+def _recursion_ended(most: int) -> int:
+    """A WITH RECURSIVE would go on beyond max_recursive_iterations."""
+    context = current()
+    if not any(each.errno == CONDITIONS["QUERY_RESULT_INCOMPLETE"][0] for each in context.warnings):
+        context.warn("QUERY_RESULT_INCOMPLETE", "max_recursive_iterations", most)
+    return 0
 
 
 def _null_for(column: str, zero: Any) -> Any:
@@ -125,6 +154,8 @@ def _sequences() -> SequenceValues:
 
 
 def _refuse_row(schema: str, table: str, what: str) -> Any:
+    if what == "partition":
+        raise error("ROW_DOES_NOT_MATCH_GIVEN_PARTITION_SET")
     raise error("POLICY_REFUSES_ROW" if what == "row" else "POLICY_REFUSES_CHANGE", schema, table)
 
 
@@ -358,6 +389,10 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("refuse_row", _refuse_row, 3, False),
     ("refuse_auto", _refuse_auto, 2, False),
     ("refuse_changing", _refuse_changing, 1, False),
+    ("recursion_ended", _recursion_ended, 1, False),
+    ("shape_bound", bound, 2, True),
+    (READ, _rows_read, -1, False),
+    (LEFT, _rows_left, -1, False),
     ("declared", _declared, 5, False),
     ("declared_form", _declared_form, 3, False),
     ("declared_bytes", _declared_bytes, 2, True),
@@ -378,6 +413,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("recode_", _recode, 2, True),
     ("recode_", _recode_from, 3, True),
     ("d_arg", _d_arg, 2, True),
+    ("routine_", _routine, -1, False),
     ("r_round", _r_round, 2, True),
     ("r_truncate", _r_truncate, 2, True),
     ("i_round", _i_round, 2, True),

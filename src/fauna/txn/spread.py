@@ -12,8 +12,8 @@ with the shard locked until the end.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from typing import Final
 
@@ -21,6 +21,7 @@ from fauna.answer import Ticket
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.clock import HybridClock
 from fauna.errors import FaunaError, error
+from fauna.shard.deadlocks import Owner
 from fauna.shard.shard import Branch, Isolation, Shard, Statements, Terms
 from fauna.shard.write_lock import COMMIT_WAIT_S
 from fauna.ticket import done_ticket
@@ -62,7 +63,7 @@ class SpreadTransaction:
         self._lock_wait_timeout_s = terms.lock_wait_timeout_s
         self._branches: dict[int, Branch] = {}
         self._savepoints: list[str] = []
-        self._bracketed: list[int] | None = None  # shards whose branch knows of the statement that is going on
+        self._bracketed: list[list[int]] = []  # of each statement that is going on: shards whose branch knows of it
         self._has_snapshot = False
         self.published: Callable[[], None] | None = None  # it has DDL, on every shard: see `shard.atomic_ddl`
         self._shown: Shown | None = None
@@ -79,10 +80,10 @@ class SpreadTransaction:
     def writer(self, shard: int) -> Statements:
         """Its branch takes the shard's write lock with the first write, or when `lock` is called."""
         branch = self._branch(shard)
-        bracketed = self._bracketed
-        if bracketed is not None and shard not in bracketed:
-            branch.begin_statement()
-            bracketed.append(shard)
+        for bracketed in self._bracketed:
+            if shard not in bracketed:
+                branch.begin_statement()
+                bracketed.append(shard)
         return branch.statements
 
     def _branch(self, shard: int) -> Branch:
@@ -132,9 +133,10 @@ class SpreadTransaction:
         for shard, other in self._branches.items():
             if other is branch:
                 continue
-            if self._bracketed is not None and shard in self._bracketed:
-                other.end_statement(keep=False)
-                self._bracketed.remove(shard)
+            for bracketed in reversed(self._bracketed):
+                if shard in bracketed:
+                    other.end_statement(keep=False)
+                    bracketed.remove(shard)
             other.pause()
 
     @property
@@ -154,6 +156,14 @@ class SpreadTransaction:
     @property
     def has_written(self) -> bool:
         return any(branch.has_written for branch in self._branches.values())
+
+    @property
+    def lock_owner(self) -> Owner:
+        return self
+
+    @property
+    def changes_count(self) -> int:
+        return sum([branch.changes_count for branch in list(self._branches.values())])
 
     @property
     def written(self) -> Sequence[int]:
@@ -218,12 +228,18 @@ class SpreadTransaction:
         del self._savepoints[self._savepoints.index(name) :]
 
     def begin_statement(self) -> None:
-        self._bracketed = []
+        self._bracketed.append([])
 
     def end_statement(self, *, keep: bool) -> None:
-        bracketed, self._bracketed = self._bracketed, None
-        for shard in bracketed or ():
+        for shard in self._bracketed.pop() if self._bracketed else ():
             self._branches[shard].end_statement(keep=keep)
+
+    @contextmanager
+    def aside(self) -> Iterator[None]:
+        with ExitStack() as stack:
+            for branch in self._branches.values():
+                stack.enter_context(branch.aside())
+            yield
 
     # ── the end ──
 
@@ -336,7 +352,7 @@ class SpreadTransaction:
 
     def rollback(self) -> None:
         self._ended = True
-        self._bracketed = None
+        self._bracketed = []
         branches, self._branches = self._branches, {}
         for branch in branches.values():
             branch.rollback()

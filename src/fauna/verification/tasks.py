@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from fauna.shard.engines.sqlite.full_text import is_index
 from fauna.shard.engines.sqlite.settings import EngineSettings
 from fauna.verification import schema_objects
 from fauna.verification.benches import Task
@@ -49,7 +50,9 @@ def tasks(shard: ShardFound, only: str | None, processes: int) -> Iterator[Task]
 
 
 def _is_sealed(table: str) -> bool:
-    return not (table.startswith(("fauna_", "sqlite_")) or table in _UNSEALED or schema_objects.is_temporary(table))
+    if table.startswith(("fauna_", "sqlite_")) or is_index(table):
+        return False
+    return not (table in _UNSEALED or schema_objects.is_temporary(table))
 
 
 def _ranges(shard: ShardFound, processes: int) -> Iterator[tuple[int, int]]:

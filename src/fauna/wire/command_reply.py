@@ -88,6 +88,7 @@ class CommandReply(LoopDriver):
         incoming = self.incoming
         if not incoming.idle:
             incoming.idle = True
+            self.session.timed()  # what is answered at once was no slow query
             incoming.reader.start_command()
             self.connection.command_done()
 

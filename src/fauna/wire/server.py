@@ -165,6 +165,8 @@ class WireServer:
     def forget(self, connection: Connection) -> None:
         if connection.phase is None:
             self.counters.aborted_connects += 1
+        elif not connection.closing:
+            self.counters.aborted_clients += 1
         received, sent = bytes_of(connection.transport)
         self._gone = self._gone[0] + received, self._gone[1] + sent
         self._connections.pop(connection, None)

@@ -125,6 +125,10 @@ def transactions() -> None:
         except ValueError:
             pass
         assert Customer.objects.select_for_update().first()
+        assert connection.features.has_select_for_update_skip_locked and connection.features.has_select_for_update_nowait
+        orders = Order.objects.select_related("customer").order_by("id")
+        assert list(orders.select_for_update(skip_locked=True)[:2]) == list(orders[:2])
+        assert len(Order.objects.select_for_update(nowait=True)) == Order.objects.count()
     assert sorted(Tag.objects.values_list("name", flat=True)) == ["new", "outer", "red"]
     assert "shop_order" in connection.introspection.table_names()
     constraints = connection.introspection.get_constraints(connection.cursor(), "shop_order")

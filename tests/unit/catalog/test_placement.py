@@ -67,10 +67,8 @@ def test_placement(server: Server, text: str, kind: str, columns: list[str]) -> 
         ("create table t (a double) partition by key (a)", 1235, "FLOAT or DOUBLE"),
         ("create table t (a point) partition by key (a)", 1502, "BLOB"),
         ("create table t (a int, b int as (a + 1) stored) partition by key (b)", 1235, "generated column"),
-        ("create table t (a int) partition by linear key (a)", 1235, "PARTITION BY other than KEY"),
-        ("create table t (a int) partition by key algorithm = 2 (a)", 1235, "PARTITION BY other than KEY"),
-        ("create table t (a int) partition by key (a) (partition p0, partition p1)", 1235, "named partitions"),
-        ("create table t (a int) partition by range (a) (partition p0 values less than (1))", 1235, "other than KEY"),
+        ("create table t (a int) partition by key (a) partitions 0", 1504, "Number of partitions = 0"),
+        ("create table t (a int) partition by key (a) partitions 9000", 1499, "Too many partitions"),
     ],
 )
 def test_refused(server: Server, text: str, errno: int, words: str) -> None:
@@ -79,11 +77,12 @@ def test_refused(server: Server, text: str, errno: int, words: str) -> None:
     assert server.catalog.relation("d", "t") is None
 
 
-def test_the_number_of_partitions_is_noted_and_not_kept(server: Server) -> None:
-    plan = server.ddl("create table t (a int) partition by key (a) partitions 4")
-    assert [(note.level, note.errno) for note in plan.warnings] == [("Note", 1105)]
-    assert "PARTITIONS 4 is not kept" in plan.warnings[0].message
-    assert show_create_table(server.table("t")).endswith("\n PARTITION BY KEY (`a`)")
+def test_partitions_of_the_shard_key_are_kept(server: Server) -> None:
+    server.ddl("create table t (a int) partition by key (a) partitions 4")
+    assert show_create_table(server.table("t")).endswith("\n PARTITION BY KEY (`a`)\nPARTITIONS 4")
+    assert server.reload() == server.catalog
+    server.ddl("create table n (a int) partition by linear key algorithm = 2 (a) (partition x, partition y)")
+    assert placement_of(server.table("n")).columns[0].name == "a"
 
 
 def test_like_copies_the_placement_but_to_a_temporary_table(server: Server) -> None:

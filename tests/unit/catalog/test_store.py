@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from fauna.catalog import store
+from fauna.catalog.events import Event
+from fauna.catalog.schema import Catalog
+from fauna.catalog.triggers import Trigger
 from fauna.errors import StartError
 from tests.unit.catalog.ddl_harness import Server
 
@@ -31,6 +36,22 @@ def test_round_trip(server: Server) -> None:
     server.ddl("drop database other")
     server.ddl("drop sequence s")
     assert server.reload() == server.catalog
+
+
+def test_triggers_and_events_are_kept(server: Server) -> None:
+    trigger = Trigger(
+        "g", "BEFORE", "INSERT", "SET @a = 'é'", "TRIGGER g BEFORE INSERT ON ", "p", " FOR EACH ROW ", sql_mode="ANSI"
+    )
+    event = Event("d", "E", "SELECT 1", interval="1", unit="HOUR", preserve=True, status="DISABLED")
+    before = server.catalog.with_relation(replace(server.table("p"), triggers=(trigger,)))
+    before = before.with_database(replace(before.databases["d"], events={"e": event}))
+    rows = [(*params[:3], params[3]) for sql, params in store.save_statements(Catalog(), before) if sql.startswith("INSERT")]
+    after = store.load((before.version, before.next_id), rows)
+    assert after == before
+    assert after.trigger("d", "g") == (after.relation("d", "p"), trigger)
+    assert after.event("d", "E") == event
+    gone = after.with_database(replace(after.databases["d"], events={}))
+    assert [params[:3] for sql, params in store.save_statements(after, gone) if sql.startswith("DELETE")] == [("event", "d", "e")]
 
 
 def test_only_changes_are_written(server: Server) -> None:

@@ -192,17 +192,26 @@ def test_inside_a_running_event_loop(numbers: database.Database) -> None:
     assert stored(numbers) == [1]
 
 
-def test_what_a_procedure_hands_out(mariadb_server: Any) -> None:
+def hands_out(connection: fauna.Connection) -> None:
+    cursor = connection.cursor()
+    cursor.execute(
+        "CREATE PROCEDURE o(a INT, OUT b VARCHAR(9), INOUT d DATETIME) BEGIN SELECT a; SET b = a + 1, d = d + INTERVAL 1 DAY; END"
+    )
+    assert cursor.callproc("o", (7, None, datetime(2020, 1, 1))) == (7, "8", datetime(2020, 1, 2))
+    assert cursor.fetchall() == [(7,)] and cursor.nextset() and cursor.nextset() is None
+
+
+def test_what_a_procedure_hands_out(db: database.Database, connect_args: dict[str, Any]) -> None:
+    with fauna.connect(**connect_args) as connection:
+        hands_out(connection)
+
+
+def test_what_a_procedure_of_mariadb_hands_out(mariadb_server: Any) -> None:
     server = mariadb_server
     with server.database("handed_out"), fauna.connect(
         host=server.host, port=server.port, user="root", password=server.password, database="handed_out"
     ) as connection:  # fmt: skip
-        cursor = connection.cursor()
-        cursor.execute(
-            "CREATE PROCEDURE o(a INT, OUT b VARCHAR(9), INOUT d DATETIME) BEGIN SELECT a; SET b = a + 1, d = d + INTERVAL 1 DAY; END"
-        )
-        assert cursor.callproc("o", (7, None, datetime(2020, 1, 1))) == (7, "8", datetime(2020, 1, 2))
-        assert cursor.fetchall() == [(7,)] and cursor.nextset() and cursor.nextset() is None
+        hands_out(connection)
 
 
 def test_settings_of_a_procedure_are_its_own(db: database.Database) -> None:

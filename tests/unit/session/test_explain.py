@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import json
+from typing import Any
 
 import pytest
 
-from fauna.errors import SqlError
 from fauna.session.session import Session
 from tests.unit.session.running import run_on
 
@@ -67,9 +67,53 @@ def test_a_key_that_is_searched_was_possible(shop: Session) -> None:
 def test_a_plan_in_json(shop: Session) -> None:
     [(told,)] = rows(shop, "EXPLAIN FORMAT=JSON SELECT * FROM c WHERE id = 1 AND n IN (SELECT c_id FROM o ORDER BY id LIMIT 2)")
     block = json.loads(str(told))["query_block"]
-    key = {"table_name": "c", "access_type": "const", "possible_keys": ["PRIMARY"], "key": "PRIMARY"}
-    assert (block["select_id"], block["nested_loop"][0]["table"]) == (1, key)
+    table = block["nested_loop"][0]["table"]
+    assert block["select_id"] == 1
+    assert table == {
+        "table_name": "c", "access_type": "const", "possible_keys": ["PRIMARY"], "key": "PRIMARY", "key_length": "4",
+        "used_key_parts": ["id"], "rows": 1,
+    }  # fmt: skip
     assert block["subqueries"][0]["query_block"]["nested_loop"][0]["table"]["table_name"]
-    with pytest.raises(SqlError) as caught:
-        run_on(shop, "ANALYZE FORMAT=JSON SELECT 1")
-    assert (caught.value.errno, "ANALYZE FORMAT=JSON" in caught.value.message) == (1235, True)
+
+
+@pytest.fixture
+def filled(shop: Session) -> Session:
+    run_on(shop, "INSERT INTO c VALUES (1, 'a', 1), (2, 'a', 2), (3, 'b', 3)")
+    run_on(shop, "INSERT INTO o VALUES (1, 1, 5), (2, 1, 6), (3, 1, 7), (4, 2, 5), (5, 3, 5)")
+    return shop
+
+
+def analyzed(session: Session, statement: str) -> dict[str, Any]:
+    [(told,)] = rows(session, f"ANALYZE FORMAT=JSON {statement}")
+    block: dict[str, Any] = json.loads(str(told))["query_block"]
+    assert block["r_total_time_ms"] > 0
+    return block
+
+
+def test_rows_that_were_read_are_counted(filled: Session) -> None:
+    found = analyzed(filled, "SELECT * FROM c JOIN o ON o.c_id = c.id WHERE c.name = 'a' AND o.t = 5")["nested_loop"]
+    told = [[each["table"][name] for name in ("table_name", "r_loops", "r_rows", "r_filtered")] for each in found]
+    assert told == [["c", 1, 2.0, 100.0], ["o", 2, 2.0, 50.0]]
+
+
+def test_rows_of_a_derived_table_are_counted(filled: Session) -> None:
+    block = analyzed(filled, "SELECT * FROM (SELECT c_id, SUM(t) FROM o GROUP BY c_id) AS d")
+    inner = block["nested_loop"][0]["table"]["materialized"]["query_block"]["nested_loop"][0]["table"]
+    assert (inner["table_name"], inner["r_rows"]) == ("o", 5.0)
+
+
+def test_a_change_is_made(filled: Session) -> None:
+    table = analyzed(filled, "UPDATE o SET t = 9 WHERE c_id = 1")["table"]
+    assert (table["update"], table["table_name"], table["r_rows"]) == (1, "o", 3.0)
+    assert analyzed(filled, "DELETE FROM o WHERE id = 5")["table"]["delete"] == 1
+    assert rows(filled, "SELECT COUNT(*), SUM(t = 9) FROM o")[0][0] == 4
+
+
+def test_analyze_as_rows(filled: Session) -> None:
+    [found] = rows(filled, "ANALYZE SELECT * FROM o WHERE t = 5")
+    assert (found[2], found[3], found[8], found[9], found[11]) == ("o", "ALL", "5", 5.0, 60.0)
+
+
+def test_set_operations_in_json(shop: Session) -> None:
+    [(told,)] = rows(shop, "EXPLAIN FORMAT=JSON SELECT id FROM c UNION SELECT id FROM o")
+    assert len(json.loads(str(told))["query_block"]["union_result"]["query_specifications"]) == 2

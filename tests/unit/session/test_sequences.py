@@ -23,6 +23,7 @@ def test_a_rolled_back_value_does_not_come_again(session: Session) -> None:
 def test_one_statement_may_take_more_values_than_are_kept_ready(session: Session) -> None:
     run_on(session, "CREATE SEQUENCE s")
     run_on(session, "CREATE TABLE n (v INT)")
+    run_on(session, "SET max_recursive_iterations = 3000")
     run_on(
         session, "INSERT INTO n WITH RECURSIVE r AS (SELECT 1 AS i UNION ALL SELECT i + 1 FROM r WHERE i < 3000) SELECT i FROM r"
     )

@@ -26,6 +26,11 @@ EXAMPLES = (
     "CREATE POLICY p ON probe USING (TRUE)",
     "ALTER POLICY p ON probe RENAME TO q",
     "DROP POLICY q ON probe",
+    "CREATE TRIGGER noted BEFORE INSERT ON probe FOR EACH ROW SET @a = 1",
+    "DROP TRIGGER noted",
+    "CREATE EVENT often ON SCHEDULE EVERY 1 DAY DO SET @a = 1",
+    "ALTER EVENT often DISABLE",
+    "DROP EVENT often",
     "CREATE DATABASE other",
     "ALTER DATABASE other CHARACTER SET latin1",
     "DROP DATABASE other",
@@ -34,6 +39,7 @@ EXAMPLES = (
     "CREATE PROCEDURE one () SELECT 1",
     "CALL one()",
     "SIGNAL SQLSTATE '01000'",
+    "ALTER PROCEDURE one COMMENT 'x'",
     "DROP PROCEDURE one",
     "START TRANSACTION",
     "SAVEPOINT here",
@@ -77,7 +83,7 @@ OTHERS = {
     ast.LoadData, ast.FlashbackTransaction, ast.Kill, ast.Unsupported,
 }  # fmt: skip
 
-DENIED = {1044, 1142, 1227, 1370, 1959, 1698}
+DENIED = {1044, 1142, 1227, 1370, 1959, 1698, 1360}  # the last of a trigger that is not there
 
 
 def run(session: Session, text: str) -> None:

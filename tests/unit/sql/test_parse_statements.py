@@ -170,7 +170,7 @@ def test_sharding_clauses() -> None:
     statement = parse("create table t (a int) broadcast comment 'x'")
     assert isinstance(statement, ast.CreateTable) and statement.options.placement == "BROADCAST"
     statement = parse("create table t (a int) partition by range (a) (partition p values less than (1))")
-    assert isinstance(statement, ast.CreateTable) and statement.options.partition_by.startswith("partition by range")
+    assert isinstance(statement, ast.CreateTable) and statement.options.partition_by.method == "RANGE"
 
 
 @pytest.mark.parametrize(
@@ -209,19 +209,6 @@ def test_set_forms() -> None:
     assert parse("set session transaction isolation level read committed, read only") == ast.SetTransaction(
         "SESSION", "READ COMMITTED", True
     )
-
-
-@pytest.mark.parametrize(
-    ("text", "what"),
-    [
-        ("create definer=root@localhost trigger x before insert on t for each row set @a = 1", "CREATE TRIGGER"),
-        ("create or replace function f() returns int begin return 1; end", "CREATE FUNCTION"),
-        ("drop function if exists f", "DROP FUNCTION"),
-        ("begin not atomic select 1; end", "BEGIN NOT ATOMIC"),
-    ],
-)
-def test_understood_but_unsupported(text: str, what: str) -> None:
-    assert parse(text) == ast.Unsupported(what)
 
 
 def test_markers_are_numbered_as_written() -> None:

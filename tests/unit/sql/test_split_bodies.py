@@ -29,3 +29,21 @@ def test_it_takes_linear_time() -> None:
     started = time.thread_time()
     split_statements("CREATE PROCEDURE p() BEGIN " + "SELECT 1;" * 50_000)
     assert time.thread_time() - started < 5
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "CREATE PROCEDURE p(a INT) IF a THEN SELECT 1; ELSE SELECT REPEAT('x', 2), IF(a, 1, 2); END IF",
+        "CREATE FUNCTION f() RETURNS INT DETERMINISTIC BEGIN l: WHILE 1 DO LEAVE l; END WHILE; FOR i IN 1..2 DO SET @a = 1; END FOR; RETURN 1; END",
+        "CREATE PROCEDURE p() LOOP SELECT a FROM `t` FOR UPDATE; SELECT CASE WHEN 1 THEN 2 END; END LOOP",
+        "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW IF NEW.a THEN SET NEW.a = 1; END IF",
+        "BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END; SELECT 1; END",
+        "IF @a THEN SELECT 1; END IF",
+        "REPEAT SET @a = @a + 1; UNTIL @a > 3 END REPEAT",
+    ],
+)
+def test_control_statements_are_one(body: str) -> None:
+    assert split_statements(f"SELECT 1; {body}; SELECT a FROM t WHERE b IN (1) FOR UPDATE; SELECT 2") == [
+        "SELECT 1", body, "SELECT a FROM t WHERE b IN (1) FOR UPDATE", "SELECT 2",
+    ]  # fmt: skip

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 
@@ -127,6 +128,7 @@ class MemorySession:
         self.connection_id = client.connection_id
         self.database = client.database
         self.killed = False
+        self.tally: Counter[str] = Counter()
         self.status = AUTOCOMMIT
         charset = charset_of_collation(client.charset_collation_id).name
         self.variables: dict[str, object] = {
@@ -200,6 +202,9 @@ class MemorySession:
     def execute_prepared(self, statement_id: int, params: Sequence[Param], *, inline: bool) -> Result | LocalInfile:
         self.backend.params_run.append(list(params))
         return self.execute(self.prepared[statement_id].text, inline=inline)
+
+    def timed(self) -> None:
+        pass
 
     def close_prepared(self, statement_id: int) -> None:
         self.prepared.pop(statement_id)

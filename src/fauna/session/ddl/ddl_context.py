@@ -17,8 +17,10 @@ from fauna.session.accounts_named import account_or_role
 from fauna.session.binding import planned
 from fauna.session.ddl.table_expressions import compile_expression, convert_constant, fresh_context, parse_expression
 from fauna.session.definers import definer_of
+from fauna.session.evaluation import evaluate
 from fauna.session.rights import may_name, must_hold
 from fauna.session.state import State
+from fauna.session.variables import must_variable
 from fauna.shard.engines.sqlite.compile.table import expression
 from fauna.shard.operations import Converted
 from fauna.sql import ast
@@ -26,6 +28,7 @@ from fauna.sql.ast.accounts import AccountName
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.secret_values import secrets_of
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
+from fauna.sql.fulltext.words import Rules
 from fauna.sql.parse.deparse import deparse
 
 
@@ -40,6 +43,7 @@ def ddl_context(session: State) -> DdlContext:
         _store_expression(session),
         lambda query: select_columns(session, query),
         sql_mode=session.current_scope().settings.sql_mode,
+        evaluate=lambda expr: evaluate(session, expr),
         now_utc=session.now(utc=True),
         now_local=session.now(),
         foreign_key_checks=bool(session.variables.values["foreign_key_checks"]),
@@ -47,6 +51,8 @@ def ddl_context(session: State) -> DdlContext:
         collation_connection=str(session.variables.values["collation_connection"]),
         user=definer_of(session, None),
         temporaries=session.temporaries.by_name,
+        must_be_setting=must_variable,
+        words=_rules(session),
         rights=DefinerRights(
             must_govern=lambda table: must_hold(session, [Need(each, table.schema, table.name) for each in GOVERNING]),
             grantee=lambda name: grantee(session, name),
@@ -54,6 +60,15 @@ def ddl_context(session: State) -> DdlContext:
             may_decrypt=session.security.may_decrypt,
         ),
     )
+
+
+def _rules(session: State) -> Rules:
+    """How new full-text indexes cut texts."""
+    get = session.variables.get
+    return Rules(
+        "", int(get("ngram_token_size")), int(get("innodb_ft_min_token_size")), int(get("innodb_ft_max_token_size")),
+        bool(get("innodb_ft_enable_stopword")),
+    )  # fmt: skip
 
 
 def _store_expression(session: State) -> Callable[[SqlType, SqlType, str, str], str]:

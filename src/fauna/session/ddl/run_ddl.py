@@ -24,11 +24,13 @@ from fauna.session.binding import bind_context
 from fauna.session.ddl import keys_over_shards, lost_temporary_tables
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
 from fauna.session.ddl.on_shards import run_on_shards
-from fauna.session.definers import definer_of
+from fauna.session.definers import definer_of, note_missing
 from fauna.session.rights import must_hold
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Transaction, lock_now
 from fauna.sql import ast
+from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
+from fauna.sql.ast.triggers import CreateTrigger
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.place import is_spread
 from fauna.sql.parse.privilege_words import DECRYPT
@@ -39,6 +41,7 @@ if TYPE_CHECKING:
 # When a table is copied to add a column: by then SQLite's reading of all definitions takes longer than the copy.
 _MANY_TABLES = 50
 _ROWS_COPIED_MAX = 100
+_OF_EVENTS = (CreateEvent, AlterEvent, DropEvent, ast.DropDatabase)
 _CHILDREN_COPIED_MAX = 8  # whose foreign keys' triggers are made again
 
 
@@ -62,10 +65,12 @@ def run(session: State, statement: ast.Statement) -> Result:
     lost_temporary_tables.make_missing(session, transaction.writer(SINGLE_SHARD))
     context = session.new_context(storing=True)
     planning = replace(ddl_context(session), is_cheap_to_copy=partial(_is_cheap_to_copy, session, transaction))
-    if isinstance(statement, (ast.CreateView, ast.CreateProcedure)):
+    if isinstance(statement, (ast.CreateView, ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)):
         columns_of = partial(view_columns, session)
         planning = replace(planning, user=definer_of(session, statement.definer), select_columns=columns_of)
     plan = plan_ddl(statement, session.storage.catalog, planning)
+    if isinstance(statement, (CreateTrigger, CreateEvent)) and statement.definer is not None:
+        note_missing(session, "@".join(planning.user))
     context.warnings.extend(plan.warnings)
     context.warnings_count += len(plan.warnings)
     shards = range(len(session.storage.shards)) if plan.commits else (SINGLE_SHARD,)
@@ -109,6 +114,8 @@ def run(session: State, statement: ast.Statement) -> Result:
     durable = (
         session.transactions.commit() if plan.commits and session.transactions.explicit else session.transactions.end_statement()
     )
+    if isinstance(statement, _OF_EVENTS):
+        session.node.event_runs.changed()
     session.temporaries.by_name = dict(plan.temporaries)
     session.variables.schema_chosen = session.variables.schema_chosen or session.database != plan.database
     session.database = plan.database

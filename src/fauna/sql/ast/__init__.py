@@ -601,6 +601,8 @@ class KeyDef:
     comment: str = ""
     constraint_name: str | None = None
     if_not_exists: bool = False
+    parser: str = ""
+    ignored: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -614,12 +616,24 @@ class ForeignKeyDef:
 TableElement = ColumnDef | KeyDef | ForeignKeyDef | CheckClause
 
 
+class Partitioned:
+    """PARTITION BY …, see `ast.partitions`."""
+
+    __slots__ = ()
+
+
+class PartitionAction:
+    """What ALTER TABLE does to partitions, see there."""
+
+    __slots__ = ()
+
+
 @dataclass(frozen=True, slots=True)
 class TableOptions:
     """What follows the parenthesis.
 
-    shard_key, partitions   of PARTITION BY KEY (…) PARTITIONS n; () is KEY ()
-    partition_by            any other PARTITION BY, as text (1235)"""
+    shard_key      of PARTITION BY KEY (…); () is KEY ()
+    partition_by   see `ast.partitions`"""
 
     engine: str | None = None
     charset: str | None = None
@@ -627,9 +641,8 @@ class TableOptions:
     comment: str | None = None
     auto_increment: int | None = None
     shard_key: tuple[str, ...] | None = None
-    partitions: int | None = None
     placement: OneOf["", "BROADCAST", "SINGLE"] = ""
-    partition_by: str = ""
+    partition_by: Partitioned | None = None
     row_format: str | None = None
     retention: str | None = None  # as written: '90 days'
     row_security: bool | None = None  # ENABLE or DISABLE ROW LEVEL SECURITY
@@ -736,6 +749,15 @@ class RenameKey:
 
 
 @dataclass(frozen=True, slots=True)
+class IgnoreKey:
+    """ALTER INDEX name [NOT] IGNORED."""
+
+    name: str
+    ignored: bool
+    if_exists: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class RenameTableTo:
     table: TableName
 
@@ -765,7 +787,9 @@ class EnableKeys:
 
 AlterAction = (
     AddColumn | ChangeColumn | RenameColumn | AlterColumnDefault | DropColumn | AddKey | AddForeignKey | AddCheck | DropKey
-    | DropForeignKey | DropConstraint | RenameKey | RenameTableTo | ConvertCharset | SetTableOptions | OrderTable | EnableKeys
+    | DropForeignKey | DropConstraint | RenameKey | IgnoreKey | RenameTableTo | ConvertCharset | SetTableOptions | OrderTable
+    | EnableKeys
+    | PartitionAction
 )
 
 
@@ -868,11 +892,12 @@ class DropSequence(Statement):
 
 @dataclass(frozen=True, slots=True)
 class ProcedureParameter:
-    """An IN parameter; text is its type as written."""
+    """text is its type as written."""
 
     name: str
     type: TypeName
     text: str
+    mode: OneOf["IN", "OUT", "INOUT"] = "IN"
 
 
 @dataclass(frozen=True, slots=True)
@@ -887,33 +912,31 @@ class Characteristics:
 
 @dataclass(frozen=True, slots=True)
 class CreateProcedure(Statement):
-    """body and text are the same: the statements, and how they were written; so are parameters and parameter_list."""
+    """A procedure, or a function, which has `returns`, its type.
+
+    body and text are the same: a statement, and how it was written; so are parameters and parameter_list."""
 
     procedure: TableName
     parameters: tuple[ProcedureParameter, ...]
-    body: tuple[Statement, ...]
+    body: Statement
     text: str
     or_replace: bool = False
     if_not_exists: bool = False
     parameter_list: str = ""
     characteristics: Characteristics = field(default_factory=lambda: Characteristics())
     definer: tuple[str, str] | None = None  # as `ast.accounts.AccountName`
+    returns: ProcedureParameter | None = None
+
+    @property
+    def kind(self) -> OneOf["PROCEDURE", "FUNCTION"]:
+        return "PROCEDURE" if self.returns is None else "FUNCTION"
 
 
 @dataclass(frozen=True, slots=True)
 class DropProcedure(Statement):
     procedure: TableName
     if_exists: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class Signal(Statement):
-    """condition: of an IF around it."""
-
-    sqlstate: str
-    errno: Expr | None = None
-    message: Expr | None = None
-    condition: Expr | None = None
+    kind: OneOf["PROCEDURE", "FUNCTION"] = "PROCEDURE"
 
 
 # ── transactions, session, administration ────────────────────────────────────────────────────────────────────────
@@ -1109,6 +1132,7 @@ class Explain(Statement):
     analyze: bool = False
     format: str = ""  # '', 'JSON', 'TRADITIONAL', 'TREE'
     extended: bool = False
+    partitions: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,6 +14,7 @@ from functools import partial
 
 from fauna.answer import (
     BIGINT_TYPE,
+    BOOL_TYPE,
     BYTES,
     CHARS,
     DATE_TYPE,
@@ -51,6 +52,7 @@ from fauna.shard.operations import (
     Real,
     Rescaled,
     RescaledUnsigned,
+    Searched,
 )
 from fauna.shard.typed import Const, Convert, Op, RawText, SessionValue, Slot, Typed, extra_scale, runtime_scale
 from fauna.sql.bind.extracted import is_extracted, read_as_number
@@ -390,6 +392,8 @@ def to_boolean(node: Typed) -> Typed:
     """Something SQLite's WHERE, AND, OR and NOT treat as MySQL would."""
     if is_hex(node):
         node = hex_number(node)
+    if isinstance(node, Op) and isinstance(node.operation, Searched):
+        return replace(node, type=BOOL_TYPE, operation=replace(node.operation, tests=True))
     kind = node.type.kind
     if (
         kind in (Kind.TINYINT, Kind.SMALLINT, Kind.MEDIUMINT, Kind.INT, Kind.YEAR, Kind.TIME, Kind.ENUM, Kind.SET, Kind.NULL)

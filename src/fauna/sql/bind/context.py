@@ -9,6 +9,7 @@ from fauna.access.readers import Reader
 from fauna.answer import DEFAULT_COLLATION, ResultColumn, SqlType
 from fauna.catalog.schema import Catalog, Table
 from fauna.plan.compiler import Compiler
+from fauna.plan.program_functions import ProgramFunction
 from fauna.sql import ast
 from fauna.sql.bind.needed import Needed
 from fauna.sql.bind.times import Times
@@ -95,7 +96,9 @@ class BindContext:
     notes            filled while binding: warnings of each run, conditions with what they name
     needed           filled while binding: what a run needs of who runs it
     policies         see RowPolicies
+    program          functions of the program that embeds the database, by upper-case name
     guards           filled while binding: how many conditions of row policies there are
+    measured         rows that are read are counted, for ANALYZE
     """
 
     catalog: Catalog
@@ -118,6 +121,8 @@ class BindContext:
     needed: Needed = field(default_factory=Needed)
     policies: RowPolicies = RowPolicies()
     guards: int = 0
+    measured: bool = False
+    program: Mapping[str, ProgramFunction] = field(default_factory=dict)
 
     def new_alias(self) -> str:
         self.alias_count += 1

@@ -24,6 +24,7 @@ from fauna.sql.bind.returning import returned_columns
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.target_rows import condition, may_change, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
+from fauna.sql.bind.triggers import matching_alone, meets_triggers
 
 
 def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
@@ -39,12 +40,14 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     targets = _delete_targets(context, scope, source, statement) if statement.targets else []
     scope.allowed += may_change(context, source, targets, "DELETE")
     where = asked_last(context, condition(queries, scope, statement), source)
+    returning: tuple[ResultColumn, ...] | None = None
+    returned: tuple[Typed, ...] = ()
+    if statement.returning:
+        if not isinstance(source, TableSource):
+            raise unsupported("RETURNING of a DELETE from a view")
+        returning, returned = returned_columns(context, queries, source.table, statement.returning)
     if isinstance(source, TableSource) and not statement.order_by and statement.limit is None and not statement.targets:
         compiler = context.compiler
-        returning: tuple[ResultColumn, ...] | None = None
-        returned: tuple[Typed, ...] = ()
-        if statement.returning:
-            returning, returned = returned_columns(context, queries, source.table, statement.returning)
         written = compiler.statement(Delete(source, where, returned))
         reads = accesses(access_rules(BoundSelect((), source, where)))
         match = compiler.statement(Matching(source, where, deletes=True))
@@ -54,13 +57,12 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         apart = bool(spread or context.times.moments) and has_query(where)
         # Hashes are compared before anything is locked for long.
         apart = apart or context.needed.hashes.any and not statement.returning
+        apart = apart or meets_triggers(source.table, "DELETE")
         if not apart and not children_of(context.compiler, context.catalog, source.table):
             route = route_to(context, source, where)
             return DeletePlan(
                 source.table, written, match, reads, returning, statement.ignore, point, spread=spread, route=route
             )
-    if statement.returning:
-        raise unsupported("RETURNING with ORDER BY, LIMIT or several tables")
     targets = targets or _delete_targets(context, scope, source, statement)
     order, limit = turns(queries, scope, statement)
     outputs: list[OutputColumn] = []
@@ -71,9 +73,12 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         sql = context.compiler.row_statement(DeleteRow(target.table))
         place = place_of_rows(context, target, outputs)
         children = children_of(context.compiler, context.catalog, target.table)
-        deletes.append(TargetDelete(target.table, sql, position, place, children))
+        deletes.append(TargetDelete(target.table, sql, position, place, children, meets_triggers(target.table, "DELETE")))
+    returned_from = len(outputs)
+    outputs += [OutputColumn("", f"r{number}", value) for number, value in enumerate(returned)]
     if context.guards and where is not None and not is_silent(where):
         source = fenced(source)
+    wanted = matching_alone(context, source, where, statement)
     select = BoundSelect(tuple(outputs), source, where, order_by=order, limit=limit)
     return RowwiseDeletePlan(
         context.compiler.statement(select),
@@ -81,6 +86,9 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         accesses(access_rules(select)),
         statement.ignore,
         distribution=distribute(context, select),
+        match=wanted,
+        returning=returning,
+        returned_from=returned_from,
     )
 
 

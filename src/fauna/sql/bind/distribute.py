@@ -18,7 +18,7 @@ from fauna.catalog.sqlite_schema import collate_clause, column_class, column_col
 from fauna.plan.compiler import Compiler
 from fauna.plan.distribution import Distribution, Gather, Route
 from fauna.plan.parameters import ShardStatement
-from fauna.shard.operations import AND, EQUAL, Average, Count, Extreme, RowsOfAll, Sum, SumOfCounts
+from fauna.shard.operations import AND, EQUAL, Average, Count, Extreme, Near, RowsOfAll, Searched, Sum, SumOfCounts
 from fauna.shard.typed import (
     AggregateOp,
     BoundQuery,
@@ -442,6 +442,10 @@ class _Distributor:
         def change(tree: Any) -> Any:
             if isinstance(tree, TableSource):
                 return self._fetched(tree, needed.get(tree.alias, {}), filters.get(tree.alias, []), routes.get(tree.alias, []))
+            if isinstance(tree, Op) and isinstance(tree.operation, Searched):
+                tree = replace(tree, operation=replace(tree.operation, index="", alone=True))
+            elif isinstance(tree, Op) and isinstance(tree.operation, Near):
+                return Const(tree.type, False, 1)  # it was asked where the rows are
             if isinstance(tree, BoundSelect) and tree.where is not None:
                 tree = replace(tree, where=_untested(tree.where, tested))
             elif isinstance(tree, JoinSource) and tree.on is not None:

@@ -100,6 +100,13 @@ def with_arguments(problem: SqlError, arguments: Callable[[], Sequence[Stored]],
     return SqlError(problem.errno, problem.sqlstate, _ARGUMENT.sub(shown, problem.message))
 
 
+def with_names(problem: SqlError, names: Sequence[str]) -> SqlError:
+    """Likewise with the names of a body's variables in the places of the markers."""
+    if problem.errno != _OUT_OF_RANGE:
+        return problem
+    return SqlError(problem.errno, problem.sqlstate, _ARGUMENT.sub(lambda found: names[int(found[2])], problem.message))
+
+
 def _marker_text(value: Stored, sql_type: SqlType) -> str:
     if value is None:
         return "NULL"

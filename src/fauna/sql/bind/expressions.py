@@ -16,6 +16,7 @@ from fauna.sql.bind.assignment import stored
 from fauna.sql.bind.binder import Binder, BindQuery
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expression_text import told_apart
+from fauna.sql.bind.fulltext import match
 from fauna.sql.bind.hashed import check_call, hidden, must_not_have
 from fauna.sql.bind.literals import literal, marker
 from fauna.sql.bind.names import inserted_value, name
@@ -137,7 +138,7 @@ def _call(binder: Binder, node: ast.Call) -> Typed:
 def _refused(binder: Binder, node: ast.Expr) -> Typed:
     if isinstance(node, ast.RowExpr):
         raise error("OPERAND_COLUMNS", 1)
-    raise unsupported({"Match": "MATCH … AGAINST", "Star": "*"}.get(type(node).__name__, type(node).__name__))
+    raise unsupported({"Star": "*"}.get(type(node).__name__, type(node).__name__))
 
 
 SYNTAX: Final[dict[type[ast.Expr], Callable[[Any, Any], Typed]]] = {
@@ -169,7 +170,7 @@ SYNTAX: Final[dict[type[ast.Expr], Callable[[Any, Any], Typed]]] = {
     ast.Exists: exists,
     ast.Quantified: quantified,
     ast.RowExpr: _refused,
-    ast.Match: _refused,
+    ast.Match: match,
     ast.Star: _refused,
 }
 

@@ -11,10 +11,13 @@ from fauna.catalog.schema import Column, Table
 from fauna.shard.typed import AggregateOp, ColumnRef, Op, OutputColumn, QueryOp, Typed, WindowOp
 from fauna.sql.declared import TEXTUAL
 from fauna.sql.functions.results import JSON_RESULTS
+from fauna.sql.functions.shapes import GEOMETRIES
 
 _MADE_BY: Final = {
-    "POINT": "point", "UUID": "uuid",
-    **dict.fromkeys(("ST_GEOMFROMTEXT", "ST_GEOMFROMWKB"), "geometry"),
+    "POINT": "point", "UUID": "uuid", "INET4": "inet4", "INET6": "inet6",
+    **dict.fromkeys(("ST_GEOMFROMTEXT", "ST_GEOMFROMWKB", *GEOMETRIES), "geometry"),
+    **{word: word.lower() for word in ("LINESTRING", "POLYGON", "MULTIPOINT")},
+    **{word: word.lower() for word in ("MULTILINESTRING", "MULTIPOLYGON", "GEOMETRYCOLLECTION")},
 }  # fmt: skip
 _SHORT_STRINGS: Final = frozenset({Kind.CHAR, Kind.VARCHAR, Kind.BINARY, Kind.VARBINARY})
 _CHOOSERS: Final = frozenset({"COALESCE", "IF", "NULLIF", "CASE", "MAX", "MIN", "FIRST_VALUE", "LAST_VALUE"})

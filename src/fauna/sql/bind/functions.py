@@ -36,6 +36,7 @@ from fauna.answer import (
 from fauna.catalog.charsets import charset_of, string_codec
 from fauna.catalog.charsets import must_charset as charset_named
 from fauna.catalog.charsets import must_collation as collation_named
+from fauna.catalog.literals import quote_name
 from fauna.errors import error, unsupported
 from fauna.shard.operations import (
     SAME,
@@ -74,11 +75,13 @@ from fauna.sql.bind.coerce import (
     to_text,
 )
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.declared import in_bytes
+from fauna.sql.bind.declared import as_declared, in_bytes
 from fauna.sql.bind.merge import AS_BINARY, OWN_LETTERS, aggregate_collation, coercibility, display_length, operand_length
 from fauna.sql.bind.operators import arithmetic, collation_beside, comparable, compare, integer_of
+from fauna.sql.bind.stored_functions import bind_stored
 from fauna.sql.bind.unify import unified
 from fauna.sql.convert import Mode
+from fauna.sql.declared import DECLARED
 from fauna.sql.functions import load
 from fauna.sql.functions.letters import letters_of
 from fauna.sql.functions.registry import Arg, Function
@@ -88,17 +91,25 @@ CHARACTERS = CHARS | {Kind.ENUM, Kind.SET}
 CoreBinder = Callable[["Binder", list[Typed], ast.Call], Typed]
 
 
+def is_native(name: str) -> bool:
+    """Whether the server has a function of that name, in upper case, of its own."""
+    return name in _CORE or name in FUNCTIONS
+
+
 def bind_call(binder: Binder, node: ast.Call) -> Typed:
     """A function call, core or library; error 1305 for an unknown function."""
-    core = _CORE.get(node.name)
+    core = _CORE.get(node.name) if node.schema is None else None
     if core is not None:
         low, high, function = core
         if not low <= len(node.args) <= high:
             raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", node.written or node.name)
         args = binder.conditional(node.args) if node.name in _CONDITIONAL else [binder.scalar(a) for a in node.args]
         return function(binder, args, node)
-    entry = FUNCTIONS.get(node.name)
+    entry = FUNCTIONS.get(node.name) if node.schema is None else None
     if entry is None:
+        stored = bind_stored(binder, node)
+        if stored is not None:
+            return stored
         schema = node.schema or binder.context.scope.database
         raise error(
             "SP_DOES_NOT_EXIST", "FUNCTION", f"{schema}.{node.written or node.name}" if schema else node.written or node.name
@@ -110,11 +121,32 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         if node.name == "CHAR" and isinstance(arg, ast.UnitArg):
             charset_named(arg.name)  # of USING: error 1115 for an unknown one
         args.append(Const(varchar(len(arg.name)), False, arg.name) if isinstance(arg, ast.UnitArg) else binder.scalar(arg))
+    if entry.of_shapes:
+        _must_be_shapes(entry, args)
     if node.name == "HEX":
         args = [in_bytes(a) for a in args]
     if node.name == "CHAR" or node.name == "FIELD" and any(a.type.kind in NUMERIC for a in args):
         args = [hex_number(a) if is_hex(a) else a for a in args]
     return call(binder.context, node.name, args, list(node.args), binder)
+
+
+def _must_be_shapes(entry: Function, args: list[Typed]) -> None:
+    for arg, form in zip(args, _forms(entry, len(args)), strict=True):
+        if isinstance(arg, Slot) and not arg.literal:
+            continue  # drivers send bytes as strings
+        if form is Arg.BYTES and arg.type.kind not in BYTES and arg.type.kind is not Kind.NULL:
+            raise error("ILLEGAL_PARAMETER_DATA_TYPE", arg.type.kind.name.lower(), entry.name.lower())
+
+
+def must_be_native(node: ast.Call, clause: str, column: str) -> None:
+    """Error 1901 where a definition calls a function that is not the server's own, 1582 for a wrong number of arguments."""
+    core, entry = _CORE.get(node.name), FUNCTIONS.get(node.name)
+    if node.schema or core is None and entry is None:
+        name = ".".join([quote_name(each) for each in (node.schema, node.written or node.name.lower()) if each])
+        raise error("GENERATED_FUNCTION_NOT_ALLOWED", f"{name}()", clause, quote_name(column))
+    count = len(node.args)
+    if not (core[0] <= count <= core[1] if core is not None else entry is not None and entry.takes(count)):
+        raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", node.written or node.name)
 
 
 def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Expr], binder: Binder) -> Typed:
@@ -494,6 +526,9 @@ def cast_type(context: BindContext, to: ast.TypeName, operand: Typed) -> SqlType
 def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
     """CAST(operand AS to)."""
     operand = shown(operand)
+    if to.name in DECLARED:
+        value = as_declared(operand, to.name.lower())
+        return Op(value.type, value.nullable, to.name, (value,), SAME)
     target = cast_type(context, to, operand)
     if target.kind in BYTES:
         operand = in_bytes(operand)

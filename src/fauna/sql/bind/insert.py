@@ -11,10 +11,10 @@ from fauna.errors import error, unsupported
 from fauna.plan.parameters import parameters
 from fauna.plan.placement import SpreadKey
 from fauna.plan.query import accesses
-from fauna.plan.writing import InsertPlan, Replacement, RowProgram, SelectedRows, Upsert
+from fauna.plan.writing import InsertPlan, Replacement, RowProgram, SelectedRows, TargetUpdate, Upsert, UpsertByRow
 from fauna.shard import statements
 from fauna.shard.operations import Ours
-from fauna.shard.row_statements import DeleteDuplicates, Insert, SelectDuplicates
+from fauna.shard.row_statements import DeleteDuplicates, Insert, ReadKey, SelectDuplicates, UpdateRow
 from fauna.shard.typed import (
     BoundQuery,
     BoundSelect,
@@ -29,6 +29,7 @@ from fauna.shard.typed import (
     Typed,
 )
 from fauna.sql import ast
+from fauna.sql.ast.triggers import RowEvent
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import assigned, holds_numbers, implicit_default, stored, with_on_update
 from fauna.sql.bind.coerce import hex_to_store, is_hex
@@ -37,8 +38,8 @@ from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder, default_value
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import exposed, kept
-from fauna.sql.bind.new_rows import checked_changes, checked_row
-from fauna.sql.bind.other_shards import set_keys, sets_shard_key
+from fauna.sql.bind.new_rows import checked_changes, checked_row, only_into
+from fauna.sql.bind.other_shards import set_keys, set_references, sets_shard_key
 from fauna.sql.bind.place import keys_in_order, row_place, spread_keys
 from fauna.sql.bind.point import point_insert
 from fauna.sql.bind.query import QueryBinder
@@ -48,6 +49,7 @@ from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.bind.target_table import target_table
+from fauna.sql.bind.triggers import as_given, meets_triggers, with_assigned
 from fauna.sql.parse.trees import walk
 
 Constant = (Slot, Const, SessionValue)
@@ -67,12 +69,13 @@ class InsertBinder:
         self._children = children_of(context.compiler, context.catalog, self.table)
         self._query: BoundQuery | None = None
         self._extras: list[tuple[tuple[str, ...], SessionValue]] = []
+        also: RowEvent = "UPDATE" if statement.on_duplicate else "DELETE" if statement.replace else "INSERT"
+        self._triggered = meets_triggers(self.table, "INSERT", also)
+        self._undefaulted: set[str] = set()
         self.strict = bool({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"} & context.scope.sql_mode) and not statement.ignore
 
     def bind(self) -> InsertPlan:
         statement, table = self.statement, self.table
-        if statement.partitions:
-            raise unsupported("PARTITION selection")
         named = self._named_columns()
         # In the order of the statement: values are converted, and warned about, in that order.
         given = [c for c in named if not c.generated]
@@ -92,7 +95,7 @@ class InsertBinder:
         replacement = self._replacement(written) if statement.replace else None
         point = None
         special = upsert or replacement or returning or statement.ignore or self.context.needed.hashes.any
-        special = special or table.row_security.enabled
+        special = special or table.row_security.enabled or self._triggered or bool(statement.partitions)
         if len(self._values) == 1 and not special:
             point = point_insert(self.context, table, written, self._values[0], insert)
         keys = spread_keys(self.context.compiler, self.context.catalog, table)
@@ -115,6 +118,8 @@ class InsertBinder:
             late_keys=tuple([key for key in keys if _is_computed(table, key)]),
             parents=self._parents,
             children=self._children,
+            triggered=self._triggered,
+            undefaulted=frozenset(self._undefaulted),
         )
 
     def _named_columns(self) -> list[Column]:
@@ -177,7 +182,7 @@ class InsertBinder:
                 continue
             binder = ExpressionBinder(self.context, scope, self.queries.subquery)
             binder.default_of = self._default_of
-            value = stored(self.context, binder.scalar(expr), self.table, column, insert=True)
+            value = stored(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "INSERT"), insert=True)
             values[column.name] = value
             for i, (name, _) in enumerate(source.columns):
                 if name == column.name:
@@ -198,9 +203,14 @@ class InsertBinder:
         return Const(column.sql_type, True, None)
 
     def _default(self, column: Column, asked: bool = False) -> Typed:
+        if column.auto_increment and not asked:
+            self._undefaulted.add(column.name.lower())
         value = default_value(self.context, self.table, column)
         if value is not None:
             return value
+        if not asked and as_given(self.table, column, "INSERT") is not column:
+            self._undefaulted.add(column.name.lower())
+            return Const(column.sql_type, True, None)
         if self.strict:
             raise error("NO_DEFAULT_FOR_FIELD", column.name)
         self.notes.append(("NO_DEFAULT_FOR_FIELD", column.name))
@@ -218,9 +228,11 @@ class InsertBinder:
 
     def _checked(self, written: list[Column], row: BoundSelect, first: int) -> BoundSelect:
         """With what row policies ask of the values from number `first` on."""
+        statement = self.statement
+        if statement.partitions:
+            row = only_into(self.context, self.table, statement.partitions, written, row, first=first)
         if not self.table.row_security.enabled or not written:
             return row
-        statement = self.statement
         seen = bool(statement.returning or statement.on_duplicate)
         return checked_row(self.context, self.table, written, row, first=first, seen=seen, replaces=statement.replace)
 
@@ -245,7 +257,8 @@ class InsertBinder:
             ref = ColumnRef(
                 output.expr.type, output.expr.nullable, alias, output.alias, output.name, form=output_form(output)
             )
-            values[column.name] = stored(self.context, exposed(ref), self.table, column, insert=True)
+            given = as_given(self.table, column, "INSERT")
+            values[column.name] = stored(self.context, exposed(ref), self.table, given, insert=True)
         nodes = [values[c.name] if c.name in values else self._default(c) for c in written]
         for parts, output in zip(extra_names, query.outputs[len(named) :], strict=True):
             nodes.append(ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name))
@@ -339,7 +352,27 @@ class InsertBinder:
             returned.append(rowid_of(""))
         written = self.context.compiler.statement(statements.Upsert(replace(insert, returning=tuple(returned)), tuple(sets)))
         order = keys_in_order(self.context.compiler, self.context.catalog, table)
-        return Upsert(written.sql, written.params, keys, parents, order)
+        return Upsert(written.sql, written.params, keys, parents, order, self._by_row(insert, sets) if self._triggered else None)
+
+    def _by_row(self, insert: Insert, sets: list[tuple[Column, Typed]]) -> UpsertByRow:
+        table, context = self.table, self.context
+        unique = sorted([index for index in table.indexes if index.unique], key=lambda index: index.kind != "PRIMARY")
+        if any(table.by_name[part.column.lower()].generated for index in unique for part in index.parts):
+            raise unsupported("ON DUPLICATE KEY UPDATE of a table with triggers and a unique key on a generated column")
+        if insert.returning:
+            raise unsupported("RETURNING with ON DUPLICATE KEY UPDATE of a table with triggers")
+        finds = tuple([
+            (tuple([part.column.lower() for part in index.parts]), context.compiler.row_statement(ReadKey(table, index)))
+            for index in unique
+        ])  # fmt: skip
+        sets = with_assigned(TableSource(table, "a0", table.name), sets)
+        values = context.compiler.statement(statements.UpsertValues(insert, tuple(sets)))
+        target = TargetUpdate(
+            table, context.compiler.row_statement(UpdateRow(table, tuple(sets))), 0, len(sets) + 1,
+            tuple([column.name.lower() for column, _ in sets]), None, None, set_keys(context, table, sets),
+            *set_references(context, table, sets), triggered=meets_triggers(table, "UPDATE"),
+        )  # fmt: skip
+        return UpsertByRow(finds, values, target)
 
     def _assigned(self, scope: Scope, expr: ast.Expr, column: Column, inserted: Any) -> Typed:
         if isinstance(expr, ast.DefaultValue) and expr.column is None:
@@ -349,7 +382,7 @@ class InsertBinder:
         binder.default_of = self._default_of
         if column.is_hashed:
             return stored(self.context, binder.scalar(expr), self.table, column, insert=True)
-        return assigned(self.context, binder.scalar(expr), self.table, column)
+        return assigned(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "UPDATE"))
 
     def _replacement(self, written: list[Column]) -> Replacement | None:
         """Of the rows that share a unique key with the new one; None without such keys.
@@ -363,7 +396,8 @@ class InsertBinder:
         if not keys:
             return None
         used = list(dict.fromkeys(positions[part.column.lower()] for key in keys for part in key.parts))
-        compares = len(keys) == 1 and not self.context.catalog.references_to(table.schema, table.name)
+        met = self.context.catalog.references_to(table.schema, table.name) or meets_triggers(table, "DELETE")
+        compares = len(keys) == 1 and not met
         if compares:
             used += [i for i in range(len(written)) if i not in used]
         given, compiler = tuple([written[position] for position in used]), self.context.compiler

@@ -36,7 +36,7 @@ class Needed:
 
     view     the outermost one, and whose rights count in it: see `ViewNeeds`
     sources  views that are read, by the aliases of their rows
-    hashes, sequences  of all of the statement; sequences: ids of those whose values it takes
+    hashes, sequences, functions  of all of the statement; sequences: ids of those whose values it takes; functions: stored ones
     """
 
     view: tuple[str, str, str] | None = None
@@ -46,11 +46,16 @@ class Needed:
     sources: dict[str, View] = field(default_factory=dict)
     hashes: HashUse = field(default_factory=HashUse)
     sequences: list[int] = field(default_factory=list)
+    functions: list[tuple[str, str]] = field(default_factory=list)
 
     def table(self, privilege: str, schema: str, name: str, *instead: str) -> None:
         """The privilege on the table, or on a column of it.  information_schema is for everybody: it has what one may see."""
         if schema.lower() != INFORMATION_SCHEMA:
             self.tables[Need(privilege, schema, name, (), instead=instead)] = None
+
+    def function(self, schema: str, name: str) -> None:
+        self.functions.append((schema, name))
+        self.tables[Need("EXECUTE", schema, name.lower(), None, "FUNCTION")] = None
 
     def column(self, privilege: str, relation: Table | View, *names: str) -> None:
         """Several: as `*` names them.  A temporary table is its session's, whatever that may else."""
@@ -84,7 +89,7 @@ class Needed:
         """For the text of a view.  One by INVOKER has the rights of who reads it, which may be the definer of another view."""
         schema, name, reader = self.view or (view.schema, view.name, "")
         whose = (schema, name, reader if view.security == "INVOKER" else view.definer)
-        inner = Needed(whose, hashes=self.hashes, sequences=self.sequences)
+        inner = Needed(whose, hashes=self.hashes, sequences=self.sequences, functions=self.functions)
         self.views.append(inner)
         return inner
 
@@ -96,10 +101,11 @@ class Needed:
 
     def apart(self) -> Needed:
         """For a part of the same text, of which not all is needed of who runs the statement."""
-        return Needed(self.view, hashes=self.hashes, sequences=self.sequences)
+        return Needed(self.view, hashes=self.hashes, sequences=self.sequences, functions=self.functions)
 
     def found(self) -> Needs:
-        return Needs(tuple(self.tables), tuple(self._of_views()), tuple(self.columns), hashes=self.hashes.any)
+        calls = bool(self.functions)
+        return Needs(tuple(self.tables), tuple(self._of_views()), tuple(self.columns), hashes=self.hashes.any, calls=calls)
 
     def _of_views(self) -> Iterator[ViewNeeds]:
         for inner in self.views:

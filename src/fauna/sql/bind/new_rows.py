@@ -31,6 +31,7 @@ from fauna.shard.typed import (
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.operators import all_of, any_of, compare, is_test
+from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.place import spread_of
 from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import Command, allowed, may_be_written, may_differ
@@ -40,6 +41,7 @@ from fauna.sql.parse.trees import walk
 
 ROW: Final = "row"
 CHANGE: Final = "change"
+PARTITION: Final = "partition"
 Given = Sequence[tuple[Column, Typed]]
 
 
@@ -100,6 +102,18 @@ def checked_row(
     if stays is not None:
         value = refusing(is_test(stays, "FALSE", False), value, table, CHANGE)
     outputs[first] = replace(outputs[first], expr=value)
+    return BoundSelect(tuple(outputs), DerivedSource(row, alias, materialized=True))
+
+
+def only_into(
+    context: BindContext, table: Table, partitions: Sequence[str], written: Sequence[Column], row: BoundSelect, *, first: int
+) -> BoundSelect:
+    """The same for INSERT INTO … PARTITION (…): error 1748 for a row of another one."""
+    alias = context.new_alias()
+    outputs = [replace(output, expr=_of_derived(output, alias)) for output in row.outputs]
+    given = [(column, _as_column(each.expr, table, column)) for column, each in zip(written, outputs[first:], strict=False)]
+    asked = in_partitions(context, table, table.name, columns_of(context, table, given), partitions)
+    outputs[first] = replace(outputs[first], expr=refusing(asked, outputs[first].expr, table, PARTITION))
     return BoundSelect(tuple(outputs), DerivedSource(row, alias, materialized=True))
 
 

@@ -33,6 +33,7 @@ from fauna.answer import (
     from_unsigned,
     from_wide,
     time_type,
+    to_wide,
 )
 from fauna.errors import error
 from fauna.shard.operations import (
@@ -234,6 +235,8 @@ def negated(b: BindContext, node: Typed) -> Typed:
         if node.type.wide:
             return Op(result, node.nullable, "NEG", (node,), Arithmetic("NEG", "WIDE"), extra)
         return mapped(node, result, _minus, "NEG", Arithmetic("NEG", "FITTING"), extra=extra)
+    if _is_least_literal(node):
+        return mapped(node, decimal_type(20, 0), _negate_least, "NEG", Arithmetic("NEG", "INTEGER"))
     if isinstance(node, (Slot, Const)) and (isinstance(node, Const) or node.literal):
         if node.type.is_big_unsigned:
             # 9223372036854775808 is BIGINT UNSIGNED, yet -9223372036854775808 is a BIGINT.
@@ -248,6 +251,17 @@ def negated(b: BindContext, node: Typed) -> Typed:
 
 def _minus(value: Stored) -> Stored:
     return None if value is None else -value  # type: ignore[operator]
+
+
+def _is_least_literal(node: Typed) -> bool:
+    """-9223372036854775808: what is written without its sign is no BIGINT, and there is no other such number."""
+    if isinstance(node, Slot):
+        return bool(node.convert) and node.convert[-1] is _negate_unsigned
+    return isinstance(node, Const) and node.type.kind is Kind.BIGINT and node.value == -(1 << 63)
+
+
+def _negate_least(value: Stored) -> Stored:
+    return to_wide(1 << 63)
 
 
 def _negate_integer(value: Stored) -> Stored:

@@ -42,24 +42,28 @@ from fauna.sql.bind.context import BindContext, SessionScope, SlotTypes
 from fauna.sql.bind.declared import as_declared, common_word
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.forms import common_form, output_form
+from fauna.sql.bind.fulltext import most_relevant_first
 from fauna.sql.bind.hashed import kept, must_not_have
 from fauna.sql.bind.info_lookups import info_source, with_lookups
 from fauna.sql.bind.merge import aggregate_collation
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.number_rows import number_rows
 from fauna.sql.bind.operators import all_of, compare
+from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.recursion import bind_recursive, is_recursive
 from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, must_pass_by_all
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource
 from fauna.sql.bind.select_names import HavingNames, SelectNames
 from fauna.sql.bind.sequences import sequence_row
 from fauna.sql.bind.sorted_first import sorted_first
+from fauna.sql.bind.spatial import nearby
 from fauna.sql.bind.system_time import bind_period, past_table, session_period
 from fauna.sql.bind.ties import with_ties
 from fauna.sql.bind.times import Period
 from fauna.sql.bind.unify import unified
 from fauna.sql.bind.union_types import as_member, union_type
 from fauna.sql.declared import DECLARED
+from fauna.sql.information_schema.performance_schema import no_rows
 
 VIEW_DEPTH_MAX: Final = 32
 NON_UNIQ: Final = 1052
@@ -115,6 +119,7 @@ class QueryBinder:
                     limit, offset = self._limit(cte.query.limit, Scope(parent=parent))
                     body = replace(body, limit=limit, offset=offset)
                 in_sight = CteInSight(sql_name, outputs)
+                outputs = body.outputs
             else:
                 guards = self.context.guards
                 body = kept(inner.bind(cte.query, parent))
@@ -198,6 +203,7 @@ class QueryBinder:
             select.rollup,
             aggregate,
         )
+        bound = nearby(most_relevant_first(bound))
         return sorted_first(self.context, bound) if self.context.users.assignments else bound
 
     def _check_group_mode(
@@ -398,8 +404,6 @@ class QueryBinder:
         raise unsupported(type(ref).__name__)
 
     def _named(self, ref: ast.NamedTable, scope: Scope, privilege: str, *instead: str) -> Source:
-        if ref.partitions:
-            raise unsupported("PARTITION selection")
         name = ref.table.name
         if ref.table.schema is None and name.lower() in self.ctes:
             cte = self.ctes[name.lower()]
@@ -433,6 +437,8 @@ class QueryBinder:
             if ref.system_time is not None:
                 raise error("VERS_NOT_VERSIONED", name)
             return self._add_columns(scope, ref.alias or name, schema, numbers.outputs, partial(DerivedSource, numbers))
+        if (nothing := no_rows(schema, name)) is not None:
+            return self._add_columns(scope, ref.alias or name, schema, nothing.outputs, partial(DerivedSource, nothing))
         relation = find_relation(catalog, schema, name)
         if isinstance(relation, View):
             return self._view(relation, ref, scope, period)
@@ -444,7 +450,7 @@ class QueryBinder:
         _check_hints(relation, ref)
         if ref.system_time is None and period is not None:
             self.context.times.uses += 1
-        return self._table(relation, ref.alias or name, scope, period)
+        return self._table(relation, ref.alias or name, scope, period, ref.partitions)
 
     def _period(self, clause: ast.SystemTime | None) -> Period | None:
         """What a table with this clause is read as of; None: as it is."""
@@ -466,7 +472,9 @@ class QueryBinder:
         derived = ast.DerivedTable(cte.cte.query, ref.alias or ref.table.name, cte.cte.columns, system_time=ref.system_time)
         return QueryBinder(self.context, dict(cte.ctes))._derived(derived, scope)
 
-    def _table(self, table: Table, name: str, scope: Scope, period: Period | None) -> Source:
+    def _table(
+        self, table: Table, name: str, scope: Scope, period: Period | None, partitions: tuple[str, ...]
+    ) -> Source:
         alias = self.context.new_alias()
         past = None
         if period is not None:
@@ -477,6 +485,8 @@ class QueryBinder:
         invisible = {c.name.lower() for c in table.columns if c.invisible}
         scope.add(ScopeSource(name, table.schema, alias, [each for each in columns if each[0]], invisible=invisible))
         self.context.tables[alias] = table, name
+        if partitions:
+            scope.allowed.append(Allowed(alias, in_partitions(self.context, table, name, columns, partitions)))
         home, known = (table, columns) if past is None else as_now(self.context, table, columns)
         for command in scope.commands if home.row_security.enabled else ():
             condition = allowed(self.context, home, known, command, subqueries)
@@ -500,7 +510,7 @@ class QueryBinder:
         try:
             query = kept(QueryBinder(inner).bind(context.parse_view(view.text)))
         except SqlError as err:
-            if err.errno in (1146, 1054, 1049, 1356):
+            if err.errno in (1146, 1054, 1049, 1305, 1356):
                 raise error("VIEW_INVALID", view.schema, view.name) from err
             raise
         if ref.system_time is not None and times.uses == context.times.uses:
@@ -809,7 +819,7 @@ def pin_all(node: object, binder: ExpressionBinder) -> None:
 def _check_hints(table: Table, ref: ast.NamedTable) -> None:
     """USE, FORCE and IGNORE INDEX have no effect, but error 1176 tells of an index that is not there."""
     for hint in ref.index_hints:
-        if not any(index.name.lower() == hint.lower() for index in table.indexes):
+        if not any(index.name.lower() == hint.lower() and not index.ignored for index in table.indexes):
             raise error("KEY_DOES_NOT_EXIST", hint, ref.alias or table.name)
 
 

@@ -8,27 +8,37 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import Protocol
+from typing import Final, Protocol
 
-from fauna.answer import INTEGERS, Kind, integer_range
+from fauna.answer import BIGINT_TYPE, BOOL_TYPE, INTEGERS, Kind, integer_range, varchar
 from fauna.errors import error, unsupported
-from fauna.shard.operations import Named, Ours
+from fauna.shard.operations import OR, PLAIN, Arithmetic, Cast, Named, Ours
 from fauna.shard.typed import (
+    ANY_DEPTH,
     RECURSIVE,
     BoundQuery,
     BoundSelect,
     BoundSetOperation,
     ColumnRef,
     Const,
+    CteSource,
+    DerivedSource,
+    JoinSource,
     Op,
     OutputColumn,
+    SessionValue,
+    Source,
     Typed,
     has_window,
 )
 from fauna.sql import ast
+from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.unify import unify
 from fauna.sql.parse.trees import walk
+
+DEPTH: Final = "depth"
+"""The column in which each row of a recursion has how many iterations it took, as a text; by its collation all are equal."""
 
 
 class Binder(Protocol):
@@ -45,7 +55,8 @@ def is_recursive(cte: ast.Cte) -> bool:
 def bind_recursive(
     binder: Binder, cte: ast.Cte, members: list[ast.Query], operators: list[str], sql_name: str, parent: Scope | None
 ) -> tuple[BoundQuery, tuple[OutputColumn, ...]]:
-    """The body of `cte`, whose query is a chain of `members` with `operators` between them, and the columns it gives."""
+    """The body of `cte`, whose query is a chain of `members` with `operators` between them, and the columns it gives; the body
+    has one more, `DEPTH`."""
     recursive = [any(_mentions(member, cte.name)) for member in members]
     anchors = recursive.index(True)
     if not anchors:
@@ -56,15 +67,53 @@ def bind_recursive(
     outputs = binder.see_recursive(cte, sql_name, seed.outputs)
     rows = tuple(replace(o, expr=Op(o.expr.type, o.expr.nullable, "UNION", (), Named(o.alias))) for o in outputs)
     operator = _one_operator(operators[anchors - 1 :])
-    body: BoundQuery = seed
+    rows = (*rows, _depth(Op(_DEPTH_TYPE, False, "UNION", (), Named(DEPTH))))
+    body: BoundQuery = _counted(seed, sql_name)
     for member in members[anchors:]:
         _check_place(member, cte.name)
         step = _checked(binder.bind(member, parent), cte.name, operator)
         if len(step.outputs) != len(outputs):
             raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
         converted = tuple(replace(o, expr=_of_seed(o.expr, s)) for o, s in zip(step.outputs, outputs, strict=True))
-        body = BoundSetOperation(f"{RECURSIVE} {operator}", body, replace(step, outputs=converted), rows)
+        body = BoundSetOperation(f"{RECURSIVE} {operator}", body, _one_deeper(replace(step, outputs=converted), sql_name), rows)
     return body, outputs
+
+
+_DEPTH_TYPE: Final = varchar(20).with_(collation=ANY_DEPTH)
+
+
+def _depth(value: Typed) -> OutputColumn:
+    return OutputColumn(DEPTH, DEPTH, value)
+
+
+def _counted(seed: BoundQuery, sql_name: str) -> BoundSelect:
+    """The seed's rows, which took none."""
+    alias = f"{sql_name}s"
+    columns = tuple(
+        replace(each, expr=ColumnRef(each.expr.type, each.expr.nullable, alias, each.alias, each.name)) for each in seed.outputs
+    )
+    return BoundSelect((*columns, _depth(Const(_DEPTH_TYPE, False, "0"))), DerivedSource(seed, alias))
+
+
+def _one_deeper(step: BoundSelect, sql_name: str) -> BoundSelect:
+    """What one more iteration makes, while max_recursive_iterations allows it."""
+    alias = next(source.alias for source in _sources(step.source) if isinstance(source, CteSource) and source.cte == sql_name)
+    depth = ColumnRef(_DEPTH_TYPE, False, alias, DEPTH, DEPTH)
+    next_depth = Op(BIGINT_TYPE, False, "+", (depth, Const(BIGINT_TYPE, False, 1)), Arithmetic("+", "FITTING"))
+    most = SessionValue(BIGINT_TYPE, False, "max_recursive_iterations")
+    allowed = Op(BOOL_TYPE, False, "<=", (next_depth, most), PLAIN["<="])
+    goes_on = Op(BOOL_TYPE, False, "OR", (allowed, Op(BOOL_TYPE, False, "ENDED", (most,), Ours("recursion_ended"))), OR)
+    where = goes_on if step.where is None else all_of([goes_on, step.where])
+    value = Op(_DEPTH_TYPE, False, "CAST", (next_depth,), Cast("TEXT"))
+    return replace(step, outputs=(*step.outputs, _depth(value)), where=where)
+
+
+def _sources(source: Source | None) -> Iterator[Source]:
+    if isinstance(source, JoinSource):
+        yield from _sources(source.left)
+        yield from _sources(source.right)
+    elif source is not None:
+        yield source
 
 
 def _chained(members: list[ast.Query], operators: list[str]) -> ast.Query:

@@ -10,6 +10,7 @@ from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
 from fauna.sql import ast
+from fauna.sql.ast.routines import LocalName
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.delete import bind_delete
 from fauna.sql.bind.insert import InsertBinder
@@ -32,6 +33,10 @@ def bind_statement(context: BindContext, statement: ast.Statement) -> Plan:
 def _bound(context: BindContext, statement: ast.Statement) -> Plan:
     if isinstance(statement, ast.QueryStatement):
         query = statement.query
+        if isinstance(query, ast.Select):
+            for name in query.into_variables:
+                if isinstance(name, LocalName):
+                    raise error("SP_UNDECLARED_VAR", name)
         return bind_query_plan(context, query, query.into_variables if isinstance(query, ast.Select) else ())
     if isinstance(statement, ast.Insert):
         return InsertBinder(context, statement).bind()

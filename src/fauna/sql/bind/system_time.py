@@ -121,6 +121,7 @@ def past_table(context: BindContext, table: Table, period: Period) -> tuple[Tabl
     versions = tuple(_versions(context, past, table, period, pseudo, known))
     # Of a range there may be several versions of a row: no key holds.  And there are no other indexes than those of unique keys.
     indexes = tuple([index for index in table.indexes if index.unique]) if at_once else ()
+    indexes += tuple([replace(index, physical="") for index in table.indexes if index.kind == "FULLTEXT"])
     # What was encrypted is decrypted where versions are read: see `_values`.
     plain = [replace(column, secret="") if column.is_encrypted else column for column in table.columns]
     # A column that is HASHED now is no more readable in its past, when its passwords were plain.

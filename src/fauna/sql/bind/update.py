@@ -31,6 +31,7 @@ from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.target_rows import condition, may_change, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
+from fauna.sql.bind.triggers import as_given, matching_alone, meets_triggers, with_assigned
 from fauna.sql.parse.trees import walk
 
 PREVIEW_ROWS_MAX = 10_000
@@ -75,23 +76,25 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     for each in sets.values():
         outputs = tuple([OutputColumn("", "", value) for _, value in each])
         check_written(context, BoundSelect(outputs, source), [column for column, _ in each])
-    sets = {alias: with_on_update(context, tables[alias].table, s) for alias, s in sets.items()}
+    sets = {alias: with_assigned(tables[alias], with_on_update(context, tables[alias].table, s)) for alias, s in sets.items()}
     sets = {alias: checked_sets(context, tables[alias], s, seen=reads) for alias, s in sets.items()}
     single = isinstance(source, TableSource) and not statement.order_by and statement.limit is None
     # What sets a user variable is computed once a row, in the order of the rows.
     single = single and not context.users.assignments
     # Passwords are hashed and compared before anything is locked for long, each row's with a salt of its own.
     single = single and not context.needed.hashes.any
+    single = single and not any(meets_triggers(tables[alias].table, "UPDATE") for alias in sets)
     # A row whose shard key is set may have to move to another shard; a unique key may be taken on another.
     single = single and not any(may_move(context, tables[alias].table, s) for alias, s in sets.items())
     if single and not has_query(where) and not any(has_query(v) for s in sets.values() for _, v in s) and not statement.ignore:
         assert isinstance(source, TableSource)
         return _direct_update(context, source, tuple(sets[source.alias]), where, statement)
+    match = matching_alone(context, source, where, statement)
     order, limit = turns(queries, scope, statement)
     if context.guards and where is not None and not is_silent(where):
         source = fenced(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit)
-    return replace(_rowwise_update(context, rows, tables, sets, ignore=statement.ignore), notes=tuple(context.notes))
+    return replace(_rowwise_update(context, rows, tables, sets, ignore=statement.ignore), notes=tuple(context.notes), match=match)
 
 
 def _note_reads(context: BindContext, value: ast.Expr, assigned: list[Column], table: Table) -> None:
@@ -115,7 +118,7 @@ def _update_value(context: BindContext, binder: ExpressionBinder, expr: ast.Expr
         return value
     if ref.column.generated:
         raise error("GENERATED_COLUMN_NON_DEFAULT", ref.column.name, ref.table.name)
-    return assigned(context, binder.scalar(expr), ref.table, ref.column)
+    return assigned(context, binder.scalar(expr), ref.table, as_given(ref.table, ref.column, "UPDATE"))
 
 
 def _substitute(scope: Scope, ref: ColumnRef, value: Typed, single: bool) -> None:
@@ -223,7 +226,8 @@ def _rowwise_update(
         place = place_of_rows(context, tables[alias], outputs)
         names = tuple([column.name.lower() for column in columns])
         keys, references = set_keys(context, table, chosen), set_references(context, table, chosen)
-        targets.append(TargetUpdate(table, text, first, width, names, place, move, keys, *references))
+        triggered = meets_triggers(table, "UPDATE")
+        targets.append(TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered=triggered))
     select = replace(rows, outputs=tuple(outputs))
     if context.users.assignments:
         order = rows.order_by or tuple(OrderKey(rowid_of(alias)) for alias in sets)

@@ -38,6 +38,7 @@ _MODULES = (
     "misc",
     "aggregates",
     "geometry",
+    "shapes",
 )
 
 

@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import re
 import struct
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fauna.answer import BYTES_MAX, Kind, SqlType
+from fauna.errors import error
 from fauna.plan.context import current
-from fauna.sql.functions.registry import Arg, Function, register
+from fauna.sql.functions.registry import Arg, Function
+from fauna.sql.functions.registry import register_of_shapes as register
 from fauna.sql.functions.results import BLOB_WIDTH, fixed, text_of
 
 COORDINATES_MAX: Final = 1_000_000
@@ -23,6 +25,17 @@ _NAMES: Final = {number: name for name, number in _TYPES.items()}
 _TOKEN: Final = re.compile(r"\s*(?:([A-Za-z]+)|([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)|([(),]))")
 _GEOMETRY: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB])
 _DEPTH_MAX: Final = 32
+# ST_PointFromText and its like: in MariaDB they take any geometry.
+_SAME_FROM_TEXT: Final = tuple(
+    [
+        f"{prefix}{word}FROMTEXT"
+        for prefix in ("ST_", "")
+        for word in (
+            "POINT", "LINE", "LINESTRING", "POLY", "POLYGON", "MPOINT", "MULTIPOINT", "MLINE", "MULTILINESTRING", "MPOLY",
+            "MULTIPOLYGON", "GEOMCOLL", "GEOMETRYCOLLECTION",
+        )
+    ]
+)  # fmt: skip
 
 
 class _Malformed(Exception):
@@ -123,7 +136,7 @@ def _from_text(text: str, srid: int = 0) -> bytes | None:
         found = reader.geometry()
     except (_Malformed, StopIteration, RuntimeError):
         return None
-    return struct.pack("<I", srid & 0xFFFFFFFF) + found if reader.next == "" else None
+    return struct.pack("<I", srid & 0xFFFFFFFF) + found
 
 
 # ── binary to text ──
@@ -182,6 +195,21 @@ class _Binary:
         return self.coordinate() if kind == 1 else self._body(kind, depth + 1)
 
 
+class _Corners(_Binary):
+    """Reads on for the coordinates alone."""
+
+    def __init__(self, data: bytes, position: int) -> None:
+        super().__init__(data, position)
+        self.x: list[float] = []
+        self.y: list[float] = []
+
+    def coordinate(self) -> str:
+        x, y = self._unpack("dd")
+        self.x.append(x)
+        self.y.append(y)
+        return ""
+
+
 def _number(value: float) -> str:
     return str(int(value)) if value.is_integer() and abs(value) < 1e15 else repr(value)
 
@@ -193,6 +221,19 @@ def _as_text(data: bytes) -> str | None:
     except _Malformed:
         return None
     return text if reader.position == len(data) else None
+
+
+def bound(which: str, data: bytes | None) -> float | None:
+    """x0, x1, y0 or y1 of the rectangle around a shape; None around nothing."""
+    if data is None:
+        return None
+    reader = _Corners(data, 4)
+    try:
+        reader.text()
+    except _Malformed:
+        return None
+    values = reader.x if which[0] == "x" else reader.y
+    return (min(values) if which[1] == "0" else max(values)) if values else None
 
 
 def is_geometry(data: bytes, word: str) -> bool:
@@ -223,15 +264,60 @@ def _point_at(data: bytes, offset: int) -> float | None:
     return value
 
 
+# ── made of others ──
+
+
+def _gathered(kind: int, *parts: int) -> Callable[..., bytes | None]:
+    """LINESTRING(point, …) and its like: of geometries of these types, any if none is said."""
+
+    def make(*shapes: bytes | None) -> bytes | None:
+        if any(shape is None for shape in shapes):
+            raise error("ILLEGAL_VALUE_FOR_TYPE", "non geometric", "NULL")
+        given = [shape for shape in shapes if shape is not None]
+        if any(_as_text(shape) is None for shape in given):
+            raise error("ILLEGAL_VALUE_FOR_TYPE", "non geometric", "")
+        if parts and any(_kind_of(shape) not in parts for shape in given):
+            return None
+        bare = 9 if kind in (2, 3) else 4  # the points of a line and the rings of a polygon stand without a head
+        members = [_little_endian(shape)[bare:] for shape in given]
+        if kind == 3 and any(not _is_ring(member) for member in members):
+            return None
+        return struct.pack("<IBII", 0, 1, kind, len(members)) + b"".join(members)
+
+    return make
+
+
+def _kind_of(shape: bytes) -> int:
+    return int.from_bytes(shape[5:9], "little" if shape[4] else "big")
+
+
+def _little_endian(shape: bytes) -> bytes:
+    if shape[4]:
+        return shape
+    text = _as_text(shape)
+    assert text is not None
+    return _from_text(text) or shape
+
+
+def _is_ring(points: bytes) -> bool:
+    """A count and points, of which the last is the first."""
+    return len(points) >= 4 + 4 * 16 and points[4:20] == points[-16:]
+
+
 _DOUBLE: Final = fixed(SqlType(Kind.DOUBLE, 23, 31))
 _BLOB: Final = (Arg.BYTES,)
+for _name, _maker in {
+    "LINESTRING": _gathered(2, 1), "POLYGON": _gathered(3, 2), "MULTIPOINT": _gathered(4, 1), "MULTILINESTRING": _gathered(5, 2),
+    "MULTIPOLYGON": _gathered(6, 3), "GEOMETRYCOLLECTION": _gathered(7),
+}.items():  # fmt: skip
+    register(Function(_name, _BLOB, 1, None, fixed(_GEOMETRY), _maker, null_aware=True))
 register(
     Function("ST_GEOMFROMTEXT", (Arg.STRING, Arg.INTEGER), 1, 2, fixed(_GEOMETRY), _from_text),
-    "GEOMFROMTEXT", "ST_GEOMETRYFROMTEXT", "GEOMETRYFROMTEXT",
+    "GEOMFROMTEXT", "ST_GEOMETRYFROMTEXT", "GEOMETRYFROMTEXT", *_SAME_FROM_TEXT,
 )  # fmt: skip
 register(
     Function("ST_GEOMFROMWKB", (Arg.BYTES, Arg.INTEGER), 1, 2, fixed(_GEOMETRY), _from_binary),
-    "GEOMFROMWKB", "ST_GEOMETRYFROMWKB", "GEOMETRYFROMWKB",
+    "GEOMFROMWKB", "ST_GEOMETRYFROMWKB", "GEOMETRYFROMWKB", *[name.replace("FROMTEXT", "FROMWKB") for name in _SAME_FROM_TEXT],
 )  # fmt: skip
 register(Function("ST_ASTEXT", _BLOB, 1, 1, text_of(BLOB_WIDTH), _as_text), "ASTEXT", "ST_ASWKT", "ASWKT")
 register(
@@ -240,8 +326,8 @@ register(
 )  # fmt: skip
 register(Function("ST_GEOMETRYTYPE", _BLOB, 1, 1, text_of(20), _geometry_type), "GEOMETRYTYPE")
 register(Function("ST_SRID", _BLOB, 1, 1, fixed(SqlType(Kind.INT, 10)), _srid), "SRID")
-register(Function("ST_X", _BLOB, 1, 1, _DOUBLE, lambda data: _point_at(data, 9)))
-register(Function("ST_Y", _BLOB, 1, 1, _DOUBLE, lambda data: _point_at(data, 17)))
+register(Function("ST_X", _BLOB, 1, 1, _DOUBLE, lambda data: _point_at(data, 9)), "X")
+register(Function("ST_Y", _BLOB, 1, 1, _DOUBLE, lambda data: _point_at(data, 17)), "Y")
 register(
     Function("POINT", (Arg.REAL,), 2, 2, fixed(_GEOMETRY), lambda x, y: struct.pack("<IBIdd", 0, 1, 1, x, y)),
 )

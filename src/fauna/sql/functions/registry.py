@@ -10,7 +10,7 @@ argument gives NULL without a call, unless `null_aware`.  Functions never see st
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 from typing import Any, Final
 
@@ -73,6 +73,7 @@ class Function:
                      b boolean, d DECIMAL, r float, s string, x bytes, j JSON, D date, T datetime, t time, n NULL.  For ANY and
                      TEMPORAL arguments, whose values alone do not tell; there a DECIMAL arrives as its text.
     blocking         may wait on purpose (SLEEP, GET_LOCK): the statement must not run on the event loop
+    of_shapes        its BYTES arguments are geometries: a text or a number there is error 4079
     own_bytes        what it gives for a character string depends on the bytes of that in its own character set (HEX, LENGTH): it
                      arrives as them, unless they are UTF-8, which `call` and `native` do themselves
     native_for       like `native`, over the arguments as loaded, before conversion to their `Arg` forms, of these types;
@@ -99,6 +100,7 @@ class Function:
     pass_types: bool = False
     blocking: bool = False
     own_bytes: bool = False
+    of_shapes: bool = False
     native_for: Callable[[Sequence[SqlType]], Operation | None] | None = None
 
     def takes(self, count: int) -> bool:
@@ -128,6 +130,11 @@ def register(function: Function, *synonyms: str) -> None:
     for name in (function.name, *synonyms):
         assert name not in FUNCTIONS, name
         FUNCTIONS[name] = function
+
+
+def register_of_shapes(function: Function, *synonyms: str) -> None:
+    """The same for one whose byte strings are geometries."""
+    register(replace(function, of_shapes=True), *synonyms)
 
 
 def register_aggregate(aggregate: Aggregate, *synonyms: str) -> None:

@@ -10,7 +10,7 @@ Invariants
 - `InfoContext.wanted` only saves work: callers filter all the same.
 - A query reads them as virtual tables (`virtual_tables`), which make no row that its conditions leave out.
 
-Known limits: tables of features that do not exist here (InnoDB's internals, events, triggers) are empty; sizes are
+Known limits: tables of features that do not exist here (InnoDB's internals) are empty; sizes are
 estimates of the `statistics` callable; `uca1400` collations are not listed.
 """
 
@@ -21,7 +21,17 @@ from dataclasses import dataclass
 from typing import Final
 
 from fauna.answer import ResultColumn, Row
-from fauna.sql.information_schema import constraints, definitions, mysql_tables, objects, privilege_tables, routines, server
+from fauna.sql.information_schema import (
+    constraints,
+    definitions,
+    innodb,
+    mysql_tables,
+    objects,
+    privilege_tables,
+    routines,
+    server,
+    triggers,
+)
 from fauna.sql.information_schema.info_context import (
     InfoContext,
     Process,
@@ -55,6 +65,8 @@ _ROWS: Final[dict[str, Callable[[InfoContext], Iterable[Row]]]] = {
     "PARTITIONS": objects.partitions,
     "ROUTINES": routines.routines,
     "PARAMETERS": routines.parameters,
+    "TRIGGERS": triggers.triggers,
+    "EVENTS": triggers.events,
     "KEY_COLUMN_USAGE": constraints.key_column_usage,
     "TABLE_CONSTRAINTS": constraints.table_constraints,
     "REFERENTIAL_CONSTRAINTS": constraints.referential_constraints,
@@ -69,6 +81,9 @@ _ROWS: Final[dict[str, Callable[[InfoContext], Iterable[Row]]]] = {
     "GLOBAL_STATUS": server.status("GLOBAL"),
     "SYSTEM_VARIABLES": server.system_variables,
     "PROCESSLIST": server.processlist,
+    "INNODB_TRX": innodb.transactions,
+    "INNODB_LOCKS": innodb.locks,
+    "INNODB_LOCK_WAITS": innodb.lock_waits,
     "USER_PRIVILEGES": privilege_tables.user_privileges,
     "SCHEMA_PRIVILEGES": privilege_tables.schema_privileges,
     "TABLE_PRIVILEGES": privilege_tables.table_privileges,
@@ -79,13 +94,15 @@ _ROWS: Final[dict[str, Callable[[InfoContext], Iterable[Row]]]] = {
     "KEYWORDS": server.keywords,
     "SQL_FUNCTIONS": server.sql_functions,
     "ENABLED_ROLES": privilege_tables.enabled_roles,
+    "user_variables": server.user_variables,
 }
 
 TABLES: Final[dict[str, InfoTable]] = {
     name: InfoTable(name, columns, _ROWS.get(name, server.nothing)) for name, columns in _COLUMNS.items()
 }
 MYSQL_TABLES: Final[dict[str, InfoTable]] = {
-    name: InfoTable(name, columns, mysql_tables.ROWS[name]) for name, columns in mysql_tables.COLUMNS.items()
+    name: InfoTable(name, columns, routines.proc if name == "proc" else mysql_tables.ROWS[name])
+    for name, columns in mysql_tables.COLUMNS.items()
 }
 """Those of `mysql`."""
 _BY_FOLDED: Final = {name.upper(): table for name, table in TABLES.items()}

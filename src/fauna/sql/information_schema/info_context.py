@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final
 
 from fauna.access.privileges import Need, Rights
 from fauna.access.roster import NOBODY, Roster
 from fauna.access.sight import on_column, sees_all_tables, sees_column, sees_constraints
+from fauna.answer import SqlType, Stored
+from fauna.catalog.events import Event
 from fauna.catalog.schema import Catalog, Procedure, Table, View
+from fauna.sql.information_schema.open_transactions import OpenTransaction
 from fauna.sql.information_schema.wanted import ALL, Names, Wanted
 
 COUNTED: Final = frozenset({"TABLE_ROWS", "AVG_ROW_LENGTH", "DATA_LENGTH", "INDEX_LENGTH", "CARDINALITY"})
@@ -62,6 +65,10 @@ def _no_statistics(table: Table) -> TableStatistics:
     return TableStatistics()
 
 
+def _no_rows(table: Table) -> Mapping[int, int]:
+    return {}
+
+
 def _no_number(table: Table) -> int:
     return 0
 
@@ -78,12 +85,16 @@ class InfoContext:
     next_auto_increment  of a table with such a column; 0: not known
     variables, status (scope 'GLOBAL' or 'SESSION') -> (name, value), sorted or not
     processes         the connections the user may see
+    user_variables    those of the session: name, type, value
     user, role        the session's account, and the role that it has taken
     roster            all accounts and roles
     wanted            only rows of these are: a hint, rows of others may come too
     names_of          the names of a catalog, which may be kept
     rights            of who asks; None: everything
     is_hidden         whether there is a database of this name that is not in `catalog`
+    last_executed     when an event ran last, since the server's start
+    transactions      those that are open
+    partition_rows    how many rows each partition of a table has
     """
 
     catalog: Catalog
@@ -103,11 +114,19 @@ class InfoContext:
     names_of: Callable[[Catalog], Names] = Names
     rights: Rights | None = None
     is_hidden: Callable[[str], bool] = lambda name: False
+    last_executed: Callable[[Event], str | None] = lambda event: None
+    user_variables: Callable[[], Iterable[tuple[str, SqlType, Stored]]] = lambda: ()
+    transactions: Callable[[], Iterable[OpenTransaction]] = lambda: ()
+    partition_rows: Callable[[Table], Mapping[int, int]] = _no_rows
 
     @property
     def sees_accounts(self) -> bool:
         """Whether it may know of those of others."""
         return self.rights is None or not self.rights.lacks(Need("SELECT", "mysql"))
+
+    def sees_processes(self) -> bool:
+        """Whether it may know what others do."""
+        return self.rights is None or not self.rights.lacks(Need("PROCESS"))
 
     def narrowed(self, wanted: Wanted, columns: Collection[str]) -> InfoContext:
         """columns: of COUNTED and NUMBERED those that are looked at; the others are not worked out."""
@@ -115,6 +134,7 @@ class InfoContext:
             self,
             wanted=wanted,
             statistics=_no_statistics if COUNTED.isdisjoint(columns) else self.statistics,
+            partition_rows=_no_rows if COUNTED.isdisjoint(columns) else self.partition_rows,
             next_auto_increment=self.next_auto_increment if NUMBERED in columns else _no_number,
         )
 

@@ -9,13 +9,15 @@ from fauna.access.sight import sees_all_tables
 from fauna.answer import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, Kind, ResultColumn, Row, SqlType
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.literals import quote_name
+from fauna.catalog.partitioning import Partitioning
+from fauna.catalog.partitions import description, shown_expression
 from fauna.catalog.schema import Column, Database, Index, Relation, Sequence, Table, View
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.catalog.values import column_type_text
 from fauna.sql import fauna_schema
 from fauna.sql.information_schema import mysql_tables
 from fauna.sql.information_schema.definitions import COLLATION, SCHEMA
-from fauna.sql.information_schema.info_context import ALL_ON_COLUMN, InfoContext
+from fauna.sql.information_schema.info_context import ALL_ON_COLUMN, InfoContext, TableStatistics
 from fauna.sql.information_schema.surroundings import made_under
 from fauna.sql.information_schema.wanted import users_databases
 from fauna.sql.show_create import on_update_text, view_text
@@ -93,7 +95,7 @@ def _table_row(table: Table, context: InfoContext) -> Row:
 def _create_options(table: Table) -> str:
     words = [f"row_format={table.row_format}"] if table.row_format else []
     words += [f"system_versioning_retention='{table.retention}'"] if table.retention else []
-    return " ".join([*words, "partitioned"] if table.shard_key else words)
+    return " ".join([*words, "partitioned"] if table.shard_key or table.partitioning is not None else words)
 
 
 def _row_format(table: Table) -> str:
@@ -293,12 +295,16 @@ def statistics(context: InfoContext) -> Iterator[Row]:
             for at, part in enumerate(index.parts, 1):
                 yield (
                     CATALOG, table.schema, table.name, 0 if index.unique else 1, table.schema, index.name, at, part.column,
-                    "D" if part.descending else "A", rows, part.length, None, "YES" if _nullable(table, part.column) else "",
-                    index_type(index), "", index.comment, "NO",
+                    None if index.kind == "FULLTEXT" else "D" if part.descending else "A",
+                    None if index.kind in ("FULLTEXT", "SPATIAL") else rows, part.length, None,
+                    "YES" if _nullable(table, part.column) else "",
+                    index_type(index), "", index.comment, "YES" if index.ignored else "NO",
                 )
 
 
 def index_type(index: Index) -> str:
+    if index.kind in ("FULLTEXT", "SPATIAL"):
+        return index.kind
     return "HASH" if index.using == "HASH" else "BTREE"
 
 
@@ -313,12 +319,28 @@ def views(context: InfoContext) -> Iterator[Row]:
             )
 
 
+def _partitions_of(table: Table, by: Partitioning, found: TableStatistics, rows: Mapping[int, int]) -> Iterator[Row]:
+    columns = " COLUMNS" if not by.expression and by.method != "KEY" else ""
+    method = f"{'LINEAR ' if by.linear else ''}{by.method}{columns}"
+    average = found.data_bytes // found.rows if found.rows else 0
+    for at, each in enumerate(by.partitions):
+        count = rows.get(at, 0)
+        yield (
+            CATALOG, table.schema, table.name, each.name, None, at + 1, None, method, None, shown_expression(by), None,
+            description(by, each), count, average if count else 0, max(count * average, 16384), None, 0, 0,
+            table.created or None, None, None, None, each.comment, "default", None,
+        )
+
+
 def partitions(context: InfoContext) -> Iterator[Row]:
-    """One row for each table; PARTITION BY KEY is one partition, since hash slots are nobody's to name."""
+    """One row for each partition, or table; PARTITION BY KEY alone is one partition, since hash slots are nobody's to name."""
     for table in _base_tables(context):
         if table.temporary:
             continue
         found = context.statistics(table)
+        if table.partitioning is not None:
+            yield from _partitions_of(table, table.partitioning, found, context.partition_rows(table))
+            continue
         average = found.data_bytes // found.rows if found.rows else 0
         columns = ",".join(quote_name(name) for name in table.shard_key) or None
         partition = ("p0", None, 1, None, "KEY", None, columns, None, None) if columns else (None,) * 9

@@ -1,33 +1,41 @@
-"""ROUTINES and PARAMETERS: the procedures of the catalog."""
+"""ROUTINES and PARAMETERS, and `mysql.proc`: the procedures and functions of the catalog."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from fauna.answer import Row
-from fauna.catalog.schema import Column, Procedure
+from fauna.catalog.schema import Column, Parameter, Procedure
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.objects import CATALOG, column_row, databases
 from fauna.sql.information_schema.surroundings import database_collation, made_under
-from fauna.sql.sql_modes import in_order
+from fauna.sql.show_routines import parameters_text, returns_text
+from fauna.sql.sql_modes import bits_of, in_order
 
 
-def procedures(context: InfoContext) -> Iterator[Procedure]:
+def _all(context: InfoContext) -> Iterator[Procedure]:
     """By database and name."""
     for database in databases(context):
-        for key in sorted(database.procedures):
-            yield database.procedures[key]
+        found = [*database.procedures.values(), *database.functions.values()]
+        yield from sorted(found, key=lambda each: (each.name.lower(), each.kind))
 
 
 def routines(context: InfoContext) -> Iterator[Row]:
-    for procedure in procedures(context):
-        body = procedure.body if context.sees_body(procedure) else None
+    for routine in _all(context):
+        body = routine.body if context.sees_body(routine) else None
+        returns = _typed(routine.returns, 0) if routine.returns is not None else ("", *(None,) * 8)
         yield (
-            procedure.name, CATALOG, procedure.schema, procedure.name, "PROCEDURE", "", *(None,) * 8, "SQL", body, None, None,
-            "SQL", "YES" if procedure.deterministic else "NO", procedure.data_access, None, procedure.security,
-            procedure.created, procedure.created, sql_mode_of(procedure), procedure.comment, procedure.definer,
-            *made_under(procedure), database_collation(procedure, context.catalog),
+            routine.name, CATALOG, routine.schema, routine.name, routine.kind, *returns, "SQL", body, None, None,
+            "SQL", "YES" if routine.deterministic else "NO", routine.data_access, None, routine.security,
+            routine.created, routine.altered or routine.created, sql_mode_of(routine), routine.comment, routine.definer,
+            *made_under(routine), database_collation(routine, context.catalog),
         )
+
+
+def _typed(parameter: Parameter, at: int) -> Row:
+    """What is said of its type."""
+    return column_row("", "", at, Column(parameter.name, at, parameter.sql_type), "")[7:16]
 
 
 def sql_mode_of(procedure: Procedure) -> str:
@@ -36,7 +44,30 @@ def sql_mode_of(procedure: Procedure) -> str:
 
 
 def parameters(context: InfoContext) -> Iterator[Row]:
-    for procedure in procedures(context):
-        for at, parameter in enumerate(procedure.parameters, 1):
-            column = column_row("", "", at, Column(parameter.name, at, parameter.sql_type), "")
-            yield (CATALOG, procedure.schema, procedure.name, at, "IN", parameter.name, *column[7:16], "PROCEDURE")
+    for routine in _all(context):
+        named = (CATALOG, routine.schema, routine.name)
+        if routine.returns is not None:
+            yield (*named, 0, None, None, *_typed(routine.returns, 0), routine.kind)
+        for at, parameter in enumerate(routine.parameters, 1):
+            yield (*named, at, parameter.mode, parameter.name, *_typed(parameter, at), routine.kind)
+
+
+def proc(context: InfoContext) -> Iterator[Row]:
+    """`mysql.proc`, as far as one may see what a routine does."""
+    for routine in _all(context):
+        if not context.sees_body(routine):
+            continue
+        client, connection = made_under(routine)
+        returns = returns_text(routine.returns).encode() if routine.returns is not None else b""
+        body = routine.body.encode()
+        yield (
+            routine.schema, routine.name, KINDS.index(routine.kind) + 1, routine.name, 1,
+            ACCESS.index(routine.data_access) + 1, 1 if routine.deterministic else 2, 1 if routine.security == "INVOKER" else 2,
+            parameters_text(routine).encode(), returns, body, routine.definer, routine.created,
+            routine.altered or routine.created, bits_of(routine.sql_mode), routine.comment, client, connection,
+            database_collation(routine, context.catalog), body, 1,
+        )
+
+
+KINDS: Final = ("FUNCTION", "PROCEDURE")
+ACCESS: Final = ("CONTAINS SQL", "NO SQL", "READS SQL DATA", "MODIFIES SQL DATA")

@@ -6,8 +6,9 @@ from collections.abc import Callable, Iterator
 from decimal import Decimal
 from typing import Final
 
-from fauna.answer import Row
-from fauna.catalog.charsets import CHARSETS, COLLATIONS
+from fauna.answer import BYTES, CHARS, DEFAULT_COLLATION, Kind, Row, SqlType, Stored
+from fauna.catalog.charsets import CHARSETS, COLLATIONS, charset_of
+from fauna.sql.convert import Mode, conversion
 from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.words import KEYWORDS
@@ -119,3 +120,24 @@ def sql_functions(context: InfoContext) -> Iterator[Row]:
 def nothing(context: InfoContext) -> Iterator[Row]:
     """Tables of features that are not there: empty, but known."""
     yield from ()
+
+
+def user_variables(context: InfoContext) -> Iterator[Row]:
+    for name, sql_type, value in context.user_variables():
+        charset = charset_of(sql_type.collation).name if sql_type.kind in CHARS else "latin1"
+        shown = _as_text(sql_type, value)
+        yield name, shown, _variable_type(sql_type), "binary" if sql_type.kind in BYTES else charset
+
+
+def _as_text(sql_type: SqlType, value: Stored) -> str | None:
+    if isinstance(value, bytes) and sql_type.kind in BYTES:
+        return value.decode("utf-8", "replace")
+    convert = conversion(sql_type, SqlType(Kind.LONGTEXT, (1 << 32) - 1, collation=DEFAULT_COLLATION), Mode.IMPLICIT)
+    text = value if convert is None or value is None else convert(value)
+    return None if text is None else str(text)
+
+
+def _variable_type(sql_type: SqlType) -> str:
+    if sql_type.kind is Kind.BIGINT:
+        return "INT UNSIGNED" if sql_type.unsigned else "INT"
+    return sql_type.kind.name if sql_type.kind in (Kind.DECIMAL, Kind.DOUBLE) else "VARCHAR"

@@ -17,7 +17,7 @@ says what may be a name.
 Known limits
 - More lenient than MariaDB: `a -> '$.x'`, `DELETE FROM t alias`, `INSERT … AS new` and `FOR SHARE` of MySQL 8 are accepted, as
   are `COUNT (*)` with a space, options of SHOW PROFILE and FLUSH in any order, and LAG with three arguments.
-- GRANT and its like are recognised by their first words only; partitioning other than PARTITION BY KEY is kept as text.
+- GRANT and its like are recognised by their first words only.
 - SELECT … INTO OUTFILE, JSON_TABLE, PROCEDURE, functional indexes, WEIGHT_STRING, CYCLE and EXCLUDE are error 1235.
 - A tree does not keep how a float or a hex literal was written: `deparse` writes 1.0e3 as 1e3 and x'41' as 0x41.
 """
@@ -31,12 +31,13 @@ from functools import partial
 from typing import Final, TypeVar
 
 from fauna.errors import error
-from fauna.sql.ast import Expr, Statement
-from fauna.sql.parse import lexer, procedures
+from fauna.sql.ast import Expr, Statement, TypeName
+from fauna.sql.parse import lexer, routine_bodies
 from fauna.sql.parse.core import OR, Stream
 from fauna.sql.parse.expressions import operation
-from fauna.sql.parse.query import query
+from fauna.sql.parse.query import nested_query
 from fauna.sql.parse.statements import statement
+from fauna.sql.parse.types import type_name
 
 T = TypeVar("T")
 
@@ -92,7 +93,7 @@ def parse(text: str, mode: int = 0, *, markers: bool = True) -> Statement:
 
 def parse_full(text: str, mode: int = 0, *, markers: bool = True) -> Parsed:
     """The statement, and what a plan cache must know about its literals; `markers`: whether `?` may stand in it."""
-    p = Stream(text, int(mode), query, operation, statement)
+    p = Stream(text, int(mode), nested_query, operation, statement)
     p.markers_allowed = markers
     found = _read(p, statement)
     while p.accept(";"):
@@ -112,10 +113,20 @@ def _read(p: Stream, rule: Callable[[Stream], T]) -> T:
         raise error("STACK_OVERRUN_NEED_MORE", p.depth) from None
 
 
-def parse_body(text: str, mode: int = 0) -> tuple[Statement, ...]:
-    """The statements of a procedure's body as the catalog keeps it."""
-    p = Stream(text, int(mode), query, operation, statement)
-    found = _read(p, partial(procedures.block, statement=statement))
+def parse_body(text: str, mode: int = 0) -> Statement:
+    """The body of a routine, a trigger or an event, as the catalog keeps it."""
+    p = Stream(text, int(mode), nested_query, operation, statement)
+    p.markers_allowed = False
+    found = _read(p, routine_bodies.body)
+    if p.token.kind != lexer.END:
+        p.fail()
+    return found
+
+
+def parse_type(text: str) -> TypeName:
+    """The type of a column or a variable."""
+    p = Stream(text, 0, nested_query, operation, statement)
+    found = _read(p, type_name)
     if p.token.kind != lexer.END:
         p.fail()
     return found
@@ -123,7 +134,7 @@ def parse_body(text: str, mode: int = 0) -> tuple[Statement, ...]:
 
 def parse_expression(text: str, mode: int = 0) -> Expr:
     """An expression alone: a CHECK, a default or a generated column as the catalog keeps it."""
-    p = Stream(text, int(mode), query, operation, statement)
+    p = Stream(text, int(mode), nested_query, operation, statement)
     found = _read(p, partial(operation, floor=OR))
     if p.token.kind != lexer.END:
         p.fail()

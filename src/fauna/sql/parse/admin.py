@@ -39,10 +39,8 @@ from fauna.sql.parse.names import at_identifier, identifier, identifier_after_do
 # ── transactions ──
 
 
-def begin(p: Stream) -> Statement:
+def begin(p: Stream) -> StartTransaction:
     p.advance()
-    if p.at_words("NOT", "ATOMIC"):
-        return unsupported_statement(p, "BEGIN NOT ATOMIC")
     p.accept("WORK")
     return StartTransaction()
 

@@ -8,12 +8,13 @@ from fauna.sql.ast import (
     Literal,
     LiteralKind,
     Marker,
+    Name,
     OrderItem,
     Unsupported,
 )
 from fauna.sql.parse.core import UNARY, Stream
 from fauna.sql.parse.lexer import INTEGER, VARIABLE
-from fauna.sql.parse.names import identifier_or_string
+from fauna.sql.parse.names import at_identifier, identifier, identifier_or_string
 
 
 def order_items(p: Stream) -> tuple[OrderItem, ...]:
@@ -80,8 +81,10 @@ def _fetch(p: Stream) -> Limit:
 
 
 def _limit_value(p: Stream) -> Expr:
-    """A number, a marker or a variable; MySQL takes no expression here, and no variable outside a procedure."""
+    """A number, a marker or a routine's variable; MySQL takes no expression here."""
     at = p.token
+    if p.in_body and at_identifier(p):
+        return Name((identifier(p),))
     if at.kind != INTEGER and at.key != "?":
         p.fail()
     value = p.operation(p, UNARY)

@@ -309,8 +309,8 @@ def key_definition(p: Stream, constraint_name: str | None = None) -> KeyDef:
     name = identifier(p) if at_identifier(p) and not p.at_words("USING") else None
     using = _using(p)
     parts = key_parts(p)
-    using, comment = key_options(p, using)
-    return KeyDef(kind, name, parts, using, comment, constraint_name, if_not_exists)
+    using, comment, parser, ignored = key_options(p, using)
+    return KeyDef(kind, name, parts, using, comment, constraint_name, if_not_exists, parser, ignored)
 
 
 def _using(p: Stream) -> str:
@@ -335,9 +335,10 @@ def _key_part(p: Stream) -> KeyPart:
     return KeyPart(column, length, p.accept_any("ASC", "DESC") == "DESC")
 
 
-def key_options(p: Stream, using: str) -> tuple[str, str]:
-    """What may follow a key's columns; returns USING and COMMENT."""
-    comment = ""
+def key_options(p: Stream, using: str) -> tuple[str, str, str, bool]:
+    """What may follow a key's columns; returns USING, COMMENT, WITH PARSER and whether it is IGNORED."""
+    comment = parser = ""
+    ignored = False
     while True:
         if p.token.key in ("USING", "TYPE"):
             using = _using(p)
@@ -348,16 +349,16 @@ def key_options(p: Stream, using: str) -> tuple[str, str]:
             p.accept("=")
             p.integer()
         elif p.accept_words("WITH", "PARSER"):
-            identifier(p)
-        elif p.accept_any("VISIBLE", "IGNORED") or p.accept_words("NOT", "IGNORED"):
-            pass
-        elif p.accept("INVISIBLE"):
-            pass
+            parser = identifier(p)
+        elif p.accept_any("INVISIBLE", "IGNORED"):
+            ignored = True
+        elif p.accept("VISIBLE") or p.accept_words("NOT", "IGNORED"):
+            ignored = False
         elif p.accept("CLUSTERING"):
             p.accept("=")
             any_word(p)
         else:
-            return using, comment
+            return using, comment, parser, ignored
 
 
 def _foreign_key(p: Stream, constraint_name: str | None) -> ForeignKeyDef:

@@ -42,7 +42,8 @@ class Stream:
     """Tokens, a position, and the flags of the statement's sql_mode.
 
     token is the next token, not yet read.  `query` parses a whole query expression, `statement` a statement; they are handed
-    in by the package, so that a grammar does not import the one that it is a part of.
+    in by the package, so that a grammar does not import the one that it is a part of.  in_body: what is read belongs to a
+    routine, whose variables may stand where else only numbers do.
     """
 
     __slots__ = (
@@ -53,6 +54,7 @@ class Stream:
         "position",
         "token",
         "depth",
+        "in_body",
         "markers",
         "markers_allowed",
         "used_literals",
@@ -76,6 +78,7 @@ class Stream:
         self.position = 0
         self.token = self.tokens[0]
         self.depth = 0
+        self.in_body = False
         self.markers = 0
         self.markers_allowed = True
         self.closing: dict[int, int] | None = None

@@ -431,8 +431,10 @@ def _introduced(p: Stream) -> Literal:
 
 
 def column(p: Stream) -> Expr:
-    """a, t.a, db.t.a; db.function(…)"""
+    """a, t.a, db.t.a; db.function(…), `function`(…)"""
     parts = [identifier(p)]
+    if p.token.key == "(":
+        return Call(parts[0].upper(), arguments(p), None, parts[0])
     while p.token.key == "." and p.peek().kind in (WORD, QUOTED) and len(parts) < 3:
         p.advance()
         parts.append(identifier_after_dot(p))

@@ -18,7 +18,9 @@ from fauna.sql.ast import (
     DropView,
     Statement,
 )
-from fauna.sql.parse import accounts, policies, procedures
+from fauna.sql.ast.events import AlterEvent, CreateEvent
+from fauna.sql.ast.triggers import CreateTrigger
+from fauna.sql.parse import accounts, events, policies, procedures, triggers
 from fauna.sql.parse.clauses import unsupported_statement
 from fauna.sql.parse.core import Stream
 from fauna.sql.parse.names import any_word, at_identifier, identifier, identifiers, table_name
@@ -57,6 +59,8 @@ def create(p: Stream) -> Statement:
     return _create_unsupported(p, "CREATE", or_replace)
 
 
+_ROUTINE: Final[dict[str, Callable[[Stream], Statement]]] = {"ALTER": procedures.alter_routine, "DROP": procedures.drop_routine}
+_EVENT: Final[dict[str, Callable[[Stream], Statement]]] = {"ALTER": events.alter_event, "DROP": events.drop_event}
 _POLICY: Final[dict[str, Callable[[Stream], Statement]]] = {"ALTER": policies.alter_policy, "DROP": policies.drop_policy}
 
 
@@ -68,13 +72,14 @@ def _create_unsupported(p: Stream, verb: str, or_replace: bool = False) -> State
         return accounts.create_role(p, or_replace) if verb == "CREATE" else accounts.drop_role(p)
     if key == "POLICY":
         return policies.create_policy(p, or_replace) if verb == "CREATE" else _POLICY[verb](p)
-    if key == "PROCEDURE" and verb != "ALTER":
-        return procedures.create_procedure(p, or_replace, p.statement) if verb == "CREATE" else procedures.drop_procedure(p)
+    if key in ("PROCEDURE", "FUNCTION"):
+        return procedures.create_routine(p, or_replace) if verb == "CREATE" else _ROUTINE[verb](p)
+    if key == "TRIGGER" and verb != "ALTER":
+        return triggers.create_trigger(p, or_replace) if verb == "CREATE" else triggers.drop_trigger(p)
+    if key == "EVENT":
+        return events.create_event(p, or_replace) if verb == "CREATE" else _EVENT[verb](p)
     if key in (
         "TRIGGER",
-        "PROCEDURE",
-        "FUNCTION",
-        "EVENT",
         "SERVER",
         "PACKAGE",
         "TABLESPACE",
@@ -84,6 +89,9 @@ def _create_unsupported(p: Stream, verb: str, or_replace: bool = False) -> State
         return unsupported_statement(p, f"{verb} {'FUNCTION' if key == 'AGGREGATE' else key}")
     p.fail()
 
+
+_MADE_FOR: Final = (CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)
+"""Have a definer."""
 
 # ── views ──
 
@@ -108,7 +116,7 @@ def _create_view(p: Stream, or_replace: bool, alter: bool) -> Statement:
             security = "INVOKER" if p.expect_any("DEFINER", "INVOKER") == "INVOKER" else "DEFINER"
         else:
             other = _create_unsupported(p, "ALTER" if alter else "CREATE", or_replace)
-            return replace(other, definer=definer) if isinstance(other, CreateProcedure) else other
+            return replace(other, definer=definer) if isinstance(other, _MADE_FOR) else other
     p.advance()
     if_not_exists = p.if_not_exists()
     view = table_name(p)

@@ -1,60 +1,65 @@
-"""CREATE and DROP PROCEDURE, and the statements of a procedure's body.
-
-A body is one statement, or BEGIN … END around several.  Variables of its own, conditions, loops, cursors and handlers are
-understood and refused with 1235.
-"""
+"""CREATE, ALTER and DROP of procedures and functions."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
+from typing import Literal as OneOf
 
 from fauna.errors import unsupported
-from fauna.sql.ast import Characteristics, CreateProcedure, DropProcedure, ProcedureParameter, Statement
+from fauna.sql.ast import Characteristics, CreateProcedure, DropProcedure, ProcedureParameter
+from fauna.sql.ast.routines import AlterRoutine, Compound
 from fauna.sql.parse.core import Stream
 from fauna.sql.parse.names import identifier, table_name
+from fauna.sql.parse.routine_bodies import body
 from fauna.sql.parse.types import type_name
 
-BLOCKS_MAX: Final = 32  # BEGIN … END inside one another
-
-_CONTROL: Final = frozenset(
-    {"DECLARE", "IF", "CASE", "LOOP", "REPEAT", "WHILE", "FOR", "LEAVE", "ITERATE", "OPEN", "FETCH", "CLOSE", "RETURN", "SIGNAL",
-     "RESIGNAL", "GET", "GOTO"}
-)  # fmt: skip
-
-ParseStatement = Callable[[Stream], Statement]
+Kind = OneOf["PROCEDURE", "FUNCTION"]
+_MODES: Final[dict[str, OneOf["IN", "OUT", "INOUT"]]] = {"IN": "IN", "OUT": "OUT", "INOUT": "INOUT"}
 
 
-def create_procedure(p: Stream, or_replace: bool, statement: ParseStatement) -> CreateProcedure:
-    """PROCEDURE [IF NOT EXISTS] name ([IN] name type, …) [characteristics] body"""
-    p.expect("PROCEDURE")
+def create_routine(p: Stream, or_replace: bool) -> CreateProcedure:
+    """PROCEDURE | FUNCTION [IF NOT EXISTS] name ([IN | OUT | INOUT] name type, …) [RETURNS type] [characteristics] body"""
+    is_function = p.expect_any("PROCEDURE", "FUNCTION") == "FUNCTION"
     if_not_exists = p.if_not_exists()
     name = table_name(p)
+    if is_function and p.at("RETURNS"):
+        raise unsupported("CREATE FUNCTION … SONAME")
     p.expect("(")
     start = p.token.start
     parameters = () if p.at(")") else p.list_of(lambda: _parameter(p))
     parameter_list = p.source(start) if parameters else ""
     p.expect(")")
+    returns = _returns(p) if is_function else None
     characteristics = _characteristics(p)
     start = p.token.start
-    body = block(p, statement)
+    p.markers_allowed = False
+    statement = body(p)
     return CreateProcedure(
-        name, parameters, body, p.source(start), or_replace, if_not_exists, parameter_list, characteristics
+        name, parameters, statement, p.source(start), or_replace, if_not_exists, parameter_list, characteristics, None, returns
     )
 
 
 def _parameter(p: Stream) -> ProcedureParameter:
-    mode = p.accept_any("IN", "OUT", "INOUT")
-    if mode in ("OUT", "INOUT"):
-        raise unsupported(f"{mode} parameters of procedures")
+    mode = _MODES[p.accept_any("IN", "OUT", "INOUT") or "IN"]
     name = identifier(p)
     start = p.token.start
     type_ = type_name(p)
-    return ProcedureParameter(name, type_, p.source(start))
+    return ProcedureParameter(name, type_, p.source(start), mode)
+
+
+def _returns(p: Stream) -> ProcedureParameter:
+    p.expect("RETURNS")
+    start = p.token.start
+    type_ = type_name(p)
+    return ProcedureParameter("", type_, p.source(start))
 
 
 _DATA_ACCESS: Final = (("CONTAINS", "SQL"), ("NO", "SQL"), ("READS", "SQL", "DATA"), ("MODIFIES", "SQL", "DATA"))
+
+
+def _data_access(p: Stream) -> str:
+    return next((" ".join(words) for words in _DATA_ACCESS if p.accept_words(*words)), "")
 
 
 def _characteristics(p: Stream) -> Characteristics:
@@ -70,30 +75,37 @@ def _characteristics(p: Stream) -> Characteristics:
             found = replace(found, deterministic=False)
         elif p.accept("DETERMINISTIC"):
             found = replace(found, deterministic=True)
-        elif access := next((words for words in _DATA_ACCESS if p.accept_words(*words)), None):
-            found = replace(found, data_access=" ".join(access))
+        elif access := _data_access(p):
+            found = replace(found, data_access=access)
         else:
             return found
 
 
-def block(p: Stream, statement: ParseStatement, depth: int = 0) -> tuple[Statement, ...]:
-    """One statement of a body, or those between BEGIN and END."""
-    if p.token.key in _CONTROL:
-        raise unsupported(f"{p.token.key} in a procedure")
-    if not p.at("BEGIN"):
-        return (statement(p),)
-    if depth >= BLOCKS_MAX:
-        p.fail()
-    p.advance()
-    p.accept_words("NOT", "ATOMIC")
-    found: list[Statement] = []
-    while not p.accept("END"):
-        found += block(p, statement, depth + 1)
-        p.expect(";")
-    return tuple(found)
-
-
-def drop_procedure(p: Stream) -> DropProcedure:
-    p.expect("PROCEDURE")
+def drop_routine(p: Stream) -> DropProcedure:
+    kind: Kind = "FUNCTION" if p.expect_any("PROCEDURE", "FUNCTION") == "FUNCTION" else "PROCEDURE"
     if_exists = p.if_exists()
-    return DropProcedure(table_name(p), if_exists)
+    return DropProcedure(table_name(p), if_exists, kind)
+
+
+def alter_routine(p: Stream) -> AlterRoutine:
+    """PROCEDURE | FUNCTION name [COMMENT '…'] [SQL SECURITY x] [READS SQL DATA …]"""
+    kind: Kind = "FUNCTION" if p.expect_any("PROCEDURE", "FUNCTION") == "FUNCTION" else "PROCEDURE"
+    found = AlterRoutine(kind, table_name(p))
+    while not p.at_end():
+        if p.accept("COMMENT"):
+            found = replace(found, comment=p.string())
+        elif p.accept("LANGUAGE"):
+            p.expect("SQL")
+        elif p.accept_words("SQL", "SECURITY"):
+            found = replace(found, security=p.expect_any("DEFINER", "INVOKER"))
+        elif access := _data_access(p):
+            found = replace(found, data_access=access)
+        else:
+            p.fail()
+    return found
+
+
+def compound(p: Stream) -> Compound:
+    """What a client sends as it would stand in a body."""
+    p.markers_allowed = False
+    return Compound(body(p))

@@ -32,6 +32,7 @@ from fauna.sql.ast import (
     WindowSpec,
     With,
 )
+from fauna.sql.ast.routines import LocalName
 from fauna.sql.parse.clauses import limit_clause, order_by, order_items
 from fauna.sql.parse.core import BIT_OR, CHAIN_MAX, OR, QUERIES_MAX, Stream
 from fauna.sql.parse.expressions import operation
@@ -59,6 +60,24 @@ def query(p: Stream) -> Query:
     return found
 
 
+def nested_query(p: Stream) -> Query:
+    """A query within another one."""
+    return _without_count(query(p))
+
+
+def counts_found_rows(found: Query) -> bool:
+    """SQL_CALC_FOUND_ROWS: of a set operation its first SELECT has it."""
+    while isinstance(found, SetOperation):
+        found = found.left
+    return isinstance(found, Select) and found.calc_found_rows
+
+
+def _without_count(found: Query) -> Query:
+    if counts_found_rows(found):
+        raise error("CANT_USE_OPTION_HERE", "SQL_CALC_FOUND_ROWS")
+    return found
+
+
 def with_clause(p: Stream) -> With | None:
     """[WITH [RECURSIVE] name [(columns)] AS (query), …]"""
     if not p.accept("WITH"):
@@ -72,7 +91,7 @@ def _cte(p: Stream) -> Cte:
     columns = identifiers(p) if p.at("(") else ()
     p.expect("AS")
     p.expect("(")
-    body = query(p)
+    body = nested_query(p)
     p.expect(")")
     if p.at("CYCLE"):
         raise unsupported("CYCLE in a common table expression")
@@ -104,7 +123,7 @@ def _set_chain(p: Stream, left: Query, intersect: bool) -> Query:
         else:
             return left
         keep_duplicates = p.accept_any("ALL", "DISTINCT") == "ALL"
-        right = _operand(p, False) if intersect else _intersection(p, False)
+        right = _without_count(_operand(p, False) if intersect else _intersection(p, False))
         left = SetOperation(op, keep_duplicates, left, right)
         length += 1
         if length >= QUERIES_MAX:
@@ -301,8 +320,10 @@ def _into(p: Stream) -> tuple[tuple[str, ...], str | None]:
 
 
 def _variable_name(p: Stream) -> str:
+    """@a, or in a routine's body a."""
     if p.token.kind != VARIABLE:
-        p.fail()
+        name = identifier(p)
+        return LocalName(f"{name}.{identifier_after_dot(p)}" if p.accept(".") else name)
     return str(p.advance().value)
 
 
@@ -438,7 +459,7 @@ def table_factor(p: Stream) -> TableRef:
     if p.at_words("LATERAL", "("):
         p.advance()
         p.advance()
-        derived = query(p)
+        derived = nested_query(p)
         p.expect(")")
         return _derived(p, derived, lateral=True)
     if p.token.kind == WORD and p.peek().key == "(" and p.token.key == "JSON_TABLE":
@@ -453,7 +474,7 @@ def _parenthesised_factor(p: Stream) -> TableRef:
     p.advance()
     found: TableRef
     if is_query:
-        body = query(p)
+        body = nested_query(p)
         p.expect(")")
         found = _derived(p, body)
     else:

@@ -204,6 +204,18 @@ def _engine(p: Stream) -> Show:
     return Show("ENGINE STATUS" if what == "STATUS" else f"ENGINE {what}", like=name)
 
 
+def _user_variables(p: Stream) -> Show:
+    """SHOW USER_VARIABLES, which takes no LIKE."""
+    p.advance()
+    return Show("USER_VARIABLES")
+
+
+def help_(p: Stream) -> Show:
+    """HELP 'topic' | topic"""
+    p.advance()
+    return Show("HELP", like=p.string() if p.token.kind == STRING else any_word(p))
+
+
 def _routine(p: Stream) -> Show:
     """SHOW PROCEDURE|FUNCTION STATUS | CODE"""
     kind = p.advance().key
@@ -238,6 +250,7 @@ _FORMS: Final[dict[str, Callable[[Stream], Show]]] = {
     "COUNT": _count,
     "GRANTS": _grants,
     "ENGINE": _engine,
+    "USER_VARIABLES": _user_variables,
     "PROCEDURE": _routine,
     "FUNCTION": _routine,
 }
@@ -252,13 +265,13 @@ def describe(p: Stream, statement: Callable[[Stream], Statement]) -> Statement:
     """DESCRIBE t [column], EXPLAIN [EXTENDED | PARTITIONS | FORMAT=x | ANALYZE] statement; ANALYZE statement."""
     verb = p.advance().key
     analyze = verb == "ANALYZE"
-    extended = False
+    extended = partitions = False
     format_ = ""
     while True:
         if p.accept("EXTENDED"):
             extended = True
         elif p.accept("PARTITIONS"):
-            pass
+            partitions = True
         elif p.at_words("FORMAT", "="):
             p.advance()
             p.advance()
@@ -268,8 +281,10 @@ def describe(p: Stream, statement: Callable[[Stream], Statement]) -> Statement:
             analyze = True
         else:
             break
+    if verb == "ANALYZE" and not format_:
+        format_ = "TRADITIONAL"  # EXPLAIN ANALYZE is MySQL's, and tells a tree
     if p.token.key in _EXPLAINABLE:
-        return Explain(statement(p), analyze, format_, extended)
+        return Explain(statement(p), analyze, format_, extended, partitions)
     if p.at("FOR"):
         return unsupported_statement(p, "EXPLAIN FOR CONNECTION")
     table = table_name(p)

@@ -7,7 +7,7 @@ from typing import Final
 
 from fauna.errors import error
 from fauna.sql.ast import Do, QueryStatement, Statement
-from fauna.sql.parse import accounts, admin, dml, flush, grants, objects, settings, show, signals, tables, xa
+from fauna.sql.parse import accounts, admin, dml, flush, grants, objects, procedures, settings, show, tables, xa
 from fauna.sql.parse.clauses import unsupported_statement
 from fauna.sql.parse.core import Stream
 from fauna.sql.parse.lexer import AROUND, END
@@ -54,6 +54,10 @@ def _with(p: Stream) -> Statement:
         return dml.delete(p, with_)
     p.back_to(mark)
     return QueryStatement(query(p))
+
+
+def _begin(p: Stream) -> Statement:
+    return procedures.compound(p) if p.peek().key == "NOT" else admin.begin(p)
 
 
 def _describe(p: Stream) -> Statement:
@@ -104,7 +108,7 @@ _STATEMENTS: Final[dict[str, Callable[[Stream], Statement]]] = {
     "CHECKSUM": admin.admin_tables,
     "OPTIMIZE": admin.admin_tables,
     "REPAIR": admin.admin_tables,
-    "BEGIN": admin.begin,
+    "BEGIN": _begin,
     "START": admin.start,
     "COMMIT": admin.commit,
     "ROLLBACK": admin.rollback,
@@ -123,15 +127,15 @@ _STATEMENTS: Final[dict[str, Callable[[Stream], Statement]]] = {
     "DO": admin.do,
     "CALL": admin.call,
     "XA": xa.xa,
-    "SIGNAL": signals.signal,
-    "IF": signals.if_,
+    **dict.fromkeys(("SIGNAL", "RESIGNAL", "GET", "IF", "CASE", "LOOP", "WHILE", "REPEAT", "FOR"), procedures.compound),
+    "HELP": show.help_,
     "GRANT": grants.grant,
     "REVOKE": grants.revoke,
 }
 
 _UNSUPPORTED: Final = {
     "HANDLER": "HANDLER",
-    "HELP": "HELP",
+
     "CHANGE": "CHANGE MASTER",
     "PURGE": "PURGE",
     "STOP": "STOP SLAVE",
@@ -141,6 +145,4 @@ _UNSUPPORTED: Final = {
     "BINLOG": "BINLOG",
     "CACHE": "CACHE INDEX",
     "SHUTDOWN": "SHUTDOWN",
-    "RESIGNAL": "RESIGNAL",
-    "GET": "GET DIAGNOSTICS",
 }

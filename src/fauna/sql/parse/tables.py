@@ -26,6 +26,7 @@ from fauna.sql.ast import (
     DropTable,
     EnableKeys,
     ForeignKeyDef,
+    IgnoreKey,
     KeyDef,
     OrderTable,
     Query,
@@ -52,8 +53,9 @@ from fauna.sql.parse.columns import (
 )
 from fauna.sql.parse.core import Stream
 from fauna.sql.parse.lexer import DECIMAL, INTEGER, QUOTED, STRING, WORD
-from fauna.sql.parse.names import any_word, at_identifier, identifier, identifiers, table_name
+from fauna.sql.parse.names import any_word, at_identifier, identifier, table_name
 from fauna.sql.parse.parentheses import at_query
+from fauna.sql.parse.partitions import add_partitions, change_partitions, drop_partitions, partition_by
 from fauna.sql.parse.policies import policy_option, row_security
 from fauna.sql.parse.query import query
 from fauna.sql.parse.types import accept_charset_keyword, charset_name
@@ -120,7 +122,7 @@ def table_options(p: Stream) -> TableOptions:
 
 def _table_option(p: Stream, found: dict[str, Any]) -> bool:
     key = p.token.key
-    if "shard_key" in found and key not in (*_PLACEMENTS, "SYSTEM_VERSIONING_RETENTION"):
+    if "partition_by" in found and key not in (*_PLACEMENTS, "SYSTEM_VERSIONING_RETENTION"):
         return False  # nothing may follow; what contradicts it is the catalog's to refuse
     parse = _OPTIONS.get(key)
     if parse is not None:
@@ -227,40 +229,16 @@ def _with(p: Stream, found: dict[str, Any]) -> bool:
 
 
 def _partition(p: Stream, found: dict[str, Any]) -> bool:
-    """PARTITION BY KEY (columns) [PARTITIONS n] is the shard key; any other partitioning is kept as text."""
+    """PARTITION BY KEY (columns) is the shard key, too."""
     if p.peek().key != "BY":
         return False
-    start = p.token.start
     p.advance()
     p.advance()
-    if not p.at("KEY") or p.peek().key == "ALGORITHM":
-        _skip_partitioning(p)
-        found["partition_by"] = p.source(start)
-        return True
-    p.advance()
-    found["shard_key"] = _partition_columns(p)
-    if p.accept("PARTITIONS"):
-        found["partitions"] = p.integer()
-    if p.at("SUBPARTITION") or p.at_words("(", "PARTITION"):
-        raise unsupported("PARTITION BY KEY with named partitions")
+    by = partition_by(p)
+    if by.method == "KEY":
+        found["shard_key"] = by.columns
+    found["partition_by"] = by
     return True
-
-
-def _partition_columns(p: Stream) -> tuple[str, ...]:
-    if not p.at_words("(", ")"):
-        return identifiers(p)
-    p.advance()
-    p.advance()
-    return ()
-
-
-def _skip_partitioning(p: Stream) -> None:
-    depth = 0
-    while not p.at_end():
-        depth += {"(": 1, ")": -1}.get(p.token.key, 0)
-        if depth < 0 or (depth == 0 and p.token.key in ("SELECT", "AS")):
-            break
-        p.advance()
 
 
 _OPTIONS: Final[dict[str, Callable[[Stream, dict[str, Any]], bool]]] = {
@@ -304,7 +282,7 @@ def alter_table(p: Stream, ignore: bool) -> AlterTable:
         if p.accept(","):
             if p.at_words("PARTITION", "BY"):
                 p.fail()
-        elif not p.at_words("PARTITION", "BY"):  # stands last, without a comma
+        elif not p.at_words("PARTITION", "BY") and not p.at_words("REMOVE", "PARTITIONING"):  # stands last, without a comma
             break
     return AlterTable(table, tuple(actions), if_exists, ignore)
 
@@ -347,7 +325,10 @@ def _add(p: Stream) -> list[AlterAction]:
         return [_added(constraint(p))]
     if p.accept_words("SYSTEM", "VERSIONING"):  # every table has it
         return []
-    if p.token.key in ("PARTITION", "PERIOD", "SYSTEM") and p.peek().key in ("(", "FOR", "VERSIONING", "IF", "PARTITIONS"):
+    if p.at("PARTITION") and p.peek().key in ("(", "IF", "PARTITIONS"):
+        p.advance()
+        return add_partitions(p)
+    if p.token.key in ("PERIOD", "SYSTEM") and p.peek().key in ("FOR", "VERSIONING"):
         raise unsupported(f"ALTER TABLE ADD {p.token.key}")
     p.accept("COLUMN")
     if_not_exists = p.if_not_exists()
@@ -404,7 +385,9 @@ def _drop(p: Stream) -> list[AlterAction]:
     if p.accept("CONSTRAINT") or p.accept("CHECK"):
         if_exists = p.if_exists()
         return [DropKey("PRIMARY", if_exists) if p.accept("PRIMARY") else DropConstraint(identifier(p), if_exists)]
-    if p.at("PARTITION") or p.at_words("PERIOD", "FOR") or p.at_words("SYSTEM", "VERSIONING"):
+    if p.accept("PARTITION"):
+        return drop_partitions(p)
+    if p.at_words("PERIOD", "FOR") or p.at_words("SYSTEM", "VERSIONING"):
         raise unsupported(f"ALTER TABLE DROP {p.token.key}")
     p.accept("COLUMN")
     if_exists = p.if_exists()
@@ -414,14 +397,15 @@ def _drop(p: Stream) -> list[AlterAction]:
 
 
 def _alter(p: Stream) -> list[AlterAction]:
-    """ALTER [COLUMN] c SET DEFAULT x, DROP DEFAULT; ALTER INDEX i [NOT] IGNORED | [IN]VISIBLE (no effect)."""
+    """ALTER [COLUMN] c SET DEFAULT x, DROP DEFAULT; ALTER INDEX i [NOT] IGNORED | [IN]VISIBLE."""
     p.advance()
     if p.accept_any("INDEX", "KEY"):
-        p.if_exists()
-        identifier(p)
-        if not p.accept_any("VISIBLE", "INVISIBLE", "IGNORED"):
+        if_exists = p.if_exists()
+        name = identifier(p)
+        ignored = p.accept_any("INVISIBLE", "IGNORED") != ""
+        if not ignored and not p.accept("VISIBLE"):
             p.expect_words("NOT", "IGNORED")
-        return []
+        return [IgnoreKey(name, ignored, if_exists)]
     p.accept("COLUMN")
     p.if_exists()
     column = identifier(p)
@@ -505,22 +489,12 @@ _ACTIONS: Final[dict[str, Callable[[Stream], list[AlterAction]]]] = {
     "DISABLE": _keys,
     "FORCE": _force,
     "WITHOUT": _validation,
+    **dict.fromkeys(("DISCARD", "IMPORT"), _no_tablespace),
     **dict.fromkeys(
         (
-            "DISCARD",
-            "IMPORT",
-            "TRUNCATE",
-            "COALESCE",
-            "REORGANIZE",
-            "EXCHANGE",
-            "REMOVE",
-            "ANALYZE",
-            "CHECK",
-            "OPTIMIZE",
-            "REBUILD",
-            "REPAIR",
+            "TRUNCATE", "COALESCE", "REORGANIZE", "EXCHANGE", "REMOVE", "ANALYZE", "CHECK", "OPTIMIZE", "REBUILD", "REPAIR",
         ),
-        _no_tablespace,
+        change_partitions,
     ),
 }
 
@@ -544,10 +518,10 @@ def create_index(p: Stream, or_replace: bool) -> AlterTable:
     p.expect("ON")
     table = table_name(p)
     parts = key_parts(p)
-    using, comment = key_options(p, using)
+    using, comment, parser, ignored = key_options(p, using)
     _skip_lock_options(p)
     actions: list[AlterAction] = [DropKey(name, if_exists=True)] if or_replace else []
-    actions.append(AddKey(KeyDef(kind, name, parts, using, comment, None, if_not_exists)))
+    actions.append(AddKey(KeyDef(kind, name, parts, using, comment, None, if_not_exists, parser, ignored)))
     return AlterTable(table, tuple(actions), of_index=True)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from fauna.errors import error, unsupported
+from fauna.errors import error
 from fauna.sql.ast import TypeName
 from fauna.sql.parse.core import Stream
 from fauna.sql.parse.lexer import HEX, QUOTED, WORD
@@ -218,10 +218,11 @@ def cast_type(p: Stream) -> TypeName:
         "DATETIME",
         "JSON",
         "YEAR",
+        "INET6",
+        "INET4",
+        "UUID",
     ):
         return _base(p)
-    if word in ("INET6", "INET4", "UUID"):
-        raise unsupported(f"CAST AS {word}")
     if not at_identifier(p):
         p.fail()
     raise error("UNKNOWN_DATA_TYPE", p.token.value)

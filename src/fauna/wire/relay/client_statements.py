@@ -28,7 +28,7 @@ from fauna.wire.relay.group_settings import GroupSettings
 from fauna.wire.relay.hashed_columns import HashedText, Matches
 from fauna.wire.relay.key_errors import without_hidden_names
 from fauna.wire.relay.kills import Kills
-from fauna.wire.relay.local_catalog import PROCEDURE, Named
+from fauna.wire.relay.local_catalog import ROUTINES, Named
 from fauna.wire.relay.permission import Permission
 from fauna.wire.relay.replicas import Replicas
 from fauna.wire.relay.routes import Routes
@@ -240,7 +240,7 @@ class ClientStatements:
                 await asyncio.to_thread(self.definitions.changed, self._defined(route), self._definer(text) if done else "")
                 if done and text.lstrip()[:4].lower() == "drop":
                     await asyncio.to_thread(self.definitions.forget_options, self._defined(route))
-                if done and route.defines[0][2] == PROCEDURE:
+                if done and route.defines[0][2] in ROUTINES:
                     await asyncio.to_thread(self._grant_procedure, text)
             except (FaunaError, DoorClosed) as problem:  # it is done, whatever the other nodes know of it
                 log.warning("query nodes do not know of a definition: %s", problem)
@@ -263,9 +263,9 @@ class ClientStatements:
         """Who makes one may call it, and with it goes what was granted on it."""
         statement = parse(text, self.session.scope.flags)
         if isinstance(statement, ast.CreateProcedure):
-            routine_grants.procedure_made(self.session, statement.procedure)
+            routine_grants.routine_made(self.session, statement)
         elif isinstance(statement, ast.DropProcedure):
-            routine_grants.procedure_dropped(self.session, statement.procedure)
+            routine_grants.routine_dropped(self.session, statement)
 
     def _definer(self, text: str) -> str:
         """Who has made the view or the procedure that is made there, as CREATE has him."""

@@ -20,6 +20,8 @@ from fauna.access.hashed_text import LENGTH_MAX
 from fauna.ddl.create_table import ENGINES
 from fauna.errors import unsupported
 from fauna.sql import ast
+from fauna.sql.ast.events import AlterEvent, CreateEvent
+from fauna.sql.ast.triggers import CreateTrigger
 from fauna.sql.parse.deparse import quote_name
 from fauna.sql.parse.lexer import END, OP, QUOTED, WORD, Token, tokenize
 from fauna.sql.parse.trees import walk
@@ -31,7 +33,7 @@ _NAMES: Final = (WORD, QUOTED)
 _AFTER_ITEMS: Final = frozenset({"FROM", "UNION", "EXCEPT", "INTERSECT", "INTO", "LIMIT", "ORDER", "FOR", ";", "WHERE", "LOCK"})
 _AFTER_COLUMN: Final = frozenset({",", ")", "FIRST", "AFTER", ";"})
 _ROOT: Final = ("root", "localhost")  # whom every server has
-_AFTER_DEFINER: Final = ("SQL", "VIEW", "PROCEDURE")
+_AFTER_DEFINER: Final = ("SQL", "VIEW", "PROCEDURE", "FUNCTION", "TRIGGER", "EVENT")
 _WITHOUT_BRACKETS: Final = frozenset({"CURRENT_USER", "CURRENT_ROLE"})
 
 
@@ -39,6 +41,9 @@ class Edit(NamedTuple):
     start: int
     end: int
     text: str
+
+
+_WITH_DEFINER: Final = (ast.CreateView, ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)
 
 
 class Dialect:
@@ -62,7 +67,7 @@ class Dialect:
             self._delete(inner)
         elif isinstance(inner, (ast.CreateTable, ast.AlterTable)):
             self._table(inner)
-        elif isinstance(inner, (ast.CreateView, ast.CreateProcedure)) and inner.definer not in (None, _ROOT):
+        elif isinstance(inner, _WITH_DEFINER) and inner.definer not in (None, _ROOT):
             self._definer()
         if isinstance(inner, ast.QueryStatement):
             self._keep_names(inner.query)

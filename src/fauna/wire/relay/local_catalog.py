@@ -26,10 +26,10 @@ _NOT_CLIENTS: Final = f"('information_schema', 'mysql', 'performance_schema', 's
 _DATABASES: Final = f"SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN {_NOT_CLIENTS}"
 # Views come last: they name tables.
 _TABLES: Final = "SELECT TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA = {} ORDER BY TABLE_TYPE = 'VIEW', 1"
-_PROCEDURES: Final = "SELECT ROUTINE_NAME FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = {}"
+_ROUTINES: Final = "SELECT ROUTINE_NAME, ROUTINE_TYPE FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = {}"
 _DEFINER: Final = re.compile(r"(CREATE (?:ALGORITHM=\w+ )?)DEFINER=(?:`[^`]*`|@)+(?: SQL SECURITY \w+(?= VIEW))?")
 _NOBODY: Final = "DEFINER=`nobody`@`nowhere`"
-PROCEDURE: Final = "PROCEDURE"
+ROUTINES: Final = ("PROCEDURE", "FUNCTION")
 
 
 class Named(NamedTuple):
@@ -84,7 +84,7 @@ class LocalCatalog:
             text = text.replace("CREATE", "ALTER", 1)
         self._run(text)
         there = [Named(name, table) for [table] in self._ask(_TABLES.format(quote_string(name))) if table]
-        there += [Named(name, each, PROCEDURE) for [each] in self._ask(_PROCEDURES.format(quote_string(name))) if each]
+        there += [Named(name, each, kind or "") for each, kind in self._ask(_ROUTINES.format(quote_string(name))) if each]
         for each in [*(known for known in self._known if known.database == name and known not in there), *there]:
             self._read(each)
 

@@ -3,43 +3,53 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from fauna.access.privileges import Need
 from fauna.answer import NULL_TYPE
+from fauna.catalog.schema import Procedure
 from fauna.errors import unsupported
 from fauna.plan.needs import Needs
 from fauna.plan.plan import Plan
 from fauna.session.binding import bind_context, planned
-from fauna.session.call.stored_procedures import statements_of
 from fauna.session.definers import in_the_name_of
 from fauna.session.rights import may_explain, may_name, must_hold, must_hold_all
+from fauna.session.routines.procedures import statements_of
 from fauna.session.session import CACHED, Session
 from fauna.session.state import State
 from fauna.session.statement import Statement
 from fauna.session.statements import KINDS
 from fauna.sql import ast
+from fauna.sql.ast.events import AlterEvent, CreateEvent
+from fauna.sql.ast.triggers import CreateTrigger
 from fauna.sql.bind.context import SlotTypes
+from fauna.sql.bind.functions import is_native
 from fauna.sql.parameter_substitution import deciding, filled
 from fauna.sql.parse import parse
 from fauna.sql.parse.trees import walk
 from fauna.sql.shape import lift
+from fauna.wire.relay.routes import TEXT_CHARACTERS_MAX
 from fauna.wire.relay.row_conditions import RowConditions
 from fauna.wire.relay.secured_text import OF_ROWS
 
 _ALLOWED_MAX: Final = 1024
 
 
+_RUN_THERE: Final = (CreateTrigger, CreateEvent, AlterEvent)
+
+
 class Permission:
-    """Of one session.  What was allowed once is not asked again, until its rights or the catalog have changed."""
+    """Of one session.  What was allowed once is not asked again until its rights or the catalog have changed: neither of the same
+    text nor of one that differs in its literals."""
 
     def __init__(self, session: Session, hashed: Callable[[], frozenset[tuple[str, str]]]) -> None:
         """hashed: the tables with HASHED columns."""
         self._session = session
         self._hashed = hashed
-        self._allowed: dict[tuple[str, str | None], bool] = {}
+        self._allowed: dict[tuple[str, int, str | None], bool] = {}
         self._known: tuple[object, object] = (None, None)
+        self._asking: list[Procedure] = []  # routines of which it is being asked
 
     def must_be_given(self, text: str, flags: int) -> bool:
         """Errors 1142 and its like.  Whether row policies hold on what it reads or writes."""
@@ -48,13 +58,18 @@ class Permission:
         if known[0] is not self._known[0] or known[1] is not self._known[1]:
             self._allowed.clear()
             self._known = known
-        lifted = lift(text, flags)
-        key = (lifted.shape if lifted is not None else text, session.database)
-        secured = self._allowed.get(key)
+        secured = self._allowed.get((text, flags, session.database))
         if secured is None:
-            secured = self._ask(text, flags)
-            if len(self._allowed) < _ALLOWED_MAX:
-                self._allowed[key] = secured
+            lifted = lift(text, flags)
+            shape = lifted.shape if lifted is not None else text
+            secured = self._allowed.get((shape, flags, session.database))
+            if secured is None:
+                secured = self._ask(text, flags)
+            if len(self._allowed) >= _ALLOWED_MAX:
+                self._allowed.clear()
+            self._allowed[shape, flags, session.database] = secured
+            if len(text) <= TEXT_CHARACTERS_MAX:
+                self._allowed[text, flags, session.database] = secured
         return secured
 
     def _ask(self, text: str, flags: int) -> bool:
@@ -65,11 +80,23 @@ class Permission:
         try:
             statement = parse(text, flags)
             hashed = self._names_hashed(statement)
-            if session.security.rights is not None or hashed or isinstance(statement, ast.CallProcedure):
+            if session.security.rights is not None or hashed or self._calls_stored(statement):
                 self._must_hold(statement)
             return hashed or self._is_secured(statement)
         finally:
             session.statement.runs = False
+
+    def _calls_stored(self, statement: ast.Statement) -> bool:
+        return isinstance(statement, ast.CallProcedure) or any(True for _ in self._functions(statement))
+
+    def _functions(self, statement: ast.Statement) -> Iterator[Procedure]:
+        """The stored functions that it calls, by itself."""
+        session = self._session
+        for node in walk(statement):
+            if isinstance(node, ast.Call) and (node.schema is not None or not is_native(node.name)):
+                found = session.catalog.routine("FUNCTION", node.schema or session.database or "", node.name)
+                if found is not None:
+                    yield found
 
     def names_hashed(self, text: str) -> bool:
         return self._names_hashed(parse(text, self._session.scope.flags))
@@ -102,6 +129,9 @@ class Permission:
 
     def _must_hold(self, statement: ast.Statement) -> None:
         session = self._session
+        if not isinstance(statement, ast.CreateProcedure):
+            for function in self._functions(statement):
+                self._must_run(function)
         schemas = {(node.schema or "").lower() for node in walk(statement) if isinstance(node, ast.TableName)}
         if "information_schema" in schemas:
             raise unsupported("information_schema together with other tables, on a cluster, for who may not see everything")
@@ -117,6 +147,8 @@ class Permission:
             self._must_call(statement)
         else:
             must_hold(session, tuple(KINDS[type(statement)].needs(session, statement)))
+            if isinstance(statement, _RUN_THERE) and session.security.rights is not None:
+                raise unsupported("making triggers and events on a cluster, for who may not do everything: they do")
             if isinstance(statement, ast.CreateView):
                 self._bind(ast.QueryStatement(statement.query), may_name)
             elif isinstance(statement, ast.CreateTable) and statement.query is not None:
@@ -128,18 +160,25 @@ class Permission:
         schema = statement.name[0] if len(statement.name) > 1 else session.database or ""
         must_hold(session, (Need("EXECUTE", schema, statement.name[-1].lower(), None, "PROCEDURE"),))
         procedure = session.catalog.procedure(schema, statement.name[-1])
-        if procedure is None:
-            return
+        if procedure is not None:
+            self._must_run(procedure)
+
+    def _must_run(self, procedure: Procedure) -> None:
+        session = self._session
+        if procedure in self._asking:
+            return  # it calls itself
         definer = procedure.definer if procedure.security == "DEFINER" else ""
         database, session.database = session.database, procedure.schema
         session.scope_changed()
+        self._asking.append(procedure)
         try:
             with in_the_name_of(session, definer):
                 if session.security.rights is not None:
-                    for each in statements_of(procedure):
+                    for each in statements_of(session, procedure):
                         self._must_hold(each)
                         if self._is_secured(each):
                             raise unsupported("a procedure on tables with row policies that hold for its definer, on a cluster")
         finally:
+            self._asking.pop()
             session.database = database
             session.scope_changed()

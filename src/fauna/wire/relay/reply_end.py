@@ -133,7 +133,8 @@ class ReplyEnd:
         """An EOF packet, or the OK packet that stands in its place."""
         if after - start <= 5:
             status = data[start + 3] | data[start + 4] << 8
-            if self._next == COLUMNS_END and not status & CURSOR_EXISTS:
+            # CALL says that a cursor is there when its procedure has opened one: of the client's no other result follows.
+            if self._next == COLUMNS_END and status & (CURSOR_EXISTS | MORE_RESULTS_EXIST) != CURSOR_EXISTS:
                 self._next = ROWS
                 return MORE
             self.warnings = data[start + 1] | data[start + 2] << 8

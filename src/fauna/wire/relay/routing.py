@@ -13,7 +13,10 @@ from fauna.session.statements import KINDS
 from fauna.session.system_tables import SYSTEM_SCHEMAS
 from fauna.sql import ast
 from fauna.sql.ast import policies as policy_ast
-from fauna.wire.relay.local_catalog import PROCEDURE
+from fauna.sql.ast.events import AlterEvent, CreateEvent
+from fauna.sql.ast.routines import AlterRoutine, Compound, GetDiagnostics
+from fauna.sql.ast.triggers import CreateTrigger
+from fauna.sql.routines.allowed import plain_statements
 from fauna.wire.relay.server_session import COMMIT, DEFINITION, READ, ROLLBACK, WRITE, Command
 from fauna.wire.relay.settings import assigned, must_be_the_clients
 from fauna.wire.relay.used import Used
@@ -109,7 +112,7 @@ def _query(statement: ast.Statement, database: str) -> Route:
         return HERE
     leaves = (_LOCKS,) if "GET_LOCK" in used.calls else ()
     takes = (_LOCKS,) if "RELEASE_ALL_LOCKS" in used.calls else ()
-    writes = used.takes_values
+    writes = used.takes_values or used.calls_stored
     if not (leaves or takes or writes or used.assigned):
         return _READS
     return Route(Way.DOOR, WRITE if writes else READ, tuple(used.assigned), leaves, takes)
@@ -166,7 +169,7 @@ def _definition(statement: Any, database: str) -> Route:
     _schemas(used, database)
     if used.asks_for_client and not isinstance(statement, ast.CreateTable):
         raise unsupported("CURRENT_USER() and its like in views and procedures on a cluster")
-    if isinstance(statement, ast.CreateProcedure):
+    if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)) and statement.body is not None:
         _must_go_there(statement.body)
     if isinstance(statement, ast.CreateTable) and statement.temporary:
         return Route(Way.DOOR, WRITE, leaves=(_temporary(statement.table),))
@@ -176,9 +179,9 @@ def _definition(statement: Any, database: str) -> Route:
     return Route(Way.DOOR, DEFINITION, takes=takes, defines=defined)
 
 
-def _must_go_there(body: tuple[ast.Statement, ...]) -> None:
+def _must_go_there(body: ast.Statement) -> None:
     """All statements of a procedure run at the server."""
-    for statement in body:
+    for statement in plain_statements(body):
         if isinstance(statement, ast.SetStatement):
             if assigned(statement).of_all:
                 raise unsupported("SET GLOBAL in a procedure on a cluster")
@@ -193,7 +196,9 @@ def _defined(statement: Any) -> Iterator[tuple[str | None, str, str]]:
     if isinstance(statement, (ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase)):
         yield statement.name, "", ""
     elif isinstance(statement, (ast.CreateProcedure, ast.DropProcedure)):
-        yield statement.procedure.schema, statement.procedure.name, PROCEDURE
+        yield statement.procedure.schema, statement.procedure.name, statement.kind
+    elif isinstance(statement, AlterRoutine):
+        yield statement.routine.schema, statement.routine.name, statement.kind
     elif not isinstance(statement, ast.TruncateTable) and not _only_enables_keys(statement):
         named = [getattr(statement, part) for part in ("table", "view", "sequence") if hasattr(statement, part)]
         for part in ("tables", "views", "sequences"):
@@ -231,6 +236,14 @@ def _show(statement: ast.Show, database: str) -> Route:
     return Route(Way.LAST) if statement.what in _SHOWN_LAST else _LISTS
 
 
+def _compound(statement: Compound, database: str) -> Route:
+    """SIGNAL, and an IF around it, which is how a dump of accounts looks after who loads it."""
+    others = any(True for _ in plain_statements(statement.body)) or isinstance(statement.body, GetDiagnostics)
+    if others or Used(statement).needs_server:
+        raise unsupported("BEGIN NOT ATOMIC and its like on a cluster")
+    return HERE
+
+
 def _refused(what: str) -> Callable[[Any, str], Route]:
     def refuse(statement: ast.Statement, database: str) -> Route:
         raise unsupported(f"{what} on a cluster")
@@ -261,6 +274,7 @@ _SPECIAL: Final[dict[type, Callable[[Any, str], Route]]] = {
     ast.Do: _query,
     **dict.fromkeys((ast.Insert, ast.Update, ast.Delete, ast.AdminTables), _writing),
     ast.CallProcedure: _call,
+    Compound: _compound,
     ast.LoadData: _load,
     ast.Explain: _inner,
     ast.SetForStatement: _inner,

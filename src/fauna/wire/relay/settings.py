@@ -12,6 +12,7 @@ from fauna.errors import unsupported
 from fauna.session.state import State
 from fauna.session.variables import SYNONYMS, VARIABLES, SessionVariables, must_variable
 from fauna.sql import ast
+from fauna.sql.bind.functions import is_native
 from fauna.sql.parse.deparse import quote_name, quote_string
 from fauna.sql.parse.trees import walk
 
@@ -75,13 +76,14 @@ def assigned(statement: ast.SetStatement) -> Assigned:
             variables[item.name.lower()] = None
         else:
             settings |= dict.fromkeys(_setting(item))
-    known_here = not any(
-        isinstance(node, _OF_THE_SERVER) or isinstance(node, ast.Call) and node.name in _CALLS_OF_THE_SERVER
-        for node in walk(statement)
-    )
+    known_here = not any(isinstance(node, _OF_THE_SERVER) or _is_call_there(node) for node in walk(statement))
     lasting = [name for name in settings if name not in _ONCE]
     once = [name for name in settings if name in _ONCE]
     return Assigned(tuple(of_all), tuple(lasting), tuple(once), tuple(variables), known_here)
+
+
+def _is_call_there(node: object) -> bool:
+    return isinstance(node, ast.Call) and (node.name in _CALLS_OF_THE_SERVER or not is_native(node.name))
 
 
 def _setting(item: ast.SetSystemVariable) -> tuple[str, ...]:

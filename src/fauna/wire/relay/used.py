@@ -6,6 +6,7 @@ from typing import Final
 
 from fauna.errors import error, unsupported
 from fauna.sql import ast
+from fauna.sql.bind.functions import is_native
 from fauna.sql.parse.trees import walk
 from fauna.wire.relay.local_catalog import SHARED
 from fauna.wire.relay.settings import KNOWN_THERE
@@ -35,6 +36,7 @@ class Used:
     variables      system variables
     assigned       user variables that it may set
     takes_values   of sequences
+    calls_stored   functions of the clients', which may write
     """
 
     def __init__(self, statement: object) -> None:
@@ -45,7 +47,7 @@ class Used:
         self.variables: set[str] = set()
         self.assigned: dict[str, None] = {}
         self.reads_assigned = False
-        self.takes_values = False
+        self.takes_values = self.calls_stored = False
         self._of_all = False
         for node in walk(statement):
             self._use(node)
@@ -64,6 +66,7 @@ class Used:
             self._named_with.add(("", node.name.lower()))
         elif isinstance(node, ast.Call):
             self.calls.add(node.name)
+            self.calls_stored = self.calls_stored or node.schema is not None or not is_native(node.name)
         elif isinstance(node, ast.SystemVariable):
             self.variables.add(node.name.lower())
             self._of_all = self._of_all or node.scope == "GLOBAL"
@@ -95,6 +98,6 @@ class Used:
     def needs_server(self) -> bool:
         """Though it has no table: something in it is known there only."""
         return bool(
-            self.reads_assigned or self.assigned or self.takes_values or self.calls & _OF_THE_SERVER_SESSION
+            self.reads_assigned or self.assigned or self.takes_values or self.calls_stored or self.calls & _OF_THE_SERVER_SESSION
             or self.variables & _VARIABLES_OF_THE_SERVER_SESSION
         )  # fmt: skip

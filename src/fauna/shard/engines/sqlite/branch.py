@@ -23,12 +23,14 @@ Here is a transaction's course: when it locks, waits, gives way and ends.  Its p
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from fauna.answer import MustWait, Ticket
 from fauna.catalog.slot_map import SlotMap
 from fauna.errors import SqlError, error
+from fauna.shard.deadlocks import Owner
 from fauna.shard.engines.sqlite.block_sealer import BY_ITSELF, Stamp
 from fauna.shard.engines.sqlite.errors import has_ended
 from fauna.shard.engines.sqlite.open_results import OpenResults
@@ -99,6 +101,15 @@ class SqliteBranch:
     @property
     def written(self) -> Sequence[int]:
         return () if self.work.is_empty else (0,)
+
+    @property
+    def lock_owner(self) -> Owner:
+        return self.rows.owner
+
+    @property
+    def changes_count(self) -> int:
+        work = self.work
+        return len(work.writer.noted.changes if work.locked or work.offered else work.changes)
 
     @property
     def is_large(self) -> bool:
@@ -257,6 +268,19 @@ class SqliteBranch:
             self.results.detach()
         self.work.begin_statement()
         self.work.savepoints.begin_statement()
+
+    @contextmanager
+    def aside(self) -> Iterator[None]:
+        results, reader = self.results, self.snapshot.reader
+        if self.work.locked:
+            self.work.writer.handle.renew_cursor()
+        if reader is not None:
+            reader.renew_cursor()
+        streams, results.streams = results.streams, []  # they cannot be read on while they are being read
+        try:
+            yield
+        finally:
+            results.streams = [*streams, *results.streams]
 
     def end_statement(self, *, keep: bool) -> None:
         """Does nothing when the statement's failure has ended the transaction."""

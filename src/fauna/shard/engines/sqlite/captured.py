@@ -16,6 +16,7 @@ from apsw import no_change
 
 from fauna.chain.encoding import DELETE, INSERT, RESET, REWRITE, SCHEMA, UPDATE, encode_change, encode_row, encode_rows
 from fauna.shard.engines.sqlite.connection import LARGE_BYTES
+from fauna.shard.engines.sqlite.full_text import is_index
 from fauna.shard.engines.sqlite.netting import CATALOG, CHANGED, INSERTED, UNSEEN, Image, encode_ddl, encode_row_change
 from fauna.shard.engines.sqlite.rows_to_read import RowsToRead
 from fauna.shard.engines.sqlite.sealed_tables import SealedTables
@@ -24,7 +25,7 @@ from fauna.shard.spool import Spool
 
 NOT_FETCHED: Final = object()
 DEFINITION: Final = re.compile(
-    r"\s*(CREATE|DROP|ALTER) (?:UNIQUE )?(TABLE|INDEX|TRIGGER|VIEW)(?: IF (?:NOT )?EXISTS)? \"?(\w+)", re.ASCII
+    r"\s*(CREATE|DROP|ALTER) (?:UNIQUE |VIRTUAL )?(TABLE|INDEX|TRIGGER|VIEW)(?: IF (?:NOT )?EXISTS)? \"?(\w+)", re.ASCII
 )
 
 
@@ -133,7 +134,7 @@ class Captured:
         if what in ("TABLE", "TRIGGER"):
             self._tables.redefine(name)
         self._add((SCHEMA, sql, 0, 0, b"", b""))
-        if what == "TABLE" and verb == "DROP":
+        if what == "TABLE" and verb == "DROP" and not is_index(name):
             self._add((RESET, name, 0, 0, b"", b""))
 
     def _add(self, image: Image) -> None:

@@ -208,7 +208,7 @@ def open_connection(
         if not writer:  # they lock rows; a reader only explains statements that have them
             connection.create_scalar_function("fauna_hold", _locks_nothing, 2)
             connection.create_scalar_function("fauna_leave", _locks_nothing, 2)
-            connection.create_scalar_function("fauna_free", every_row_is_free, 1)
+            connection.create_scalar_function("fauna_free", every_row_is_free, 2)
         configure(connection)
         if writer:
             connection.create_scalar_function("fauna_replaying", guard.is_replaying, 0)
@@ -234,8 +234,8 @@ def _locks_nothing(*row: object) -> int:
     return 0
 
 
-def every_row_is_free(*rowid: object) -> int:
-    """fauna_free(rowid), where nobody locks rows."""
+def every_row_is_free(*row: object) -> int:
+    """fauna_free(rowid, table), where nobody locks rows."""
     return 1
 
 

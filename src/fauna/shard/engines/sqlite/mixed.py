@@ -21,6 +21,7 @@ from fauna.shard.conflict import Place, is_changed, place_of
 from fauna.shard.engines.sqlite.columns import read_columns
 from fauna.shard.engines.sqlite.connection import Handle
 from fauna.shard.engines.sqlite.errors import translate
+from fauna.shard.engines.sqlite.full_text import silence_triggers
 from fauna.shard.engines.sqlite.open_results import OpenResults
 from fauna.shard.engines.sqlite.readers import AnyRows
 from fauna.shard.engines.sqlite.write_set import Change
@@ -84,6 +85,8 @@ class MixedMode:
         try:
             for row in rows:
                 rowid = row[0]
+                if rowid is None:
+                    continue  # an outer join has found none
                 if not isinstance(rowid, int) or is_changed(match.table, rowid, self._changed):
                     return False
         finally:
@@ -102,7 +105,8 @@ class MixedMode:
         self._reader.guard.start(None, inline=False)
         writer.savepoint(_PRETEND)
         writer.noted.pretending = True
-        connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 0)
+        writer.handle.guard.replaying = True
+        silence_triggers(connection)
         try:
             for table in tables:
                 self._put_back(table)
@@ -117,6 +121,7 @@ class MixedMode:
             writer.rollback_to(_PRETEND, len(writer.noted.changes))
             writer.release(_PRETEND)
             connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1)
+            writer.handle.guard.replaying = False
             writer.noted.pretending = False
 
     @staticmethod

@@ -13,6 +13,7 @@ from typing import Any
 import apsw
 
 from fauna.shard.engines.sqlite.captured import NOT_FETCHED, Captured
+from fauna.shard.engines.sqlite.full_text import is_index
 from fauna.shard.engines.sqlite.recent_commits import SOMETHING, RecentCommits
 from fauna.shard.engines.sqlite.settings import EngineSettings
 from fauna.shard.engines.sqlite.write_set import STATEMENT, Change, Shapes
@@ -68,6 +69,8 @@ class NotedChanges:
         if self.pretending:
             return
         table = update.table_name
+        if is_index(table):
+            return
         new = NOT_FETCHED
         if self._captured is not None:
             new = self._captured.capture(update, table)

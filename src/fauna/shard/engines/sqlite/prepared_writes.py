@@ -16,6 +16,7 @@ import apsw
 
 from fauna.shard.engines.sqlite.connection import LARGE_BYTES
 from fauna.shard.engines.sqlite.errors import translate
+from fauna.shard.engines.sqlite.full_text import silence_triggers
 from fauna.shard.engines.sqlite.noted_changes import NotedChanges, Statement
 from fauna.shard.engines.sqlite.prepared_records import (
     DELETE,
@@ -153,7 +154,7 @@ class PreparedWrites:
         make_way = {table: shape.make_way(table) for table, shape in shapes.items() if shape.keys != ()}
         put = {table: shape.put(table) for table, shape in shapes.items()}
         many = partial(self._connection.cursor().executemany, can_cache=False)  # it would keep the last row's values
-        self._connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 0)
+        silence_triggers(self._connection)
         try:
             if make_way:  # first all: a key may have gone from one row to another
                 for table, rows in self._parts(gtrid, prepared.parts):

@@ -35,6 +35,7 @@ from fauna.shard.engines.sqlite.block_sealer import Sealer
 from fauna.shard.engines.sqlite.captured import DEFINITION
 from fauna.shard.engines.sqlite.columns import is_without_rowid, read_columns
 from fauna.shard.engines.sqlite.errors import translate
+from fauna.shard.engines.sqlite.full_text import silence_triggers
 from fauna.shard.engines.sqlite.shard_parts import ShardParts
 from fauna.shard.reading_blocks import Changes, DoesNotFit
 from fauna.shard.shard import locked
@@ -211,6 +212,8 @@ class Applying:
             self._tables.clear()
             self._writer.shapes.forget()
             self._connection.execute(change.statement)
+            if " TRIGGER i" in change.statement:
+                silence_triggers(self._connection)
         elif self._is_there(change.table):
             self._connection.execute(f'DELETE FROM "{change.table}"')
 

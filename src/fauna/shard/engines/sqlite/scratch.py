@@ -35,7 +35,7 @@ class SqliteScratch:
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DDL, 0)
         guard = Guard()
-        connection.create_scalar_function("fauna_free", every_row_is_free, 1)
+        connection.create_scalar_function("fauna_free", every_row_is_free, 2)
         configure(connection)
         connection.set_progress_handler(guard.look, _STEPS)
         self._handle = Handle(connection, guard)

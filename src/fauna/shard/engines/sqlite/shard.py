@@ -19,7 +19,7 @@ from fauna.clock import HybridClock
 from fauna.directories import sync_directory
 from fauna.errors import FaunaError, StartError, error
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.deadlocks import WaitGraph
+from fauna.shard.deadlocks import Owner, WaitGraph
 from fauna.shard.engines.sqlite.block_sealer import Sealer, Stamp
 from fauna.shard.engines.sqlite.branch import SqliteBranch
 from fauna.shard.engines.sqlite.connection import Configure, Handle, open_connection
@@ -43,6 +43,7 @@ from fauna.shard.engines.sqlite.versions_file import versions_file
 from fauna.shard.engines.sqlite.wal_checkpoint import WalCheckpointer
 from fauna.shard.engines.sqlite.write_set import Change, EqualKey, binary_equal_key
 from fauna.shard.engines.sqlite.writer import Writer
+from fauna.shard.lock_report import LockWait
 from fauna.shard.row_locks import RowLocks
 from fauna.shard.shard import Counted, Homes, Params, RowChange, Siblings, Terms, locked
 from fauna.shard.watch import Watch
@@ -224,6 +225,12 @@ class SqliteShard(ShardParts):
                 locks.unbar_table(table)
         finally:
             self.queue.release()
+
+    def locks_count(self, owner: Owner) -> int:
+        return self.row_locks.count(owner)
+
+    def wait_of(self, owner: Owner) -> LockWait | None:
+        return self.row_locks.wait_of(owner) or self.queue.wait_of(owner)
 
     def begin(self, terms: Terms, siblings: Siblings | None = None) -> SqliteBranch:
         return SqliteBranch(self, terms, siblings, SqliteStatements)

@@ -7,8 +7,10 @@ unique keys that they have touched are locked; when somebody else has one the st
 
 from __future__ import annotations
 
+import json
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import closing
+from dataclasses import replace
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
@@ -148,24 +150,29 @@ class SqliteStatements:
         snapshot = branch.snapshot
         branch.lock()
         branch.work.base = len(branch.work.writer.noted.changes)
+        if match is not None and match.chosen is not None:
+            match = replace(_by_number(match), also=tuple([_by_number(each) for each in match.also]))
+        if match is not None and match.looks and not match.skips_locked:
+            return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
         if match is not None and match.skips_locked:
             if not branch.pausable:
                 snapshot.remember(reads)
             return self._lock_free(sql, params, match, shared=shared, inline=inline)
-        mixed = snapshot.mixed
-        if mixed is not None and match is not None:
-            results = branch.results
-            if not (mixed.may_write(results, match, inline=inline) and mixed.may_lock(results, match, inline=inline)):
-                branch.deadlock()
+        matches = (match, *match.also) if match is not None else ()
+        mixed, results = snapshot.mixed, branch.results
+        if mixed is not None:
+            for each in matches:
+                if not (mixed.may_write(results, each, inline=inline) and mixed.may_lock(results, each, inline=inline)):
+                    branch.deadlock()
         if not branch.pausable:
             snapshot.remember(reads)
         if match is None:
             branch.rows.keeps_lock = True
             branch.rows.have_whole({access.table for access in reads})
-        else:
+        for each in matches:
             if snapshot.reader is not None and branch.pausable:
-                snapshot.check_meant(match, inline=inline)
-            self._lock_matching(match, shared=shared, inline=inline)
+                snapshot.check_meant(each, inline=inline)
+            self._lock_matching(each, shared=shared, inline=inline)
         return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
 
     def _lock_matching(self, match: MatchCheck, *, shared: bool, inline: bool) -> None:
@@ -176,7 +183,7 @@ class SqliteStatements:
         if not pausable and not held.locks:
             return
         with closing(branch.results.query(branch.work.writer.handle, match.sql, match.params, inline=inline)) as rows:
-            rowids = [row[0] for row in islice(rows, _LOCKED_ROWS_MAX + 1)]
+            rowids = {row[0]: None for row in islice(rows, _LOCKED_ROWS_MAX + 1) if row[0] is not None}
         if len(rowids) > _LOCKED_ROWS_MAX or held.locks.count(held.owner) > OWNED_KEYS_MAX:
             held.keep_whole({match.table})
             return
@@ -188,14 +195,16 @@ class SqliteStatements:
         """Lock the matching rows that nobody else has, and read those."""
         branch = self.branch
         held, snapshot, pausable = branch.rows, branch.snapshot, branch.pausable
-        writer, locks, table = branch.work.writer, held.locks, match.table
+        writer, locks, matches = branch.work.writer, held.locks, (match, *match.also)
+        tables = {each.table for each in matches}
         snapshot.found_rows = True
         if not pausable:
-            held.bar({table})
-        chosen = match.chosen
+            held.bar(tables)
 
-        def is_free(rowid: int) -> bool:
-            return (chosen is None or rowid in chosen) and locks.may_take(held.owner, (table, rowid), shared=shared)
+        def is_free(rowid: int | None, table: str) -> bool:
+            if rowid is None:
+                return True  # an outer join has found none
+            return locks.may_take(held.owner, (table, rowid), shared=shared)
 
         try:
             writer.is_free = is_free
@@ -203,17 +212,20 @@ class SqliteStatements:
                 with closing(branch.results.query(writer.handle, sql, params, inline=inline)) as rows:
                     return MemoryRows(list(rows))
             while True:
-                with closing(branch.results.query(writer.handle, match.sql, match.params, inline=inline)) as found:
-                    rowids = {int(row[0]) for row in islice(found, OWNED_KEYS_MAX + 1)}  # type: ignore[arg-type]
-                if len(rowids) > OWNED_KEYS_MAX or locks.count(held.owner) > OWNED_KEYS_MAX:
+                wanted: set[Key] = set()
+                for each in matches:
+                    with closing(branch.results.query(writer.handle, each.sql, each.params, inline=inline)) as found:
+                        wanted.update((each.table, row[0]) for row in islice(found, OWNED_KEYS_MAX + 1) if row[0] is not None)
+                if len(wanted) > OWNED_KEYS_MAX or locks.count(held.owner) > OWNED_KEYS_MAX:
                     writer.is_free = None  # too many rows to tell them apart: wait for who has any
-                    held.keep_whole({table})
+                    held.keep_whole(tables)
                     return branch.results.query(writer.handle, sql, params, inline=inline)
-                if not pausable or locks.take(held.owner, [(table, rowid) for rowid in rowids], shared=shared) is None:
+                if not pausable or locks.take(held.owner, wanted, shared=shared) is None:
                     break  # else somebody has taken one since
             if snapshot.reader is not None and pausable:
-                snapshot.check_rows(table, rowids)
-            writer.is_free = rowids.__contains__
+                for table, rowid in wanted:
+                    snapshot.check_rows(str(table), (rowid,))
+            writer.is_free = lambda rowid, table: rowid is None or (table, rowid) in wanted
             with closing(branch.results.query(writer.handle, sql, params, inline=inline)) as rows:
                 return MemoryRows(list(rows))
         finally:
@@ -462,3 +474,11 @@ class SqliteStatements:
         reason = branch.terms.watch.stop_reason() if branch.terms.watch is not None else None
         if reason is not None:
             raise reason
+
+
+def _by_number(match: MatchCheck) -> MatchCheck:
+    """Of chosen rows those that are here, and free where locked ones are passed over."""
+    sql = f"SELECT rowid FROM {match.table} WHERE rowid IN (SELECT value FROM json_each(?1))"
+    if match.skips_locked:
+        sql += f" AND fauna_free(rowid, '{match.table}')"
+    return replace(match, sql=sql, params=(json.dumps(sorted(match.chosen or ())),))

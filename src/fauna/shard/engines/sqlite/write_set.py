@@ -53,7 +53,8 @@ class Shape:
     hidden    nobody sees the rowid: it may be another
     keys      the unique keys besides the rowid; None: one is over expressions, its values cannot be told from the row
     classes   what each column is declared as
-    has_triggers   that may do something when a row is inserted: those of foreign keys only look at the parent
+    has_triggers   that may do something when a row is inserted: those of foreign keys and partitions only look,
+                   those of full-text and spatial indexes write where nothing is noted
     """
 
     columns: tuple[str, ...]
@@ -212,7 +213,8 @@ class Shapes:
         return Shape(columns, computed, rowid, hidden, self._unique_keys(table), classes, self._has_triggers(table))
 
     def _has_triggers(self, table: str) -> bool:
-        sql = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ? AND name NOT GLOB 'fk*'"
+        sql = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ? AND name NOT GLOB 'fk*' AND name NOT GLOB 'i*'"
+        sql += " AND name NOT GLOB 'p[0-9]*'"
         return bool(self._handle.connection.execute(sql, (table,)).fetchall())
 
     def _unique_keys(self, table: str) -> tuple[UniqueKey, ...] | None:

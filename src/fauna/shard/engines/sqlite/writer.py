@@ -17,6 +17,7 @@ from fauna.errors import FaunaError, error
 from fauna.shard.engines.sqlite.block_sealer import BY_ITSELF, Sealer, Stamp
 from fauna.shard.engines.sqlite.connection import LARGE_BYTES, Handle, Mode
 from fauna.shard.engines.sqlite.errors import translate
+from fauna.shard.engines.sqlite.full_text import silence_triggers
 from fauna.shard.engines.sqlite.group_commit import GroupCommit
 from fauna.shard.engines.sqlite.noted_changes import NotedChanges, Statement
 from fauna.shard.engines.sqlite.readers import run_inline
@@ -45,7 +46,7 @@ class Writer:
                  them
     left_alone   the same by fauna_leave(table, rowid): rows that already are as an UPDATE would have them, and locked like those
                  that it changes
-    is_free      fauna_free(rowid): whether a read that passes over locked rows takes this one; None: it takes all
+    is_free      fauna_free(rowid, table): whether a read that passes over locked rows takes this one; None: it takes all
     """
 
     def __init__(
@@ -63,14 +64,14 @@ class Writer:
         self._connection = handle.connection
         self._again = handle.connection.cursor().execute
         library = native.library(handle.connection)
-        self._rows: Any = library.RowWriter(handle.connection) if library is not None else None
+        self._rows: Any = library.RowWriter(handle.connection, group.syncs) if library is not None else None
         if sealer is not None:
             sealer.rows = self._rows
         self.shapes = Shapes(handle, settings.hidden_rowid, equal_key)
         self.noted = NotedChanges(self.shapes, sealer.captured if sealer is not None else None, settings)
         self.relied_on = RowsMet(answer=1)
         self.left_alone = RowsMet(answer=0)
-        self.is_free: Callable[[int], bool] | None = None
+        self.is_free: Callable[[int | None, str], bool] | None = None
         self._noting: Any = None
         if library is not None and sealer is not None:
             self._noting = library.Noting(self._take_many, self._note, apsw.no_change)
@@ -84,7 +85,7 @@ class Writer:
         self._connection.preupdate_hook(self.noted.note)
         self._connection.create_scalar_function("fauna_hold", self.relied_on.add, 2)
         self._connection.create_scalar_function("fauna_leave", self.left_alone.add, 2)
-        self._connection.create_scalar_function("fauna_free", self._free, 1)
+        self._connection.create_scalar_function("fauna_free", self._free, 2)
 
     # -- transactions
 
@@ -284,7 +285,10 @@ class Writer:
         """Changes are noted nowhere, and no trigger does anything, from here on; or they are again."""
         self.noted.pretending = self.handle.guard.replaying = begins
         self.handle.guard.start(None, inline=False)
-        self._connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, int(not begins))
+        if begins:
+            silence_triggers(self._connection)
+        else:
+            self._connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1)
 
     def define(self, sql: str) -> None:
         """A DDL statement has run."""
@@ -438,7 +442,7 @@ class Writer:
     # -- rows in the way
 
     def _free(self, *row: Any) -> int:
-        """fauna_free(rowid): whether a read that passes over locked rows takes this one."""
+        """fauna_free(rowid, table): whether a read that passes over locked rows takes this one."""
         return int(self.is_free is None or self.is_free(*row))
 
     def standing_in_the_way(self, sql: str, params: Params) -> list[tuple[str, int]]:

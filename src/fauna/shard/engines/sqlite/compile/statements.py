@@ -23,6 +23,7 @@ STATEMENTS: Final[dict[type[s.Statement], Callable[[Emitter, Any], str]]] = {
     s.Update: writes.update,
     s.Delete: writes.delete,
     s.Upsert: writes.upsert,
+    s.UpsertValues: writes.upsert_values,
 }
 ROW_STATEMENTS: Final[dict[type[r.RowStatement], Callable[[Any], str]]] = {
     r.Insert: writes.insert,

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from fauna.shard import operations as o
-from fauna.shard.engines.sqlite.compile import aggregates, arithmetic, conditions, conversions, functions, subqueries
+from fauna.shard.engines.sqlite.compile import aggregates, arithmetic, conditions, conversions, fulltext, functions, subqueries
 
 # Operands are given as text.
 EXPRESSIONS: Final[dict[type[o.Operation], Callable[[Any, Sequence[str]], str]]] = {
@@ -42,6 +42,8 @@ EXPRESSIONS: Final[dict[type[o.Operation], Callable[[Any, Sequence[str]], str]]]
     o.Is: conditions.is_test,
     o.NotZero: conditions.not_zero,
     o.Tied: conditions.tied,
+    o.Searched: fulltext.searched,
+    o.Near: fulltext.near,
 }
 # `over` is ` OVER (…)`, or "" for an aggregate without; `order` is ` ORDER BY …` of what an aggregate is given, or "".
 OVER_ROWS: Final[dict[type[o.Operation], Callable[[Any, Sequence[str], str, str], str]]] = {

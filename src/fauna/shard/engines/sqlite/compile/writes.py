@@ -107,6 +107,15 @@ def upsert(emitter: Emitter, statement: s.Upsert) -> str:
     return f"{_inserted(inserted)} ON CONFLICT DO UPDATE SET {settings} WHERE {matched}{returning}"
 
 
+def upsert_values(emitter: Emitter, statement: s.UpsertValues) -> str:
+    inserted = statement.insert
+    emitter.given = inserted.width + 1
+    values = ", ".join([emitter.expr(value) for _, value in statement.sets])
+    given = ", ".join([f"?{i + 1} AS {column.physical}" for i, column in enumerate(inserted.columns)])
+    source = f"{inserted.table.physical} AS a0, (SELECT {given}) AS excluded"
+    return f"SELECT {values} FROM {source} WHERE a0._rowid_ = ?{emitter.given}"
+
+
 def _inserted(statement: Insert) -> str:
     table = statement.table
     places = {column.physical: f"?{i + 1}" for i, column in enumerate(statement.columns)}

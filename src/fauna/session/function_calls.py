@@ -1,0 +1,44 @@
+"""Statements in the middle of which stored functions run, and those that functions and triggers run there."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from fauna.access.privileges import Need
+from fauna.answer import MustMove
+from fauna.errors import error
+from fauna.plan.plan import Plan
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_WRITES: Final = ("INSERT", "UPDATE", "DELETE")
+
+
+def begin_calls(session: State, plan: Plan) -> None:
+    """Of a plan that calls functions: they may take long, and may not write its tables."""
+    if session.statement.inline:
+        raise MustMove
+    session.statement.calls, session.diagnostics.reusable = True, None
+    session.statement.used = {*session.statement.used, *[(need.database, need.table) for need in _of_tables(plan)]}
+
+
+def end_calls(session: State) -> None:
+    """Of one that gives a value and no answer: what they have written outside of transactions is committed."""
+    durable = session.transactions.end_statement()
+    if durable is not None:
+        durable.wait()
+
+
+def must_not_be_used(session: State, plan: Plan) -> None:
+    """Error 1442 for a function or trigger that writes a table of the statement around it."""
+    used = session.statement.used
+    for need in _of_tables(plan) if used else ():
+        if need.privilege in _WRITES and (need.database, need.table) in used:
+            raise error("CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG", need.table)
+
+
+def _of_tables(plan: Plan) -> Iterator[Need]:
+    for needs in (plan.needs.tables, plan.needs.columns, *[view.needs for view in plan.needs.views]):
+        yield from [need for need in needs if not need.routine]

@@ -1,0 +1,61 @@
+"""Errors and warnings within a body: which handler is for them, and what GET DIAGNOSTICS and RESIGNAL know of them."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from fauna.errors import CONDITIONS, SqlError
+from fauna.plan.context import Warning_
+from fauna.sql.ast.routines import Condition
+from fauna.sql.routines.code import Handler, Handlers
+
+_STATES: Final = {errno: sqlstate for errno, sqlstate, _ in CONDITIONS.values()}
+NO_DATA: Final = 1329
+
+
+class Caught(NamedTuple):
+    """A condition that a handler is for.  level: 'Note', 'Warning' or 'Error'.  items: what SIGNAL has said besides."""
+
+    level: str
+    errno: int
+    sqlstate: str
+    message: str
+    items: tuple[tuple[str, str], ...] = ()
+
+
+def of_error(problem: SqlError) -> Caught:
+    return Caught("Error", problem.errno, problem.sqlstate, problem.message, getattr(problem, "items", ()))
+
+
+def of_warning(warning: Warning_) -> Caught:
+    sqlstate = warning.sqlstate or _STATES.get(warning.errno, "HY000")
+    return Caught(warning.level, warning.errno, sqlstate, warning.message)
+
+
+def handler_for(caught: Caught, handlers: Handlers | None) -> Handler | None:
+    """Of the innermost block that has one; there a number goes before an SQLSTATE, and that before a class."""
+    while handlers is not None:
+        found, best = None, 0
+        for handler in handlers.own:
+            for condition in handler.conditions:
+                rank = _rank(condition, caught)
+                if rank > best:
+                    found, best = handler, rank
+        if found is not None:
+            return found
+        handlers = handlers.around
+    return None
+
+
+def _rank(condition: Condition, caught: Caught) -> int:
+    """How closely it describes what was caught; 0: not at all."""
+    kind, state = condition.kind, caught.sqlstate[:2]
+    if kind == "ERROR":
+        return 3 if condition.value == caught.errno else 0
+    if kind == "SQLSTATE":
+        return 2 if condition.value == caught.sqlstate else 0
+    if kind == "SQLWARNING":
+        return int(state == "01" or caught.level == "Warning" and state != "02")
+    if kind == "NOT FOUND":
+        return int(state == "02")
+    return int(caught.level == "Error" and state not in ("00", "01", "02"))

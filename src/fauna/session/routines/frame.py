@@ -1,0 +1,44 @@
+"""One routine that is running: its variables, its cursors, and where it is."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from fauna.answer import NULL_TYPE, SqlType, Stored
+from fauna.sql.routines.code import Code, Row
+
+if TYPE_CHECKING:
+    from fauna.session.routines.conditions import Caught
+    from fauna.session.routines.cursors import OpenCursor
+    from fauna.session.routines.linked import Linked
+
+Value = tuple[SqlType, Stored]
+_NOTHING: Value = (NULL_TYPE, None)
+
+
+class Frame:
+    """at       the instruction that is next, or under way
+    values    of the variables, by slot, each with its type
+    handled   the conditions whose handlers are running, with where each goes on
+    fields    of variables that have those of a table: their names, in its order
+    leaves    what the caller does when it is over
+    """
+
+    __slots__ = ("at", "code", "cursors", "fields", "handled", "leaves", "linked", "values")
+
+    def __init__(self, linked: Linked, given: list[Value]) -> None:
+        """given: the first variables."""
+        code: Code = linked.code
+        self.linked = linked
+        self.code = code
+        self.at = 0
+        self.values: list[Value] = [*given, *[_NOTHING] * (len(code.names) - len(given))]
+        self.cursors: list[OpenCursor | None] = [None] * code.cursors
+        self.handled: list[tuple[int, Caught]] = []
+        self.fields: dict[Row, tuple[str, ...]] = {}
+        self.leaves: Any = None
+
+    def close(self) -> None:
+        for cursor in self.cursors:
+            if cursor is not None:
+                cursor.close()

@@ -1,0 +1,90 @@
+"""A body's code as one session runs it: with the plans of its statements, and the types of its variables."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from fauna.answer import SqlType, Stored
+from fauna.ddl.column_definition import define_type
+from fauna.ddl.planned import Notes
+from fauna.session.ddl.ddl_context import ddl_context
+from fauna.session.prepared_statement import PreparedStatement
+from fauna.sql import ast
+from fauna.sql.bind.stored_functions import variable_type
+from fauna.sql.convert import StoreLabel, store_conversion
+from fauna.sql.routines.code import Code, Expression
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))  # one of its own: sql_select_limit is not for this
+Convert = Callable[[Any], Any] | None
+
+
+class Surroundings(NamedTuple):
+    """What a body runs in, whoever calls it.
+
+    definer    `user@host` in whose name it runs; "": in the caller's
+    settings   sql_mode, character_set_client, character_set_connection, collation_connection; None: the caller's
+    collation  of text whose type says none
+    """
+
+    database: str | None
+    settings: tuple[str, str, str, str] | None = None
+    definer: str = ""
+    collation: str = ""
+
+
+class Linked:
+    """name: the routine's, for errors.  returns: a function's type."""
+
+    __slots__ = ("_conversions", "_prepared", "_types", "code", "name", "quick", "returns", "surroundings")
+
+    def __init__(self, code: Code, surroundings: Surroundings, name: str, returns: SqlType | None = None) -> None:
+        self.code = code
+        self.surroundings = surroundings
+        self.name = name
+        self.returns = returns
+        self.quick: dict[int, Any] = {}
+        self._prepared: dict[int, PreparedStatement] = {}
+        self._types: dict[int, SqlType] = {}
+        self._conversions: dict[tuple[SqlType, SqlType, str], Convert] = {}
+
+    def statement(self, node: ast.Statement, parameters: int) -> PreparedStatement:
+        """What keeps the plans of a statement.  The code keeps the node, so that its identity is its own."""
+        found = self._prepared.get(id(node))
+        if found is None:
+            found = self._prepared[id(node)] = PreparedStatement(0, "", node, parameters)
+        return found
+
+    def expression(self, expression: Expression) -> PreparedStatement:
+        found = self._prepared.get(id(expression))
+        if found is None:
+            query = ast.Select((ast.SelectItem(expression.node, "v", ""),), limit=_ONE)
+            found = PreparedStatement(0, "", ast.QueryStatement(query), len(expression.slots))
+            self._prepared[id(expression)] = found
+        return found
+
+    def type(self, session: State, written: ast.TypeName, name: str) -> SqlType:
+        found = self._types.get(id(written))
+        if found is None:
+            notes = Notes()
+            found = variable_type(define_type(written, name, self.surroundings.collation, ddl_context(session), notes))
+            self._types[id(written)] = found
+        return found
+
+    def stored(self, source: SqlType, target: SqlType, name: str, value: Stored) -> Stored:
+        """A value as a variable of this type holds it."""
+        if value is None or source is target:
+            return value
+        key = source, target, name
+        try:
+            convert = self._conversions[key]
+        except KeyError:
+            convert = self._conversions[key] = store_conversion(source, target, StoreLabel("", "", name))
+        return value if convert is None else convert(value)
+
+
+def types_of(values: Sequence[tuple[SqlType, Stored]]) -> tuple[SqlType, ...]:
+    return tuple([sql_type for sql_type, _ in values])

@@ -1,0 +1,115 @@
+"""Procedures as CALL finds them: who may call one, what its parameters get, and what they give back."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import lru_cache
+from typing import TYPE_CHECKING, NamedTuple
+
+from fauna.access.privileges import Need
+from fauna.catalog.charsets import charset_of
+from fauna.catalog.schema import Parameter, Procedure
+from fauna.errors import error
+from fauna.session.rights import must_hold
+from fauna.session.routines.frame import Frame, Value
+from fauna.session.routines.linked import Linked, Surroundings
+from fauna.sql import ast
+from fauna.sql.bind.stored_functions import variable_type
+from fauna.sql.information_schema import routines
+from fauna.sql.parse import parse_body, parse_flags_of
+from fauna.sql.routines import code
+from fauna.sql.routines.allowed import Place
+from fauna.sql.routines.code import Code, Target
+from fauna.sql.routines.compiling import compile_body
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+@lru_cache(maxsize=512)
+def code_of(body: str, flags: int, place: Place, variables: tuple[str, ...]) -> Code:
+    """Of a body that the catalog keeps; flags: the parser's, under the sql_mode that it was made with."""
+    return compile_body(parse_body(body, flags), place, variables)
+
+
+def linked(session: State, routine: Procedure) -> Linked:
+    """A routine as this session runs it."""
+    return session.bodies.of(routine, lambda: _linked(session, routine))
+
+
+def _linked(session: State, routine: Procedure) -> Linked:
+    names = tuple([parameter.name for parameter in routine.parameters])
+    place = Place(routine.kind, routine.name)
+    found = code_of(routine.body, parse_flags_of(routine.sql_mode), place, names)
+    returns = variable_type(routine.returns.sql_type) if routine.returns is not None else None
+    return Linked(found, surroundings_of(session, routine), routine.name, returns)
+
+
+def statements_of(session: State, routine: Procedure) -> Iterator[ast.Statement]:
+    """What it may run, with markers in the place of its variables."""
+    for each in linked(session, routine).code.instructions:
+        if isinstance(each, code.Run):
+            yield each.statement
+        elif isinstance(each, code.Open):
+            yield each.query
+        elif isinstance(each, code.CallRoutine):
+            yield ast.CallProcedure(each.name, tuple([argument.node for argument in each.arguments]))
+        for part in ("value", "condition", "default"):
+            expression = getattr(each, part, None)
+            if isinstance(expression, code.Expression):
+                yield ast.Do((expression.node,))
+
+
+def surroundings_of(session: State, routine: Procedure) -> Surroundings:
+    """The settings are the caller's where they were not kept."""
+    connection = routine.collation_connection
+    settings = None
+    if connection:
+        settings = (routines.sql_mode_of(routine), routine.character_set_client, charset_of(connection).name, connection)
+    definer = routine.definer if routine.security == "DEFINER" else ""
+    collation = routine.database_collation or session.storage.catalog.databases[routine.schema].collation
+    return Surroundings(routine.schema, settings, definer, collation)
+
+
+class Called(NamedTuple):
+    """given: its first variables.  targets: where the caller has what its parameters give back."""
+
+    linked: Linked
+    given: list[Value]
+    parameters: Sequence[Parameter]
+    targets: Sequence[Target | None]
+
+    def given_back(self, over: Frame) -> Iterator[tuple[Target, str, Value]]:
+        for slot, (parameter, target) in enumerate(zip(self.parameters, self.targets, strict=True)):
+            if parameter.mode != "IN" and target is not None:
+                yield target, parameter.name, over.values[slot]
+
+
+def called(
+    session: State, name: tuple[str, ...], values: Sequence[Value], targets: Sequence[Target | None]
+) -> Called:
+    """The procedure, with the arguments as its parameters' types hold them."""
+    schema = name[0] if len(name) > 1 else session.database
+    if schema is None:
+        raise error("NO_DB")
+    must_hold(session, (Need("EXECUTE", schema, name[-1].lower(), None, "PROCEDURE"),))
+    procedure = session.catalog.procedure(schema, name[-1])
+    if procedure is None:
+        raise error("SP_DOES_NOT_EXIST", "PROCEDURE", f"{schema}.{name[-1]}")
+    full_name = f"{schema}.{procedure.name}"
+    if len(values) != len(procedure.parameters):
+        raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", full_name, len(procedure.parameters), len(values))
+    given = []
+    found = linked(session, procedure)
+    for number, (parameter, target, value) in enumerate(zip(procedure.parameters, targets, values, strict=True), 1):
+        if parameter.mode != "IN" and target is None:
+            raise error("SP_NOT_VAR_ARG", number, full_name)
+        own = variable_type(parameter.sql_type)
+        given.append((own, None) if parameter.mode == "OUT" else parameter_value(found, parameter, value))
+    return Called(found, given, procedure.parameters, targets)
+
+
+def parameter_value(found: Linked, parameter: Parameter, value: Value) -> Value:
+    """Converted as an assignment would."""
+    sql_type = variable_type(parameter.sql_type)
+    return sql_type, found.stored(value[0], sql_type, parameter.name, value[1])

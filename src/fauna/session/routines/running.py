@@ -1,0 +1,512 @@
+"""The interpreter: runs instructions until a body is over, or the client has a result to read."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Final
+
+from fauna.answer import MustMove, MustWait, ResultColumn, Row, SqlType, Ticket
+from fauna.answer.result import LocalInfile, Result
+from fauna.catalog.schema import Table, View
+from fauna.errors import SqlError, error, unsupported
+from fauna.session.failures import failed
+from fauna.session.routines import signals
+from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
+from fauna.session.routines.cursors import OpenCursor
+from fauna.session.routines.frame import Frame, Value
+from fauna.session.routines.linked import Linked
+from fauna.session.routines.surroundings import Inside, exchange, inside
+from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, evaluated, is_true, quickly
+from fauna.session.statement import Statement
+from fauna.sql import ast
+from fauna.sql.ast.routines import TypeOf
+from fauna.sql.bind.stored_functions import variable_type
+from fauna.sql.routines import code
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_LOOK_INSTRUCTIONS: Final = 0x3F  # how many run between two looks whether to stop
+FRAMES_MAX: Final = 256
+CACHED: Final = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
+
+
+class Running:
+    """A body under way, with the procedures that it calls.
+
+    within    "function" or "trigger": it runs in the middle of a statement, which ends the transaction and answers the client
+    label     what a function's value is called in errors
+    affected  rows that were changed
+    returned  what a function has returned
+    last      the first body's frame, once it is over
+    is_quiet  the client is not told of warnings, for the last instruction only reads them
+    durable   not None: what it has committed is on disk when this is done
+    """
+
+    def __init__(self, session: State, linked: Linked, given: list[Value], *, within: str = "", label: str = "") -> None:
+        """given: the first variables."""
+        self.session = session
+        self.within = within
+        self.label = label
+        self.affected = 0
+        self.returned: Value | None = None
+        self.last: Frame | None = None
+        self.is_quiet = False
+        self.durable: Ticket | None = None
+        self._frames: list[Frame] = []
+        self._outside: list[Inside] = []  # of each frame: where its caller is
+        self._paused: Inside | None = None  # where it was when the client was answered, or a wait began
+        self._looks = 0
+        self._first = linked, given
+
+    # ── frames ──
+
+    def enter(self, linked: Linked, given: list[Value], leaves: Callable[[Frame], None] | None = None) -> None:
+        """Begin a body; leaves: called with its frame when it is over."""
+        if len(self._frames) >= FRAMES_MAX:
+            raise error("STACK_OVERRUN_NEED_MORE", FRAMES_MAX)
+        frame = Frame(linked, given)
+        frame.leaves = leaves
+        self._outside.append(exchange(self.session, inside(self.session, linked.surroundings)))
+        self._frames.append(frame)
+
+    def leave(self) -> Frame:
+        """The body is over, or has failed."""
+        frame = self._frames.pop()
+        frame.close()
+        exchange(self.session, self._outside.pop())
+        return frame
+
+    def depth_of(self, linked: Linked) -> int:
+        """How often a routine is under way."""
+        return sum(frame.linked is linked for frame in self._frames)
+
+    # ── running ──
+
+    def run(self) -> Result | None:
+        """Up to the next result that has rows; None: it is over.  MustWait: call again to go on."""
+        session, running = self.session, self.session.statement
+        if self._paused is not None:
+            callers = exchange(session, self._paused)
+            self._outside[0], self._paused = callers, None
+        elif not self._frames:
+            self.enter(*self._first)
+        try:
+            result = self._instructions()
+        except (MustWait, MustMove):
+            self._pause()
+            raise
+        except BaseException:
+            self.give_up()
+            raise
+        finally:
+            running.note = session.statement.note
+            session.statement = running
+        if result is not None:
+            self._pause()
+        return result
+
+    def _pause(self) -> None:
+        self._paused = exchange(self.session, self._outside[0])
+
+    def give_up(self) -> None:
+        """Nothing more of it is run."""
+        if self._paused is not None:
+            self._outside[0], self._paused = exchange(self.session, self._paused), None
+        while self._frames:
+            self.leave()
+
+    def _instructions(self) -> Result | None:
+        frame = self._frames[-1]
+        while True:
+            instructions = frame.code.instructions
+            self._looks += 1
+            if not self._looks & _LOOK_INSTRUCTIONS:
+                stopped = self.session.watch.stop_reason()
+                if stopped is not None:
+                    raise stopped
+            try:
+                if frame.at >= len(instructions):
+                    if self._over(frame):
+                        return None
+                    frame = self._frames[-1]
+                    frame.at += 1
+                    continue
+                instruction = instructions[frame.at]
+                self.is_quiet = False
+                done = _ACTIONS[type(instruction)](self, frame, instruction)
+            except (MustWait, MustMove):
+                raise
+            except BaseException as problem:  # noqa: BLE001 (raised again unless a handler is for it)
+                frame = self._handled(problem)
+                continue
+            if done is None:
+                frame.at += 1
+            elif type(done) is int:
+                frame.at = done
+            else:
+                frame = self._frames[-1]
+                if done is not _CALLED:
+                    assert isinstance(done, Result)
+                    return done
+
+    def _over(self, frame: Frame) -> bool:
+        """Go back to the caller; whether there is none."""
+        if frame.code.returns and self.returned is None:
+            raise error("SP_NORETURNEND", frame.linked.name)
+        self.last = self.leave()
+        if frame.leaves is not None:
+            frame.leaves(frame)
+        return not self._frames
+
+    # ── conditions ──
+
+    def _handled(self, problem: BaseException) -> Frame:
+        """The frame that goes on, with a handler; the problem is raised where none is for it."""
+        session = self.session
+        found = failed(session, problem, undoes=not self.within)
+        stopped = session.watch.stop_reason()
+        if not isinstance(found, SqlError) or stopped is not None:
+            raise stopped or found from None
+        caught = of_error(found)
+        while True:
+            frame = self._frames[-1]
+            if self._catch(frame, caught):
+                return frame
+            if len(self._frames) == 1:
+                raise found from None
+            self.leave()
+
+    def _catch(self, frame: Frame, caught: Caught) -> bool:
+        """Go to the handler that there is for it where the frame is."""
+        if frame.at >= len(frame.code.instructions):
+            return False
+        instruction = frame.code.instructions[frame.at]
+        handler = handler_for(caught, instruction.handlers)
+        if handler is None:
+            return False
+        del frame.handled[handler.depth :]
+        goes_on = (instruction.after_error or frame.at + 1) if handler.goes_on else handler.block_end
+        frame.handled.append((goes_on, caught))
+        frame.at = handler.entry
+        return True
+
+    def warned(self, frame: Frame) -> bool:
+        """After a statement that went well: go to the handler that there is for one of its warnings."""
+        if frame.code.instructions[frame.at].handlers is None:
+            return False
+        for warning in reversed(self.session.diagnostics.context.warnings):
+            if self._catch(frame, of_warning(warning)):
+                return True
+        return False
+
+
+_CALLED: Final = Result()
+"""Another frame goes on."""
+
+
+# ── variables ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _declare(run: Running, frame: Frame, it: code.Declare) -> int | None:
+    sql_type = _type_of(run.session, frame, it)
+    frame.values[it.slot] = sql_type, None
+    return _assigned(run, frame, it.slot, it.name, it.default) if it.default is not None else None
+
+
+def _type_of(session: State, frame: Frame, it: code.Declare) -> SqlType:
+    if isinstance(it.type, int):
+        return frame.values[it.type][0]
+    if isinstance(it.type, TypeOf):
+        *schema, table, column = it.type.name
+        return _column_type(session, ast.TableName(table, schema[0] if schema else None), column)
+    assert isinstance(it.type, ast.TypeName)
+    return frame.linked.type(session, it.type, it.name)
+
+
+def _columns_of(session: State, table: ast.TableName) -> dict[str, SqlType]:
+    """Types by lower-case name."""
+    schema = table.schema or session.database or ""
+    relation = session.catalog.relation(schema, table.name)
+    if isinstance(relation, View):
+        return {column.name.lower(): variable_type(column.sql_type) for column in relation.result_columns}
+    if not isinstance(relation, Table):
+        raise error("NO_SUCH_TABLE", schema, table.name)
+    return {column.name.lower(): variable_type(column.sql_type) for column in relation.columns}
+
+
+def _column_type(session: State, table: ast.TableName, name: str) -> SqlType:
+    found = _columns_of(session, table).get(name.lower())
+    if found is None:
+        raise error("BAD_FIELD", name, table.name)
+    return found
+
+
+def _declare_row(run: Running, frame: Frame, it: code.DeclareRow) -> None:
+    columns = _columns_of(run.session, it.like)
+    frame.fields[it.row] = tuple(columns)
+    for name, slot in it.row.fields.items():
+        if name not in columns:
+            raise error("ROW_VARIABLE_DOES_NOT_HAVE_FIELD", it.row.name, name)
+        frame.values[slot] = columns[name], None
+
+
+def _assign_row(run: Running, frame: Frame, row: code.Row, columns: tuple[ResultColumn, ...], values: Row) -> None:
+    """To a variable with fields: in their order; one that has none of its own takes those of the columns."""
+    names = frame.fields.get(row, tuple(row.fields) if row.fixed else None)
+    if names is None:
+        fields = {column.name.lower(): at for at, column in enumerate(columns)}
+        for name, slot in row.fields.items():
+            if name not in fields:
+                raise error("ROW_VARIABLE_DOES_NOT_HAVE_FIELD", row.name, name)
+            frame.values[slot] = columns[fields[name]].sql_type, values[fields[name]]
+        return
+    if len(names) != len(columns):
+        raise error("SP_WRONG_NO_OF_FETCH_ARGS")
+    for name, column, value in zip(names, columns, values, strict=True):
+        if name in row.fields:
+            assign(run.session, frame, row.fields[name], name, (column.sql_type, value))
+
+
+def _assign(run: Running, frame: Frame, it: code.Assign) -> int | None:
+    return _assigned(run, frame, it.slot, it.name, it.value)
+
+
+def _assigned(run: Running, frame: Frame, slot: code.Target, name: str, value: code.Expression) -> int | None:
+    """A warning of it replaces those of the last statement, which stay where there is none."""
+    session = run.session
+    if type(slot) is int:
+        found, own = quickly(frame, value), frame.values[slot][0]
+        if found is not SLOWLY and own.kind in FITS and not own.unsigned and (found is None or abs(found) < FITS[own.kind]):
+            frame.values[slot] = own, found
+            return None
+    diagnostics = session.diagnostics
+    before = diagnostics.context
+    context = session.new_context(storing=True)
+    context.row = 0
+    diagnostics.context = before  # of which @@warning_count is asked
+    try:
+        assign(session, frame, slot, name, evaluated(session, frame, value))
+    except BaseException:
+        diagnostics.context = context
+        raise
+    if not context.warnings_count:
+        return None
+    diagnostics.context = context
+    return frame.at if run.warned(frame) else None
+
+
+def _keep(run: Running, frame: Frame, it: code.Keep) -> None:
+    frame.values[it.slot] = evaluated(run.session, frame, it.value)
+
+
+def _jump(run: Running, frame: Frame, it: code.Jump) -> int:
+    return it.to
+
+
+def _jump_unless(run: Running, frame: Frame, it: code.JumpUnless) -> int | None:
+    return None if is_true(run.session, frame, it.condition) else it.to
+
+
+def _fail(run: Running, frame: Frame, it: code.Fail) -> None:
+    raise error(it.condition)
+
+
+def _return(run: Running, frame: Frame, it: code.Return) -> int:
+    """What it returns is of the function's type."""
+    session, linked = run.session, frame.linked
+    before = session.diagnostics.context
+    context = session.new_context(storing=True)
+    context.row = 0
+    sql_type, value = evaluated(session, frame, it.value)
+    assert linked.returns is not None
+    run.returned = linked.returns, linked.stored(sql_type, linked.returns, run.label, value)
+    context.is_of_value = context.warnings_count > 0
+    if not context.warnings_count:
+        session.diagnostics.context = before
+    for _, caught in frame.handled:
+        signals.forget(session, caught)
+    return len(frame.code.instructions)
+
+
+# ── statements ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _run(run: Running, frame: Frame, it: code.Run) -> int | Result | None:
+    result = _result_of(run, frame, it.statement, it.slots)
+    session = run.session
+    if it.into is not None:
+        _into(run, frame, it.into, result)
+    elif result.columns is not None:
+        if run.within:
+            result.close()
+            raise error("SP_NO_RETSET", run.within)
+        frame.at += 1
+        return result
+    if session.diagnostics.context.warnings_count and run.warned(frame):
+        return frame.at
+    return None
+
+
+def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tuple[code.Target, ...]) -> Result:
+    """A statement as if the client had sent it."""
+    session, before = run.session, run.session.statement
+    given = arguments(session, frame, slots)
+    running = session.statement = Statement(before.text, given, False, session.storage.clock.now_us() / 1_000_000)
+    if run.within:
+        running.started_s, running.used = before.started_s, before.used
+    running.note = before.note
+    result: Result | LocalInfile
+    if isinstance(statement, CACHED):
+        result = session.run_kept(frame.linked.statement(statement, len(slots)), given)
+    else:
+        result = session.run_statement(statement, given, False)
+    if isinstance(result, LocalInfile):
+        raise unsupported("LOAD DATA LOCAL in a procedure")
+    if result.columns is None:
+        if result.durable is not None and session.storage.gate is not None:
+            result.durable.wait()  # over several shards the next statement sees it only then
+        run.durable = result.durable or run.durable
+        run.affected += result.affected_rows
+    if not run.within:
+        session.transactions.pause()
+    return result
+
+
+def _into(run: Running, frame: Frame, into: tuple[code.Target, ...] | code.Row, result: Result) -> None:
+    session = run.session
+    assert result.columns is not None
+    if not isinstance(into, code.Row) and len(result.columns) != len(into):
+        result.close()
+        raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
+    row, another = next(result.rows, None), next(result.rows, None)
+    result.close()
+    if another is not None:
+        raise error("TOO_MANY_ROWS")
+    if row is None:
+        session.diagnostics.context.warn("SP_FETCH_NO_DATA")
+        return
+    session.diagnostics.context.row = 0
+    if isinstance(into, code.Row):
+        _assign_row(run, frame, into, result.columns, row)
+    else:
+        for target, column, value in zip(into, result.columns, row, strict=True):
+            assign(session, frame, target, _name(frame, target), (column.sql_type, value))
+    session.diagnostics.row_count = 1
+    run.affected += 1
+
+
+def _name(frame: Frame, target: code.Target) -> str:
+    return frame.code.names[target] if isinstance(target, int) else target
+
+
+def _call(run: Running, frame: Frame, it: code.CallRoutine) -> Result:
+    from fauna.session.routines import procedures
+
+    values = [evaluated(run.session, frame, argument) for argument in it.arguments]
+    called = procedures.called(run.session, it.name, values, it.targets)
+
+    def leaves(over: Frame) -> None:
+        for target, name, value in called.given_back(over):
+            assign(run.session, frame, target, name, value)
+
+    most = run.session.variables.values["max_sp_recursion_depth"]
+    if run.depth_of(called.linked) > most:
+        raise error("SP_RECURSION_LIMIT", most, called.linked.name)
+    run.enter(called.linked, called.given, leaves)
+    return _CALLED
+
+
+# ── cursors ──────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _closed_cursor(run: Running, frame: Frame, it: code.ClosedCursor) -> None:
+    open_ = frame.cursors[it.cursor]
+    if open_ is not None:
+        open_.close()
+        frame.cursors[it.cursor] = None
+
+
+def _open(run: Running, frame: Frame, it: code.Open) -> None:
+    if frame.cursors[it.cursor] is not None:
+        raise error("SP_CURSOR_ALREADY_OPEN")
+    for slot, name, type_, value in it.arguments:
+        frame.values[slot] = frame.linked.type(run.session, type_, name), None
+        assign(run.session, frame, slot, name, evaluated(run.session, frame, value))
+    frame.cursors[it.cursor] = OpenCursor(_result_of(run, frame, it.query, it.slots))
+
+
+def _fetch(run: Running, frame: Frame, it: code.Fetch) -> int | None:
+    cursor = frame.cursors[it.cursor]
+    if cursor is None:
+        raise error("SP_CURSOR_NOT_OPEN")
+    if it.into and len(it.into) != len(cursor.columns):
+        raise error("SP_WRONG_NO_OF_FETCH_ARGS")
+    row = cursor.next()
+    if row is None:
+        if it.to:
+            return it.to
+        raise error("SP_FETCH_NO_DATA")
+    run.session.new_context(storing=True).row = 0
+    if it.row is not None:
+        _assign_row(run, frame, it.row, cursor.columns, row)
+        return None
+    for slot, column, value in zip(it.into, cursor.columns, row, strict=True):
+        assign(run.session, frame, slot, frame.code.names[slot], (column.sql_type, value))
+    return None
+
+
+def _close(run: Running, frame: Frame, it: code.Close) -> None:
+    cursor = frame.cursors[it.cursor]
+    if cursor is None:
+        raise error("SP_CURSOR_NOT_OPEN")
+    frame.cursors[it.cursor] = None
+    cursor.close()
+
+
+# ── conditions ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _end_handler(run: Running, frame: Frame, it: code.EndHandler) -> int:
+    goes_on, caught = frame.handled.pop()
+    signals.forget(run.session, caught)
+    return goes_on
+
+
+def _signal(run: Running, frame: Frame, it: code.Signal) -> int | None:
+    values = {name: evaluated(run.session, frame, value) for name, value in it.items}
+    signals.signal(run.session, frame, it, values)
+    return frame.at if run.warned(frame) else None
+
+
+def _diagnose(run: Running, frame: Frame, it: code.Diagnose) -> None:
+    session = run.session
+    number = evaluated(session, frame, it.number)[1] if it.number is not None else None
+    try:
+        for target, value in signals.diagnosed(session, frame, number, it):
+            assign(session, frame, target, _name(frame, target), value)
+    except SqlError as problem:  # it is no failure: the next one tells of it
+        session.diagnostics.context.warn_error(problem, "Error")
+        return
+    run.is_quiet = True
+
+
+_ACTIONS: Final[dict[type[code.Instruction], Callable[[Running, Frame, Any], int | Result | None]]] = {
+    code.Declare: _declare,
+    code.DeclareRow: _declare_row,
+    code.Assign: _assign,
+    code.Keep: _keep,
+    code.Jump: _jump,
+    code.JumpUnless: _jump_unless,
+    code.Run: _run,
+    code.CallRoutine: _call,
+    code.Return: _return,
+    code.ClosedCursor: _closed_cursor,
+    code.Open: _open,
+    code.Fetch: _fetch,
+    code.Close: _close,
+    code.Fail: _fail,
+    code.EndHandler: _end_handler,
+    code.Signal: _signal,
+    code.Diagnose: _diagnose,
+}

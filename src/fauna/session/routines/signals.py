@@ -1,0 +1,105 @@
+"""SIGNAL, RESIGNAL and GET DIAGNOSTICS."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any, Final
+
+from fauna.answer import UBIGINT_TYPE, SqlType, Stored, varchar
+from fauna.errors import SqlError, error
+from fauna.plan.context import Warning_
+from fauna.session.routines.conditions import Caught, of_warning
+from fauna.session.routines.frame import Frame, Value
+from fauna.sql.routines.code import Diagnose, Signal, Target
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_ERRNO_MAX: Final = 65535
+_BY_CLASS: Final = {"01": "SIGNAL_WARN", "02": "SIGNAL_NOT_FOUND"}
+_TEXT: Final = varchar(64, "utf8mb3_general_ci")
+_MESSAGE: Final = varchar(512, "utf8mb3_general_ci")
+
+
+class Signalled(SqlError):
+    """items: what SIGNAL has said besides number and message."""
+
+    items: tuple[tuple[str, str], ...] = ()
+
+
+def signal(session: State, frame: Frame, it: Signal, values: Mapping[str, Value]) -> None:
+    """Raise what it says; a warning is added to the list."""
+    handled = frame.handled[-1][1] if frame.handled else None
+    if it.again and handled is None:
+        raise error("RESIGNAL_WITHOUT_ACTIVE_HANDLER")
+    if it.condition is not None:
+        state = str(it.condition.value)
+        usual = error(_BY_CLASS.get(state[:2], "SIGNAL_EXCEPTION"))
+        caught = Caught("Warning" if state[:2] == "01" else "Error", usual.errno, state, usual.message)
+    else:
+        assert handled is not None
+        caught = handled
+    caught = _said(caught, values)
+    if caught.level != "Error":
+        context = session.diagnostics.context if it.again else session.new_context(storing=False)
+        context.warnings.append(Warning_(caught.level, caught.errno, caught.message, caught.sqlstate))
+        context.warnings_count += 1
+        return
+    problem = Signalled(caught.errno, caught.sqlstate, caught.message)
+    problem.items = caught.items
+    if not it.again:
+        session.new_context(storing=False)
+    elif it.condition is None:
+        forget(session, handled)
+    raise problem
+
+
+def _said(caught: Caught, values: Mapping[str, Value]) -> Caught:
+    items = dict(caught.items)
+    for name, (_, value) in values.items():
+        if value is None:
+            raise error("WRONG_VALUE_FOR_VAR", name, "NULL")
+        if name == "MYSQL_ERRNO":
+            if not isinstance(value, int) or not 0 < value < _ERRNO_MAX:
+                raise error("WRONG_VALUE_FOR_VAR", name, value)
+            caught = caught._replace(errno=value)
+        elif name == "MESSAGE_TEXT":
+            caught = caught._replace(message=_text(value))
+        else:
+            items[name] = _text(value)
+    return caught._replace(items=tuple(items.items()))
+
+
+def _text(value: Stored) -> str:
+    return value.decode("utf-8", "replace") if isinstance(value, bytes) else str(value)
+
+
+def forget(session: State, caught: Caught | None) -> None:
+    """A handler has dealt with it: it is no longer in the list."""
+    context = session.diagnostics.context
+    left = [each for each in context.warnings if caught is None or (each.errno, each.message) != (caught.errno, caught.message)]
+    context.warnings_count -= len(context.warnings) - len(left)
+    context.warnings[:] = left
+
+
+def diagnosed(session: State, frame: Frame, number: Stored, it: Diagnose) -> Iterator[tuple[Target, Value]]:
+    """What each item gets."""
+    warnings = session.diagnostics.context.warnings
+    if it.number is None:
+        found: dict[str, tuple[SqlType, Any]] = {
+            "NUMBER": (UBIGINT_TYPE, len(warnings)), "ROW_COUNT": (UBIGINT_TYPE, session.diagnostics.row_count),
+        }  # fmt: skip
+    elif not isinstance(number, int) or not 0 < number <= len(warnings):
+        raise error("DA_INVALID_CONDITION_NUMBER")
+    else:
+        caught = of_warning(warnings[number - 1])
+        handled = frame.handled[-1][1] if frame.handled else None
+        if handled is not None and (handled.errno, handled.message) == (caught.errno, caught.message):
+            caught = handled
+        found = {name: (_TEXT, value) for name, value in caught.items}
+        found |= {
+            "RETURNED_SQLSTATE": (_TEXT, caught.sqlstate), "MYSQL_ERRNO": (UBIGINT_TYPE, caught.errno),
+            "MESSAGE_TEXT": (_MESSAGE, caught.message),
+        }  # fmt: skip
+    for target, what in it.items:
+        yield target, found.get(what, (_TEXT, ""))

@@ -1,0 +1,76 @@
+"""Where a body runs: the database, the settings and the rights that it was made with, and the caller's again after it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from fauna.session.definers import must_exist
+from fauna.session.routines.linked import Surroundings
+
+if TYPE_CHECKING:
+    from fauna.access.privileges import Rights
+    from fauna.session.plan_scope import PlanScope
+    from fauna.session.state import State
+
+_HOPS_MAX: Final = 64
+
+# What a routine has of its own, as MySQL has it: the caller's are as they were when it is over.
+OWN: Final = ("sql_mode", "character_set_client", "character_set_connection", "collation_connection")
+
+
+class Inside(NamedTuple):
+    """The session's database, the values of OWN, and in whose name it works."""
+
+    database: str | None
+    settings: tuple[Any, ...]
+    definer: str
+
+
+def inside(session: State, surroundings: Surroundings) -> Inside:
+    """Of a body that begins now."""
+    values = session.variables.values
+    settings = surroundings.settings or tuple([values[name] for name in OWN])
+    return Inside(surroundings.database, settings, surroundings.definer or session.security.definer)
+
+
+class Hop(NamedTuple):
+    """A way that has been gone: from a scope that is still the session's, as long as nobody has changed anything."""
+
+    origin: PlanScope
+    roster: object
+    scope: PlanScope
+    rights: Rights | None
+    audited: bool
+
+
+def exchange(session: State, other: Inside) -> Inside:
+    """Put the session there; returns where it was."""
+    values, security = session.variables.values, session.security
+    present = Inside(session.database, tuple([values[name] for name in OWN]), security.definer)
+    if present == other:
+        return present
+    origin, hops, roster = session.scope, session.bodies.hops, session.node.accounts.roster
+    is_current = not session.scope_is_old and origin.catalog is session.storage.catalog
+    known = hops.get(other) if is_current else None
+    if isinstance(known, Hop) and known.origin is origin and known.roster is roster:
+        session.database = other.database
+        values.update(zip(OWN, other.settings, strict=True))
+        security.definer, security.rights, security.audited = other.definer, known.rights, known.audited
+        session.scope, session.diagnostics.reusable = known.scope, None
+        return present
+    if other.definer and other.definer != present.definer:
+        must_exist(roster, other.definer)
+    session.database = other.database
+    values.update(zip(OWN, other.settings, strict=True))
+    rights, audited = security.rights, security.audited
+    if other.definer != present.definer:
+        security.definer = other.definer
+        session.ask_rights()
+    session.scope_changed()
+    if is_current:
+        scope = session.current_scope()
+        if len(hops) >= _HOPS_MAX:
+            hops.clear()
+        hops[other] = Hop(origin, roster, scope, security.rights, security.audited)
+        hops[present] = Hop(scope, roster, origin, rights, audited)
+    return present

@@ -1,0 +1,144 @@
+"""Expressions of a body, and what their values go to."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from fauna.answer import BIGINT_TYPE, INTEGERS, NULL_TYPE, Row, SqlType, Stored, integer_range
+from fauna.errors import SqlError, error
+from fauna.plan.query import QueryPlan
+from fauna.session import reading
+from fauna.session.function_calls import begin_calls, end_calls
+from fauna.session.rights import must_hold_all
+from fauna.session.routines.frame import Frame, Value
+from fauna.session.routines.linked import types_of
+from fauna.session.routines.quick import OutOfRange, quick
+from fauna.sql.bind.expression_text import with_names
+from fauna.sql.routines.code import Expression, Target
+from fauna.sql.user_variables import UNDEFINED, kept, type_in_variable
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+def arguments(session: State, frame: Frame, slots: Sequence[Target]) -> list[Value]:
+    """What these variables hold."""
+    values = frame.values
+    return [values[slot] if type(slot) is int else _user_variable(session, slot) for slot in slots]  # type: ignore[arg-type]
+
+
+def _user_variable(session: State, name: str) -> Value:
+    found = session.variables.user_defined.get(name[1:].lower())
+    return (type_in_variable(found[0]), found[1]) if found is not None else (UNDEFINED, None)
+
+
+def quickly(frame: Frame, expression: Expression) -> Any:
+    """The value where it needs no engine (`quick`); `SLOWLY` where it does."""
+    kept = frame.linked.quick.get(id(expression))
+    values = frame.values
+    if kept is None:
+        slots = expression.slots
+        types = tuple([values[slot][0] for slot in slots]) if all(type(slot) is int for slot in slots) else None
+        compute = quick(expression.node, types) if types is not None else None
+        kept = frame.linked.quick[id(expression)] = compute, tuple(zip(slots, types or (), strict=False))
+    compute, needed = kept
+    if compute is None:
+        return SLOWLY
+    given = []
+    for slot, sql_type in needed:
+        own, value = values[slot]
+        if own is not sql_type:
+            return SLOWLY
+        given.append(value)
+    try:
+        return compute(given)
+    except OutOfRange:
+        return SLOWLY
+
+
+SLOWLY: Final = object()
+FITS: Final = {kind: integer_range(SqlType(kind))[1] for kind in INTEGERS}
+"""By integer type: what is smaller is surely a value of it."""
+
+
+def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
+    """Type and value."""
+    value = quickly(frame, expression)
+    if value is not SLOWLY:
+        return BIGINT_TYPE, value
+    given = arguments(session, frame, expression.slots)
+    prepared = frame.linked.expression(expression)
+    types, args = types_of(given), [value for _, value in given]
+
+    def attempt() -> Value:
+        plan = session.plan_prepared(prepared, types, args)
+        assert isinstance(plan, QueryPlan)
+        return _first(session, plan, args)
+
+    try:
+        return session.guarded(attempt)
+    except SqlError as problem:
+        names = [f"{frame.code.names[slot]}@{slot}" if isinstance(slot, int) else slot for slot in expression.slots]
+        raise with_names(problem, names) from None
+
+
+def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
+    """The only value of the only row."""
+    if plan.needs.held_by is not session.security.rights:
+        must_hold_all(session, plan.needs)
+    if plan.sequences:
+        session.sequences_ready(plan.sequences)
+    if plan.needs.calls:
+        begin_calls(session, plan)
+    statement = plan.statement
+    if plan.tables:
+        transaction = session.transactions.for_reading()
+        found: Any = reading.read(session, transaction, statement, plan.distribution, args, plan.reads(args, session.supply))
+    else:
+        params = statement.params.build(args, session.supply)
+        found = session.node.means.without_tables.query(statement.sql, params, inline=False, watch=session.watch)
+    rows: list[Row] = list(found)
+    if plan.sequences:
+        session.sequences_moved()
+    if plan.needs.calls:
+        end_calls(session)
+    if len(rows) > 1:
+        raise error("SUBQUERY_NO_1_ROW")
+    return plan.columns[0].sql_type, rows[0][0] if rows else None
+
+
+def is_true(session: State, frame: Frame, expression: Expression) -> bool:
+    """A condition: NULL is not true."""
+    sql_type, value = evaluated(session, frame, expression)
+    if value is None:
+        return False
+    if isinstance(value, (int, float)):
+        return value != 0
+    return truth(session, frame, sql_type, value)
+
+
+def truth(session: State, frame: Frame, sql_type: SqlType, value: Stored) -> bool:
+    """Of text, bytes and wide decimals, by their number."""
+    from fauna.answer import DOUBLE_TYPE
+    from fauna.sql.convert import Mode, conversion
+
+    function = conversion(sql_type, DOUBLE_TYPE, Mode.IMPLICIT)
+    return bool(function(value) if function is not None else value)
+
+
+def assign(session: State, frame: Frame, target: Target, name: str, given: Value) -> None:
+    """To a variable of the body, as its type holds it, or to a user variable."""
+    sql_type, value = given
+    if isinstance(target, str):
+        session.variables.user_defined[target[1:].lower()] = kept(sql_type, value)
+        return
+    own = frame.values[target][0]
+    if own is NULL_TYPE:
+        frame.values[target] = given
+        return
+    try:
+        frame.values[target] = own, frame.linked.stored(sql_type, own, name, value)
+    except SqlError:
+        frame.values[target] = own, None  # as MariaDB leaves it, for whom a handler goes on
+        raise

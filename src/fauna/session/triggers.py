@@ -1,0 +1,137 @@
+"""Triggers, as a session carries them out: in their definer's name, for one row after another."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from fauna.access import refusals
+from fauna.access.privileges import Need
+from fauna.access.refusals import Who
+from fauna.access.roster import Name
+from fauna.answer import NULL_TYPE, Kind, Stored
+from fauna.catalog.charsets import charset_of
+from fauna.catalog.schema import Column, Table
+from fauna.catalog.triggers import Trigger, of
+from fauna.errors import SqlError
+from fauna.execute.triggers import RowValues
+from fauna.session.ddl.table_expressions import compile_expression, parse_expression
+from fauna.session.definers import must_exist
+from fauna.session.routines.frame import Value
+from fauna.session.routines.linked import Linked, Surroundings
+from fauna.session.routines.within import run_within
+from fauna.sql.ast.triggers import RowEvent, Time
+from fauna.sql.convert import StoreLabel
+from fauna.sql.convert.timestamp import store_timestamp, timestamp_from_utc
+from fauna.sql.routines.triggers import Body, body_of, check_columns
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+class Firing:
+    """Implements `execute.triggers.Fire`, for one statement."""
+
+    def __init__(self, session: State) -> None:
+        self._session = session
+        self._linked: dict[tuple[int, Time, RowEvent], list[tuple[Body, Linked]]] = {}
+
+    def __call__(self, table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> None:
+        key = table.id, time, event
+        found = self._linked.get(key)
+        if found is None:
+            found = self._linked[key] = [_linked(self._session, table, trigger) for trigger in of(table.triggers, time, event)]
+        for body, linked in found:
+            over, _ = run_within(self._session, linked, self._given(table, body, old or {}, new or {}), "trigger")
+            for name, slot in body.sets:
+                column = table.by_name[name]
+                if new is not None and not column.generated:
+                    new[name] = _kept(column, over.values[slot][1], self._zone)
+
+    def _given(self, table: Table, body: Body, old: RowValues, new: RowValues) -> list[Value]:
+        """The columns that the body names, in their slots."""
+        values: list[Value] = [(NULL_TYPE, None)] * len(body.code.names)
+        for row, name, slot in body.given:
+            column, known = table.by_name[name], new if row == "NEW" else old
+            value = known[name] if name in known else self._computed(table, column, known)
+            values[slot] = column.sql_type, _shown(column, value, self._zone)
+        return values
+
+    @property
+    def _zone(self) -> str:
+        return str(self._session.variables.values["time_zone"])
+
+    def _computed(self, table: Table, column: Column, row: RowValues) -> Stored:
+        """A generated column of a row that is not written yet."""
+        session = self._session
+        text, _ = compile_expression(session, table, parse_expression(column.generated))
+        known = [(each, row[each.name.lower()]) for each in table.columns if each.name.lower() in row]
+        source = ", ".join([f"?{i + 1} AS {each.physical}" for i, (each, _) in enumerate(known)])
+        values = [value for _, value in known]
+        sql = f"SELECT {text} FROM (SELECT {source})"
+        rows = list(session.node.means.without_tables.query(sql, values, inline=False, watch=session.watch))
+        return rows[0][0]
+
+
+def _shown(column: Column, value: Stored, zone: str) -> Stored:
+    """As an expression has it: a TIMESTAMP in the session's time zone."""
+    if column.sql_type.kind is not Kind.TIMESTAMP or value is None:
+        return value
+    return timestamp_from_utc(str(value), zone, column.sql_type.scale)
+
+
+def _kept(column: Column, value: Stored, zone: str) -> Stored:
+    if column.sql_type.kind is not Kind.TIMESTAMP or value is None:
+        return value
+    return store_timestamp(str(value), zone, StoreLabel("", "", column.name))
+
+
+def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linked]:
+    """With what it names found in the table as it is now."""
+    body = body_of(trigger)
+    check_columns(table, body)
+    _definer_must_hold(session, table, trigger, body)
+
+    def link() -> Linked:
+        connection = trigger.collation_connection
+        settings = (trigger.sql_mode, trigger.character_set_client, charset_of(connection).name, connection)
+        collation = trigger.database_collation or session.storage.catalog.databases[table.schema].collation
+        return Linked(body.code, Surroundings(table.schema, settings, trigger.definer, collation), trigger.name)
+
+    return body, session.bodies.of(trigger, link)
+
+
+def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Body) -> None:
+    """Who has made it may still have triggers on the table, and use the columns that this one does."""
+    roster = session.node.accounts.roster
+    must_exist(roster, trigger.definer)
+    rights = roster.rights_of_definer(trigger.definer)
+    if rights is None:
+        return
+    set_ = tuple([name for name, _ in body.sets])
+    read = tuple([name for _, name, _ in body.given if name not in set_])
+    needs = [Need("TRIGGER", table.schema, table.name)]
+    needs += [Need("UPDATE", table.schema, table.name, set_)] if set_ else []
+    needs += [Need("SELECT", table.schema, table.name, read)] if read else []
+    user, _, host = trigger.definer.rpartition("@")
+    refusals.must_hold(rights, needs, Who(Name(user, host), host))
+
+
+@contextmanager
+def done_once(session: State) -> Iterator[None]:
+    """Of a statement that writes rows and what triggers write, which is undone with them.  When it has to begin anew user
+    variables are as they were before it."""
+    variables, transactions = session.variables.user_defined, session.transactions
+    before, part = dict(variables), transactions.part
+    transactions.part = True
+    try:
+        yield
+    except SqlError:
+        raise
+    except BaseException:
+        variables.clear()
+        variables.update(before)
+        raise
+    finally:
+        transactions.part = part

@@ -1,0 +1,45 @@
+"""PARTITION (p0, p1) after the name of a table: a condition on its rows."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NoReturn
+
+from fauna.answer import DEFAULT_COLLATION
+from fauna.catalog.partitions import condition
+from fauna.catalog.schema import Table
+from fauna.errors import error
+from fauna.shard.typed import Typed
+from fauna.sql import ast
+from fauna.sql.bind.coerce import to_boolean
+from fauna.sql.bind.context import BindContext, SlotTypes
+from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.needed import Needed
+from fauna.sql.bind.scope import Scope, ScopeSource
+
+
+def in_partitions(
+    context: BindContext, table: Table, name: str, columns: Sequence[tuple[str, Typed]], partitions: Sequence[str]
+) -> Typed:
+    """name: of the table in the statement; columns: what it has there."""
+    by = table.partitioning
+    if by is None:
+        raise error("PARTITION_CLAUSE_ON_NONPARTITIONED")
+    positions = []
+    for each in partitions:
+        at = by.find(each)
+        if at is None:
+            raise error("UNKNOWN_PARTITION", each, name)
+        positions.append(at)
+    query = context.parse_view(f"SELECT {condition(by, sorted(set(positions)))}")
+    assert isinstance(query, ast.Select)
+    settings = replace(context.scope, collation=DEFAULT_COLLATION, sql_mode=frozenset())
+    inner = replace(context, scope=settings, slots=SlotTypes(), notes=[], needed=Needed())
+    scope = Scope(clause="PARTITION")
+    scope.add(ScopeSource(table.name, table.schema, "", list(columns)))
+    return to_boolean(ExpressionBinder(inner, scope, _no_query).scalar(query.items[0].expr))
+
+
+def _no_query(query: ast.Query, scope: Scope | None) -> NoReturn:
+    raise error("SUBQUERIES_NOT_SUPPORTED", "PARTITION")

@@ -1,0 +1,57 @@
+"""Which SPATIAL key narrows a search: shapes that have anything in common have rectangles that meet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Final
+
+from fauna.answer import BIGINT_TYPE, BOOL_TYPE
+from fauna.shard.operations import Near, NotZero, Same
+from fauna.shard.typed import BoundSelect, ColumnRef, Const, Op, SessionValue, Slot, Typed
+from fauna.sql.bind.operators import all_of
+from fauna.sql.bind.terms import conjuncts
+
+_MEETING: Final = frozenset(
+    """ST_CONTAINS ST_WITHIN ST_INTERSECTS ST_EQUALS ST_TOUCHES ST_OVERLAPS ST_CROSSES MBRCONTAINS MBRWITHIN MBRINTERSECTS
+    MBREQUAL MBRTOUCHES MBROVERLAPS""".split()
+)
+
+
+def nearby(select: BoundSelect) -> BoundSelect:
+    """With a condition that the key answers before each that compares a column of it with something constant."""
+    if select.where is None:
+        return select
+    terms = conjuncts(select.where)
+    found = [near for term in terms for near in _near(term)]
+    return replace(select, where=all_of([*found, *terms])) if found else select
+
+
+def _near(term: Typed) -> Iterator[Typed]:
+    while isinstance(term, Op) and isinstance(term.operation, (NotZero, Same)):
+        term = term.args[0]  # made a truth value
+    if not isinstance(term, Op) or term.name not in _MEETING:
+        return
+    one, other = term.args[:2]
+    for column, shape in ((one, other), (other, one)):
+        index = _key_of(column)
+        if isinstance(column, ColumnRef) and index and _is_constant(shape):
+            yield Op(BOOL_TYPE, False, "NEAR", (shape, _rowid(column)), Near(index))
+            return
+
+
+def _rowid(column: ColumnRef) -> Typed:
+    return ColumnRef(BIGINT_TYPE, False, column.source, "_rowid_", "_rowid_")
+
+
+def _key_of(node: Typed) -> str:
+    if not isinstance(node, ColumnRef) or node.table is None or node.outer:
+        return ""
+    keys = [index for index in node.table.indexes if index.kind == "SPATIAL" and not index.ignored]
+    return next((index.physical for index in keys if index.parts[0].column.lower() == node.name.lower()), "")
+
+
+def _is_constant(node: Typed) -> bool:
+    if isinstance(node, Op):
+        return node.deterministic and all(map(_is_constant, node.args))
+    return isinstance(node, (Const, Slot, SessionValue))

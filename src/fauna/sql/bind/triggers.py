@@ -1,0 +1,50 @@
+"""What the triggers of a table mean for a statement that writes to it: it does so row by row, and sets what they set."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fauna.catalog.schema import Column, Table
+from fauna.catalog.triggers import of
+from fauna.errors import unsupported
+from fauna.plan.parameters import ShardStatement
+from fauna.shard.statements import Matching
+from fauna.shard.typed import ColumnRef, Source, TableSource, Typed, has_query
+from fauna.sql import ast
+from fauna.sql.ast.triggers import RowEvent
+from fauna.sql.bind.context import BindContext
+from fauna.sql.routines.triggers import assigned_columns
+
+
+def meets_triggers(table: Table, *events: RowEvent) -> bool:
+    return any(trigger.event in events for trigger in table.triggers)
+
+
+def matching_alone(
+    context: BindContext, source: Source, where: Typed | None, statement: ast.Update | ast.Delete
+) -> ShardStatement | None:
+    """The rows of a table with triggers that a statement is for, where one shard after another can tell which they are: only
+    these are locked then."""
+    if not isinstance(source, TableSource) or not source.table.triggers or statement.order_by or statement.limit is not None:
+        return None
+    if context.guards or context.users.assignments or context.times.moments or where is not None and has_query(where):
+        return None
+    return context.compiler.statement(Matching(source, where))
+
+
+def as_given(table: Table, column: Column, event: RowEvent) -> Column:
+    """The column as it is to BEFORE triggers: NULL is refused when they are through."""
+    return replace(column, nullable=True) if of(table.triggers, "BEFORE", event) and not column.nullable else column
+
+
+def with_assigned(source: TableSource, sets: list[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
+    """What UPDATE sets, and the columns that BEFORE triggers may set, as they are."""
+    table = source.table
+    names = assigned_columns(table)
+    if names and table.row_security.enabled:
+        raise unsupported("an UPDATE under row policies of a table whose triggers set columns")
+    given = {column.number for column, _ in sets}
+    more = [column for column in table.columns if column.name.lower() in names and column.number not in given]
+    return sets + [
+        (c, ColumnRef(c.sql_type, c.nullable, source.alias, c.physical, c.name, source.name, table, c)) for c in more
+    ]  # fmt: skip

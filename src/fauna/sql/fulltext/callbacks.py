@@ -1,0 +1,85 @@
+"""What SQLite calls back for full-text indexes.
+
+ft_words(rules, column, …)                     what an index is given of a row
+ft_search(rules, mode, text)                   the expression that MATCH is given
+ft_rank(index, name, rules, mode, text, alone) a row's relevance among all that the index has; alone: as if it had no other
+ft_expanded(text, column, …)                   a text with those of all rows
+ft_relevance(rules, mode, text, column, …)     that of a row that is in no index
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+import apsw
+
+from fauna.sql.fulltext.matching import NOTHING, search
+from fauna.sql.fulltext.relevance import by_mentions, rank, relevance_of, weighed
+from fauna.sql.fulltext.words import indexer
+
+
+def register_fulltext(connection: apsw.Connection) -> None:
+    """Make the functions above known to `connection`."""
+    for name, function, arguments in _FUNCTIONS:
+        connection.create_scalar_function(name, function, arguments, deterministic=True)
+    connection.create_aggregate_function("ft_expanded", _expanded, -1)
+    connection.register_fts5_function("ft_rank", _ranking(connection))
+
+
+def _words(rules: Any, *columns: Any) -> str:
+    return indexer(rules)(columns)
+
+
+def _search(rules: Any, mode: Any, text: Any) -> str:
+    return NOTHING if text is None else search(_text(text), rules, mode).expression
+
+
+def _relevance(rules: Any, mode: Any, text: Any, *columns: Any) -> float:
+    return 0.0 if text is None else relevance_of(columns, _text(text), rules, mode)
+
+
+_FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
+    ("ft_words", _words, -1),
+    ("ft_search", _search, 3),
+    ("ft_relevance", _relevance, -1),
+)
+
+
+class _Expanded:
+    """WITH QUERY EXPANSION: what is looked for is no phrase any more."""
+
+    def __init__(self) -> None:
+        self._texts: list[str] = []
+
+    def step(self, text: Any, *columns: Any) -> None:
+        if not self._texts:
+            self._texts.append(_text(text))
+        self._texts += [column.replace('"', " ") for column in columns if column is not None]
+
+    def final(self) -> str:
+        return "\n".join(self._texts)
+
+
+def _expanded() -> Any:
+    return _Expanded()
+
+
+def _text(value: Any) -> str:
+    return value.decode("utf-8", "replace") if isinstance(value, bytes) else str(value)
+
+
+def _ranking(connection: apsw.Connection) -> Callable[..., Any]:
+    def ranked(api: Any, name: Any, rules: Any, mode: Any, text: Any, alone: Any) -> float:
+        weights = api.aux_data
+        if weights is None:
+
+            def count(expression: str) -> int:
+                found: Any = connection.execute(f"SELECT count(*) FROM {name} WHERE {name} MATCH ?", (expression,)).fetchall()
+                return int(found[0][0])
+
+            found = search(_text(text), rules, mode)
+            weights = api.aux_data = by_mentions(found) if alone else weighed(found, api.row_count, count)
+        return rank(api, weights)
+
+    return ranked

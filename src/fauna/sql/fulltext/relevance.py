@@ -1,0 +1,78 @@
+"""How relevant a row is: InnoDB's figure, for each word how often it is there times the square of how rare it is."""
+
+from __future__ import annotations
+
+import math
+import struct
+import threading
+from collections.abc import Callable, Sequence
+from typing import Any, Final
+
+import apsw
+
+from fauna.sql.fulltext.matching import Search, search
+from fauna.sql.fulltext.syntax import Mode
+from fauna.sql.fulltext.words import indexer
+
+OPTIONS: Final = """content='', contentless_delete=1, tokenize="ascii tokenchars '_-'\""""
+"""Of every index: words come as they are to be found, with spaces between them."""
+_IN_ALL: Final = math.log10(1.0001)  # as rare as a word is that every row has
+_FLOAT: Final = struct.Struct("f")
+Count = Callable[[str], int]
+"""How many rows match an expression."""
+
+
+def rarity(rows: int, having: int) -> float:
+    """Its square is what each mention of a word counts."""
+    return _IN_ALL if having >= rows or not having else math.log10(rows / having)
+
+
+def weighed(found: Search, rows: int, count: Count) -> list[tuple[int, float, float]]:
+    """(number of the phrase, what each mention counts, what it adds by being there), without those that do neither."""
+    return [
+        (number, rarity(rows, count(weight.alone)) ** 2 if weight.counts else 0.0, weight.adds)
+        for number, weight in enumerate(found.weights) if weight.counts or weight.adds
+    ]  # fmt: skip
+
+
+def by_mentions(found: Search) -> list[tuple[int, float, float]]:
+    """The same where nothing is known of other rows: each mention counts 1."""
+    return [(number, float(weight.counts), weight.adds) for number, weight in enumerate(found.weights)]
+
+
+def rank(api: Any, weights: Sequence[tuple[int, float, float]]) -> float:
+    """Of the row where FTS5 is.  In single precision, as InnoDB's."""
+    relevance = 0.0
+    for number, mention, adds in weights:
+        mentions = sum(map(len, api.phrase_locations(number)))
+        if mentions:
+            relevance = _FLOAT.unpack(_FLOAT.pack(relevance + mentions * mention + adds))[0]
+    return relevance
+
+
+class _Alone(threading.local):
+    """An index for one row at a time."""
+
+    def __init__(self) -> None:
+        self.weights: list[tuple[int, float, float]] = []
+        self.connection = apsw.Connection(":memory:")
+        self.connection.execute(f"CREATE VIRTUAL TABLE i USING fts5(words, {OPTIONS})")
+        self.connection.register_fts5_function("found", lambda api, *_: rank(api, self.weights))
+
+
+_alone = _Alone()
+
+
+def relevance_of(texts: Sequence[str | None], text: str, rules: str, mode: Mode) -> float:
+    """Of a row with these texts, where nothing is known of others: each mention counts 1."""
+    found = search(text, rules, mode)
+    if not found.weights:
+        return 0.0
+    run = _alone.connection.execute
+    _alone.weights = by_mentions(found)
+    run("INSERT INTO i(rowid, words) VALUES (1, ?)", (indexer(rules)(texts),))
+    try:
+        rows = run("SELECT found(i) FROM i WHERE i MATCH ?", (found.expression,)).fetchall()
+    finally:
+        run("DELETE FROM i WHERE rowid = 1")
+    return float(rows[0][0]) if rows else 0.0  # type: ignore[arg-type]

@@ -1,0 +1,180 @@
+"""Texts as an index has them: words, or runs of n characters, in one spelling for all that are equal."""
+
+from __future__ import annotations
+
+import re
+import sys
+import unicodedata
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import cache, lru_cache
+from typing import Final
+
+from fauna.sql.collation import character_weights
+
+MARK: Final = "-"
+"""Before what only phrases find: stop words, and words too short or too long."""
+STOP_WORDS: Final = frozenset(
+    "a about an are as at be by com de en for from how i in is it la of on or that the this to was what when where who will with "
+    "und the www".split()
+)
+"""InnoDB's, as information_schema.INNODB_FT_DEFAULT_STOPWORD lists them."""
+_PRIVATE: Final = 0xF0000
+_PLAIN: Final = "0123456789_abcdefghijklmnopqrstuvwxyz"
+_WORD: Final = "[{0}]{{2,}}|[{0}](?!')"  # InnoDB's search leaves out the l of l'amour
+_ASCII_WORD: Final = re.compile(_WORD.format("0-9A-Za-z_"))
+_NGRAM_ENDS: Final = re.compile(r"[\x00-/:-@\[-^`{-\x7f]+")
+Spell = Callable[[str], str]
+
+
+@dataclass(frozen=True, slots=True)
+class Rules:
+    """How an index cuts its texts.  They stay as they were when it was made.
+
+    collation  of its columns: which words are equal
+    ngram      0: words; else how many characters each run has
+    shortest, longest   words that are found by themselves
+    stops      whether stop words are not
+    columns    how many texts a row has
+    """
+
+    collation: str
+    ngram: int = 0
+    shortest: int = 3
+    longest: int = 84
+    stops: bool = True
+    columns: int = 1
+
+    def dump(self) -> str:
+        """One text, for the catalog and for SQLite's functions."""
+        return f"{self.collation} {self.ngram} {self.shortest} {self.longest} {int(self.stops)} {self.columns}"
+
+    @staticmethod
+    @lru_cache(maxsize=1024)
+    def load(text: str) -> Rules:
+        collation, *numbers = text.split()
+        ngram, shortest, longest, stops, columns = map(int, numbers)
+        return Rules(collation, ngram, shortest, longest, bool(stops), columns)
+
+
+class _Spelling(dict[int, str]):
+    """Code point -> what stands for its weights: ASCII where a letter or digit has them, and never a separator of FTS5's."""
+
+    def __init__(self, collation: str) -> None:
+        super().__init__()
+        weights = character_weights(collation)
+        self._weights: Callable[[int], str] = chr if weights is None else weights.__getitem__
+        self._short: dict[str, str] = {}
+        for letter in _PLAIN:
+            self._short.setdefault(self._weights(ord(letter)), letter)
+
+    def __missing__(self, code_point: int) -> str:
+        weights = self._weights(code_point)
+        found = self._short.get(weights) or "".join([self._short.get(weight) or _apart(weight) for weight in weights])
+        self[code_point] = found
+        return found
+
+
+def _apart(weight: str) -> str:
+    """Characters that FTS5 would take for separators, or for their small letters, and halves of surrogate pairs."""
+    point = ord(weight)
+    return chr(_PRIVATE + point) if point < 0x80 or 0xD800 <= point < 0xE000 else weight
+
+
+@lru_cache(maxsize=64)
+def _spelling(collation: str) -> tuple[Spell, bool]:
+    """How texts of a collation are spelled; and whether `str.lower` does the same to ASCII."""
+    table = _Spelling(collation)
+    letters = "".join(map(chr, range(128)))
+    plain = all(letter.translate(table) == letter.lower() for letter in letters if letter.isalnum() or letter == "_")
+    return (lambda text: text.translate(table)), plain
+
+
+@cache
+def _word() -> re.Pattern[str]:
+    """A run of letters, digits and underscores; marks belong to the letter before them."""
+    marks = [point for point in range(0x300, sys.maxunicode) if unicodedata.category(chr(point))[0] == "M"]
+    runs: list[list[int]] = []
+    for point in marks:
+        if runs and runs[-1][1] == point - 1:
+            runs[-1][1] = point
+        else:
+            runs.append([point, point])
+    return re.compile(_WORD.format("\\w" + "".join([f"{chr(first)}-{chr(last)}" for first, last in runs])))
+
+
+def cut(text: str) -> list[str]:
+    """The words of a text, as they are written."""
+    return (_ASCII_WORD if text.isascii() else _word()).findall(text)
+
+
+def runs(text: str, size: int) -> Iterator[str]:
+    """Every run of so many characters between those of ASCII that are neither letters nor digits."""
+    for part in _NGRAM_ENDS.split(text):
+        yield from (part[first : first + size] for first in range(len(part) - size + 1))
+
+
+def spelled(rules: Rules, words: Iterable[str]) -> list[str]:
+    """As the index has them.  Those that are not found by themselves have the mark."""
+    spell, _ = _spelling(rules.collation)
+    stops = _stop_words(rules.collation) if rules.stops else frozenset()
+    if rules.ngram:
+        return [MARK + word if _has_stop(word, stops) else word for word in map(spell, words)]
+    low, high = rules.shortest, rules.longest
+    return [
+        (spelling if spelling not in stops else MARK + spelling) if low <= len(word) <= high else MARK + spelling[:high]
+        for word in words if (spelling := spell(word))
+    ]  # fmt: skip
+
+
+def _has_stop(run: str, stops: frozenset[str]) -> bool:
+    return any(run[first:last] in stops for first in range(len(run)) for last in range(first + 1, len(run) + 1))
+
+
+@lru_cache(maxsize=64)
+def _stop_words(collation: str) -> frozenset[str]:
+    spell, _ = _spelling(collation)
+    return frozenset(map(spell, STOP_WORDS))
+
+
+def is_found(word: str) -> bool:
+    """Whether a word that is `spelled` is found by itself."""
+    return not word.startswith(MARK)
+
+
+def border(number: int) -> str:
+    """The word between column `number`, from 1, and the next: no phrase goes over it."""
+    return f"{MARK}{MARK}{number}"
+
+
+@lru_cache(maxsize=256)
+def indexer(rules: str) -> Callable[[Sequence[str | None]], str]:
+    """What makes of a row's texts what its index is given."""
+    loaded = Rules.load(rules)
+    words = _words_of(loaded)
+    if loaded.columns == 1:
+        return lambda texts: words(texts[0] or "")
+
+    def joined(texts: Sequence[str | None]) -> str:
+        parts = [words(texts[0] or "")]
+        for number, text in enumerate(texts[1:], 1):
+            parts += [border(number), words(text or "")]
+        return " ".join(parts)
+
+    return joined
+
+
+def _words_of(rules: Rules) -> Spell:
+    if rules.ngram:
+        return lambda text: " ".join(spelled(rules, runs(text, rules.ngram)))
+    _, plain = _spelling(rules.collation)
+    stops = _stop_words(rules.collation) if rules.stops else frozenset()
+    low, high = rules.shortest, rules.longest
+
+    def words(text: str) -> str:
+        if not plain or not text.isascii():
+            return " ".join(spelled(rules, cut(text)))
+        found = _ASCII_WORD.findall(text.lower())
+        return " ".join([word if low <= len(word) <= high and word not in stops else MARK + word[:high] for word in found])
+
+    return words

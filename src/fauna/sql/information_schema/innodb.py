@@ -1,0 +1,88 @@
+"""INNODB_TRX, INNODB_LOCKS, INNODB_LOCK_WAITS and SHOW ENGINE INNODB STATUS: which transactions are open, who has locked what and
+who waits for it.
+
+As in MariaDB, the locks that are listed are those that somebody waits for, and those that are in the way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from fauna.answer import Row
+from fauna.errors import error
+from fauna.sql.information_schema.info_context import InfoContext
+from fauna.sql.information_schema.open_transactions import OpenTransaction
+
+QUERY_MAX: Final = 1024
+_LINE: Final = "-" * 12
+
+
+def _listed(context: InfoContext) -> list[OpenTransaction]:
+    if not context.sees_processes():
+        raise error("SPECIFIC_ACCESS_DENIED", "PROCESS")
+    return list(context.transactions())
+
+
+def transactions(context: InfoContext) -> Iterator[Row]:
+    for each in _listed(context):
+        wanted = each.wanted
+        yield (
+            each.number, "LOCK WAIT" if wanted is not None else "RUNNING", each.started,
+            wanted.id_of(each.number) if wanted is not None else None, wanted.since if wanted is not None else None,
+            each.locks + each.changes, each.connection, each.query[:QUERY_MAX] if each.query is not None else None, "",
+            int(each.query is not None), int(each.locks > 0), each.locks, 0, each.locks, each.changes, 0, each.isolation,
+            each.unique_checks, each.foreign_key_checks, None, int(each.read_only), 0,
+        )
+
+
+def locks(context: InfoContext) -> Iterator[Row]:
+    seen: set[str] = set()
+    for each in _listed(context):
+        wanted = each.wanted
+        for number in (each.number, *wanted.holders) if wanted is not None else ():
+            if wanted is not None and wanted.id_of(number) not in seen:
+                seen.add(wanted.id_of(number))
+                yield wanted.row(number)
+
+
+def lock_waits(context: InfoContext) -> Iterator[Row]:
+    for each in _listed(context):
+        wanted = each.wanted
+        if wanted is not None:
+            for holder in wanted.holders:
+                yield each.number, wanted.id_of(each.number), holder, wanted.id_of(holder)
+
+
+def monitor(context: InfoContext) -> str:
+    """What SHOW ENGINE INNODB STATUS prints, as far as it means something here."""
+    line = "=" * 37
+    listed = _listed(context)
+    text = [
+        "", line, f"{context.now()} INNODB MONITOR OUTPUT", line, _LINE, "TRANSACTIONS", _LINE,
+        f"Trx id counter {max([each.number for each in listed], default=0) + 1}", "LIST OF TRANSACTIONS FOR EACH SESSION:",
+    ]
+    for each in sorted(listed, key=lambda one: one.number, reverse=True):
+        text += _described(each, listed)
+    return "\n".join([*text, "-" * 28, "END OF INNODB MONITOR OUTPUT", "=" * 28, ""])
+
+
+def _described(each: OpenTransaction, listed: list[OpenTransaction]) -> Iterator[str]:
+    wanted = each.wanted
+    yield f"---TRANSACTION {each.number}, ACTIVE {each.active_s} sec"
+    waits = "LOCK WAIT " if wanted is not None else ""
+    yield f"{waits}{each.locks} row lock(s), undo log entries {each.changes}"
+    yield f"MySQL thread id {each.connection}, {each.host} {each.user}"
+    if each.query is not None:
+        yield each.query
+    if wanted is None:
+        return
+    yield f"------- TRX HAS BEEN WAITING {wanted.waited_s} SEC FOR THIS LOCK TO BE GRANTED:"
+    mode = "S" if wanted.shared else "X"
+    data = f" value {wanted.data}" if wanted.data is not None else ""
+    where = f"index {wanted.index} of table {wanted.table}{data}" if wanted.index else f"every table of shard {wanted.shard}"
+    yield f"RECORD LOCKS {where} trx id {each.number} lock_mode {mode} waiting"
+    threads = {one.number: one.connection for one in listed}
+    for holder in wanted.holders:
+        yield f"held by trx id {holder}, MySQL thread id {threads.get(holder, 0)}"
+    yield "-" * 18

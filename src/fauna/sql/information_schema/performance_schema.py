@@ -1,0 +1,28 @@
+"""performance_schema as it is in MariaDB while it is switched off, which is the default there: its tables are known, and empty.
+
+Tools that monitor a server look into it; what there is to see here is in SHOW STATUS and information_schema.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Final
+
+from fauna.answer import BOOL_TYPE, ResultColumn
+from fauna.shard.typed import BoundSelect, Const, OutputColumn
+from fauna.sql.information_schema import definitions
+
+SCHEMA: Final = "performance_schema"
+
+
+@cache
+def _tables() -> dict[str, tuple[ResultColumn, ...]]:
+    return definitions.load("performance_definitions.json", SCHEMA)
+
+
+def no_rows(schema: str, name: str) -> BoundSelect | None:
+    """The table of that name; None: it is none of these."""
+    if schema.lower() != SCHEMA or (columns := _tables().get(name.lower())) is None:
+        return None
+    outputs = [OutputColumn(column.name, f"p{at}", Const(column.sql_type, True, None)) for at, column in enumerate(columns)]
+    return BoundSelect(tuple(outputs), None, where=Const(BOOL_TYPE, False, 0))

@@ -1,0 +1,48 @@
+"""TRIGGERS and EVENTS."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fauna.access.privileges import Need
+from fauna.answer import Row
+from fauna.catalog.events import Event
+from fauna.catalog.schema import Table
+from fauna.catalog.triggers import in_turn
+from fauna.sql.event_times import local
+from fauna.sql.information_schema.info_context import InfoContext
+from fauna.sql.information_schema.objects import CATALOG, databases, relations
+
+
+def triggers(context: InfoContext) -> Iterator[Row]:
+    """Of the tables on which one may have some."""
+    for table in relations(context):
+        if not isinstance(table, Table) or not table.triggers or not may_know(context, "TRIGGER", table.schema, table.name):
+            continue
+        for number, trigger in in_turn(table.triggers):
+            yield (
+                CATALOG, table.schema, trigger.name, trigger.event, CATALOG, table.schema, table.name, number, None, trigger.body,
+                "ROW", trigger.time, None, None, "OLD", "NEW", trigger.created, trigger.sql_mode, trigger.definer,
+                trigger.character_set_client, trigger.collation_connection, trigger.database_collation,
+            )  # fmt: skip
+
+
+def events(context: InfoContext) -> Iterator[Row]:
+    for database in databases(context):
+        if database.events and may_know(context, "EVENT", database.name):
+            for key in sorted(database.events):
+                yield _event(context, database.events[key])
+
+
+def _event(context: InfoContext, event: Event) -> Row:
+    return (
+        CATALOG, event.schema, event.name, event.definer, event.time_zone, "SQL", event.body,
+        "ONE TIME" if event.execute_at else "RECURRING", local(event, event.execute_at) or None, event.interval or None,
+        event.unit or None, event.sql_mode, local(event, event.starts) or None, local(event, event.ends) or None, event.status,
+        "PRESERVE" if event.preserve else "NOT PRESERVE", event.created, event.altered, context.last_executed(event),
+        event.comment, 1, event.character_set_client, event.collation_connection, event.database_collation,
+    )  # fmt: skip
+
+
+def may_know(context: InfoContext, privilege: str, schema: str, table: str = "") -> bool:
+    return context.rights is None or not context.rights.lacks(Need(privilege, schema, table))

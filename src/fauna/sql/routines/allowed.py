@@ -1,0 +1,91 @@
+"""Which statements may stand in which kind of body."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+from typing import Literal as OneOf
+
+from fauna.errors import error
+from fauna.sql import ast
+from fauna.sql.ast import accounts as account_ast
+from fauna.sql.ast import routines as tree
+from fauna.sql.parse.trees import walk
+
+_OF_BODIES: Final = tuple([each for each in vars(tree).values() if isinstance(each, type) and issubclass(each, ast.Statement)])
+
+
+def plain_statements(body: ast.Statement) -> Iterator[ast.Statement]:
+    """Those of SQL that stand in a body."""
+    for node in walk(body):
+        if isinstance(node, ast.Statement) and not isinstance(node, _OF_BODIES):
+            yield node
+
+
+class Place(NamedTuple):
+    """name: of the routine, for errors."""
+
+    kind: OneOf["PROCEDURE", "FUNCTION", "TRIGGER", "EVENT"]
+    name: str = ""
+
+    @property
+    def returns(self) -> bool:
+        return self.kind == "FUNCTION"
+
+    @property
+    def is_within_statement(self) -> bool:
+        """It runs in the middle of a statement: it can neither end the transaction nor answer the client."""
+        return self.kind in ("FUNCTION", "TRIGGER")
+
+
+_NOWHERE: Final[dict[type, str]] = {
+    ast.Use: "USE",
+    ast.LockTables: "LOCK",
+    ast.UnlockTables: "UNLOCK",
+    ast.LoadData: "LOAD DATA",
+}
+_MAKE_ROUTINES: Final = (ast.CreateProcedure, ast.DropProcedure, tree.AlterRoutine)
+_DYNAMIC: Final = (ast.PrepareStatement, ast.ExecuteStatement, ast.ExecuteImmediate, ast.DeallocateStatement)
+_END_TRANSACTIONS: Final = (
+    ast.StartTransaction, ast.Commit, ast.CreateTable, ast.AlterTable, ast.DropTable, ast.TruncateTable, ast.RenameTable,
+    ast.CreateView, ast.DropView, ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase, ast.CreateSequence, ast.DropSequence,
+    ast.XaStart, ast.XaEnd, ast.XaPrepare, ast.XaCommit, ast.XaRollback, ast.SetPassword, account_ast.CreateUser,
+    account_ast.AlterUser, account_ast.DropUser, account_ast.RenameUser, account_ast.CreateRole, account_ast.DropRole,
+    account_ast.Grant, account_ast.Revoke, account_ast.RevokeAll, account_ast.GrantRole, account_ast.RevokeRole,
+)  # fmt: skip
+_ANSWER: Final = (ast.Show, ast.Describe, ast.Explain, ast.AdminTables)
+
+
+def must_be_allowed(statement: ast.Statement, place: Place) -> None:
+    """An error of the 13xx and 14xx where it is not."""
+    word = _NOWHERE.get(type(statement))
+    if word is not None:
+        raise error("SP_BADSTATEMENT", word)
+    if isinstance(statement, _MAKE_ROUTINES):
+        if isinstance(statement, ast.CreateProcedure):
+            raise error("SP_NO_RECURSIVE_CREATE", statement.kind)
+        raise error("SP_NO_DROP_SP", statement.kind)
+    if not place.is_within_statement:
+        return
+    if isinstance(statement, _DYNAMIC):
+        raise error("STMT_NOT_ALLOWED_IN_SF_OR_TRG", "Dynamic SQL")
+    if isinstance(statement, ast.Flush):
+        raise error("STMT_NOT_ALLOWED_IN_SF_OR_TRG", "FLUSH")
+    if isinstance(statement, _END_TRANSACTIONS) and not _is_own_table(statement) or _ends_all(statement):
+        raise error("COMMIT_NOT_ALLOWED_IN_SF_OR_TRG")
+    if isinstance(statement, _ANSWER) or _has_rows(statement):
+        raise error("SP_NO_RETSET", place.kind.lower())
+
+
+def _is_own_table(statement: ast.Statement) -> bool:
+    return isinstance(statement, (ast.CreateTable, ast.DropTable)) and statement.temporary
+
+
+def _ends_all(statement: ast.Statement) -> bool:
+    return isinstance(statement, ast.Rollback) and not statement.savepoint
+
+
+def _has_rows(statement: ast.Statement) -> bool:
+    if isinstance(statement, ast.QueryStatement):
+        return not (isinstance(statement.query, ast.Select) and statement.query.into_variables)
+    return isinstance(statement, (ast.Insert, ast.Delete)) and bool(statement.returning)

@@ -1,0 +1,273 @@
+"""What a body is compiled to: instructions, and beside them what each may have to do with.
+
+An instruction is its number in `Code.instructions`; a variable the number of its slot in the frame.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from fauna.errors import SqlError
+from fauna.sql import ast
+from fauna.sql.ast.routines import Condition, VariableType
+
+Target = int | str
+"""A slot, or a user variable's name."""
+
+
+class Expression:
+    """An expression, or a query, over slots: they are its markers, in the order of `slots`."""
+
+    __slots__ = ("node", "slots")
+
+    def __init__(self, node: ast.Expr, slots: tuple[int, ...]) -> None:
+        self.node = node
+        self.slots = slots
+
+
+class Handler:
+    """conditions   what it is for; names are replaced by what they stand for
+    entry        its first instruction
+    goes_on      CONTINUE; else it ends the block, at `block_end`
+    depth        how many handlers' bodies it stands in"""
+
+    __slots__ = ("block_end", "conditions", "depth", "entry", "goes_on")
+
+    def __init__(self, conditions: tuple[Condition, ...], goes_on: bool, depth: int) -> None:
+        self.conditions = conditions
+        self.goes_on = goes_on
+        self.depth = depth
+        self.entry = self.block_end = 0
+
+
+class Handlers:
+    """Those of a block, and of the blocks around it."""
+
+    __slots__ = ("around", "own")
+
+    def __init__(self, around: Handlers | None) -> None:
+        self.own: list[Handler] = []
+        self.around = around
+
+
+class Instruction:
+    """handlers    that hold where it stands
+    after_error  where a CONTINUE handler goes on; 0: at the next one"""
+
+    __slots__ = ("after_error", "handlers")
+
+    def __init__(self) -> None:
+        self.handlers: Handlers | None = None
+        self.after_error = 0
+
+
+class Jump(Instruction):
+    __slots__ = ("to",)
+
+    def __init__(self, to: int = 0) -> None:
+        super().__init__()
+        self.to = to
+
+
+class JumpUnless(Instruction):
+    """Unless the condition is true."""
+
+    __slots__ = ("condition", "to")
+
+    def __init__(self, condition: Expression, to: int = 0) -> None:
+        super().__init__()
+        self.condition = condition
+        self.to = to
+
+
+class Declare(Instruction):
+    """A variable comes into being, each time that its block begins."""
+
+    __slots__ = ("default", "name", "slot", "type")
+
+    def __init__(self, slot: int, name: str, type_: VariableType | int, default: Expression | None) -> None:
+        """type_: a slot stands for the type of that variable."""
+        super().__init__()
+        self.slot = slot
+        self.name = name
+        self.type = type_
+        self.default = default
+
+
+class DeclareRow(Instruction):
+    """The fields of a ROW TYPE OF a table, as far as the body names them."""
+
+    __slots__ = ("like", "row")
+
+    def __init__(self, row: Row, like: ast.TableName) -> None:
+        super().__init__()
+        self.row = row
+        self.like = like
+
+
+class Assign(Instruction):
+    """SET of a variable."""
+
+    __slots__ = ("name", "slot", "value")
+
+    def __init__(self, slot: int, name: str, value: Expression) -> None:
+        super().__init__()
+        self.slot = slot
+        self.name = name
+        self.value = value
+
+
+class Keep(Instruction):
+    """The value of an expression, with its own type: what CASE compares, what FOR counts to."""
+
+    __slots__ = ("slot", "value")
+
+    def __init__(self, slot: int, value: Expression) -> None:
+        super().__init__()
+        self.slot = slot
+        self.value = value
+
+
+class Run(Instruction):
+    """An SQL statement.  into: what its only row goes to; None: it has none, or the client gets the rows."""
+
+    __slots__ = ("into", "slots", "statement")
+
+    def __init__(self, statement: ast.Statement, slots: tuple[int, ...], into: tuple[Target, ...] | Row | None = None) -> None:
+        super().__init__()
+        self.statement = statement
+        self.slots = slots
+        self.into = into
+
+
+class CallRoutine(Instruction):
+    """CALL.  targets: of each argument, where an OUT parameter's value goes; None: it is no variable."""
+
+    __slots__ = ("arguments", "name", "targets")
+
+    def __init__(self, name: tuple[str, ...], arguments: tuple[Expression, ...], targets: tuple[Target | None, ...]) -> None:
+        super().__init__()
+        self.name = name
+        self.arguments = arguments
+        self.targets = targets
+
+
+class Return(Instruction):
+    __slots__ = ("value",)
+
+    def __init__(self, value: Expression) -> None:
+        super().__init__()
+        self.value = value
+
+
+class EndHandler(Instruction):
+    """A handler's body is over."""
+
+    __slots__ = ()
+
+
+class ClosedCursor(Instruction):
+    """A cursor comes into being, each time that its block begins."""
+
+    __slots__ = ("cursor",)
+
+    def __init__(self, cursor: int) -> None:
+        super().__init__()
+        self.cursor = cursor
+
+
+class Open(Instruction):
+    """arguments: (slot, name, type, value) of each parameter."""
+
+    __slots__ = ("arguments", "cursor", "query", "slots")
+
+    def __init__(
+        self, cursor: int, query: ast.QueryStatement, slots: tuple[int, ...],
+        arguments: tuple[tuple[int, str, ast.TypeName, Expression], ...],
+    ) -> None:  # fmt: skip
+        super().__init__()
+        self.cursor = cursor
+        self.query = query
+        self.slots = slots
+        self.arguments = arguments
+
+
+class Fetch(Instruction):
+    """The next row.  row: a variable with fields, in place of `into`.  to: where the last row leads; 0: to an error."""
+
+    __slots__ = ("cursor", "into", "row", "to")
+
+    def __init__(self, cursor: int, into: tuple[int, ...], row: Row | None = None) -> None:
+        super().__init__()
+        self.cursor = cursor
+        self.into = into
+        self.row = row
+        self.to = 0
+
+
+class Close(Instruction):
+    __slots__ = ("cursor",)
+
+    def __init__(self, cursor: int) -> None:
+        super().__init__()
+        self.cursor = cursor
+
+
+class Signal(Instruction):
+    """condition: None for RESIGNAL without one."""
+
+    __slots__ = ("again", "condition", "items")
+
+    def __init__(
+        self, condition: Condition | None, items: tuple[tuple[str, Expression], ...], again: bool
+    ) -> None:
+        super().__init__()
+        self.condition = condition
+        self.items = items
+        self.again = again
+
+
+class Diagnose(Instruction):
+    """GET DIAGNOSTICS."""
+
+    __slots__ = ("items", "number")
+
+    def __init__(self, number: Expression | None, items: tuple[tuple[Target, str], ...]) -> None:
+        super().__init__()
+        self.number = number
+        self.items = items
+
+
+class Fail(Instruction):
+    """An error of CONDITIONS."""
+
+    __slots__ = ("condition",)
+
+    def __init__(self, condition: str) -> None:
+        super().__init__()
+        self.condition = condition
+
+
+class Row:
+    """A variable with fields: a slot for each that the body names, by lower-case name.
+
+    fixed: no others are there.  refusal: the error of who sets one"""
+
+    __slots__ = ("fields", "fixed", "name", "refusal")
+
+    def __init__(self, name: str, *, fixed: bool = False, refusal: SqlError | None = None) -> None:
+        self.name = name
+        self.fields: dict[str, int] = {}
+        self.fixed = fixed
+        self.refusal = refusal
+
+
+@dataclass(slots=True)
+class Code:
+    """names: of the slots, as declared.  rows: the variables with fields that were given, by lower-case name."""
+
+    instructions: list[Instruction] = field(default_factory=list)
+    names: list[str] = field(default_factory=list)
+    cursors: int = 0
+    rows: dict[str, Row] = field(default_factory=dict)
+    returns: bool = False

@@ -1,0 +1,449 @@
+"""A body's syntax tree -> `Code`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from fauna.errors import error
+from fauna.sql import ast
+from fauna.sql.ast import routines as tree
+from fauna.sql.parse.trees import replaced
+from fauna.sql.routines import code as to
+from fauna.sql.routines.allowed import Place, must_be_allowed
+from fauna.sql.routines.code import Code, Expression, Handler, Handlers, Instruction, Row, Target
+from fauna.sql.routines.names import Label, Names
+
+INSTRUCTIONS_MAX: Final = 100_000
+
+
+def compile_body(
+    body: ast.Statement, place: Place, variables: Sequence[str] = (), rows: Mapping[str, Row] | None = None,
+    must_be_setting: Callable[[str], object] = lambda name: None,
+) -> Code:  # fmt: skip
+    """variables: those that are there from the beginning, in the first slots: a routine's parameters.
+    rows: others with fields, as NEW and OLD of a trigger; each gets a slot for every field that the body names.
+    must_be_setting: error 1193 for what is no system variable."""
+    code = Code()
+    names = Names(code)
+    for name in variables:
+        names.declare(name)
+    for row in (rows or {}).values():
+        names.declare_row(row)
+        code.rows[row.name.lower()] = row
+    _Compiler(code, place, must_be_setting).body(body, names.inner())
+    if place.returns and not code.returns:
+        raise error("SP_NORETURN", place.name)
+    return code
+
+
+class _Compiler:
+    """handlers: that hold for what is added.  depth: how many handlers' bodies it stands in."""
+
+    def __init__(self, code: Code, place: Place, must_be_setting: Callable[[str], object]) -> None:
+        self._code = code
+        self._must_be_setting = must_be_setting
+        self._place = place
+        self._handlers: Handlers | None = None
+        self._depth = 0
+
+    def body(self, body: ast.Statement, names: Names) -> None:
+        self.statement(body, names)
+
+    # ── instructions ──
+
+    @property
+    def _here(self) -> int:
+        return len(self._code.instructions)
+
+    def _add(self, instruction: Instruction) -> int:
+        if self._here >= INSTRUCTIONS_MAX:
+            raise error("STACK_OVERRUN_NEED_MORE", INSTRUCTIONS_MAX)
+        instruction.handlers = self._handlers
+        self._code.instructions.append(instruction)
+        return self._here - 1
+
+    def _land(self, *jumps: int) -> None:
+        """These jump to here."""
+        for each in jumps:
+            self._code.instructions[each].to = self._here  # type: ignore[attr-defined]
+
+    def _go_on_here(self, *instructions: int) -> None:
+        """Where a CONTINUE handler goes on after an error in one of these."""
+        for each in instructions:
+            self._code.instructions[each].after_error = self._here
+
+    # ── expressions ──
+
+    def _bound(self, node: Any, names: Names) -> tuple[Any, tuple[int, ...]]:
+        """The tree with markers in the place of variables, and their slots."""
+        slots: list[int] = []
+
+        def marked(part: object) -> object | None:
+            if isinstance(part, ast.Name):
+                slot = names.slot(part.parts)
+                if slot is None:
+                    return part
+                slots.append(slot)
+                return ast.Marker(len(slots) - 1)
+            if isinstance(part, ast.SelectItem) and part.alias is None and isinstance(part.expr, ast.Name):
+                name = part.expr
+                if len(name.parts) == 2 and names.slot(name.parts) is not None:  # a field's column has both names
+                    return ast.SelectItem(marked(name), None, ".".join(name.parts))  # type: ignore[arg-type]
+                return None
+            if isinstance(part, ast.Limit):
+                for value in (part.count, part.offset):
+                    if isinstance(value, ast.Name):
+                        names.must_find(value.parts[0])
+                return None
+            if isinstance(part, ast.Assignment):
+                return replace(part, value=replaced(part.value, marked))  # type: ignore[arg-type]
+            return part if isinstance(part, (ast.InsertedValue, ast.DefaultValue, ast.Match)) else None
+
+        return replaced(node, marked), tuple(slots)
+
+    def _expression(self, node: ast.Expr, names: Names) -> Expression:
+        return Expression(*self._bound(node, names))
+
+    def _target(self, name: str, names: Names) -> Target:
+        return names.must_find(name) if isinstance(name, tree.LocalName) else "@" + name
+
+    # ── statements ──
+
+    def statement(self, node: ast.Statement, names: Names) -> None:
+        compile_ = _STATEMENTS.get(type(node))
+        if compile_ is not None:
+            compile_(self, node, names)
+            return
+        must_be_allowed(node, self._place)
+        into: tuple[Target, ...] | Row | None = None
+        if isinstance(node, ast.QueryStatement) and isinstance(node.query, ast.Select) and node.query.into_variables:
+            into = self._targets(node.query.into_variables, names)
+            node = ast.QueryStatement(replace(node.query, into_variables=()))
+        bound, slots = self._bound(node, names)
+        self._add(to.Run(bound, slots, into))
+
+    def _targets(self, given: Sequence[str], names: Names) -> tuple[Target, ...] | Row:
+        """A variable with fields stands for all of them."""
+        if len(given) == 1 and isinstance(given[0], tree.LocalName):
+            found = names.find(given[0])
+            if isinstance(found, Row):
+                return found
+        return tuple([self._target(name, names) for name in given])
+
+    def _all(self, nodes: Sequence[ast.Statement], names: Names) -> None:
+        for node in nodes:
+            self.statement(node, names)
+
+    def _set(self, node: ast.SetStatement, names: Names) -> None:
+        """Each item by itself, as MariaDB does."""
+        for item in node.items:
+            if isinstance(item, ast.SetSystemVariable) and item.scope is None:
+                parts = tuple(item.name.split("."))
+                row = names.find(parts[0])
+                if isinstance(row, Row) and row.refusal is not None:
+                    raise row.refusal
+                slot = names.slot(parts)
+                if slot is not None and item.value is not None:
+                    self._add(to.Assign(slot, parts[-1], self._expression(item.value, names)))
+                    continue
+                if isinstance(row, Row) and isinstance(item.value, ast.RowExpr):
+                    self._set_row(row, item.value, names)
+                    continue
+                if len(parts) > 1 and slot is None:
+                    raise error("UNKNOWN_STRUCTURED_VARIABLE", parts[0])
+                self._must_be_setting(item.name)
+            bound, slots = self._bound(ast.SetStatement((item,)), names)
+            self._add(to.Run(bound, slots))
+
+    def _set_row(self, row: Row, value: ast.RowExpr, names: Names) -> None:
+        if len(row.fields) != len(value.items):
+            raise error("OPERAND_COLUMNS", len(row.fields))
+        kept = []
+        for (name, slot), each in zip(row.fields.items(), value.items, strict=True):
+            between = names.new_slot("")
+            self._add(to.Keep(between, self._expression(each, names)))
+            kept.append((slot, name, between))
+        for slot, name, between in kept:
+            self._add(to.Assign(slot, name, Expression(ast.Marker(0), (between,))))
+
+    def _call(self, node: ast.CallProcedure, names: Names) -> None:
+        must_be_allowed(node, self._place)
+        targets: list[Target | None] = []
+        for argument in node.args:
+            if isinstance(argument, ast.UserVariable):
+                targets.append("@" + argument.name)
+            else:
+                targets.append(names.slot(argument.parts) if isinstance(argument, ast.Name) else None)
+        arguments = tuple([self._expression(argument, names) for argument in node.args])
+        self._add(to.CallRoutine(node.name, arguments, tuple(targets)))
+
+    def _return(self, node: tree.Return, names: Names) -> None:
+        if not self._place.returns:
+            raise error("SP_BADRETURN")
+        self._code.returns = True
+        self._add(to.Return(self._expression(node.value, names)))
+
+    # ── blocks ──
+
+    def _block(self, node: tree.Block, names: Names) -> None:
+        inner = names.inner()
+        label = names.begin_label(node.label, None)
+        around = self._handlers
+        phase = 0  # variables and conditions, cursors, handlers
+        ending: list[Handler] = []
+        for declaration in node.declarations:
+            if isinstance(declaration, tree.DeclareHandler):
+                phase = 2
+                ending.append(self._handler(declaration, inner, around))
+            elif isinstance(declaration, tree.DeclareCursor):
+                if phase == 2:
+                    raise error("SP_CURSOR_AFTER_HANDLER")
+                phase = 1
+                self._cursor(declaration, inner)
+            elif phase:
+                raise error("SP_VARCOND_AFTER_CURSHNDLR")
+            elif isinstance(declaration, tree.DeclareCondition):
+                inner.declare_condition(declaration.name, declaration.condition)
+            else:
+                self._variables(declaration, inner)
+        self._all(node.statements, inner)
+        self._handlers = around
+        for handler in ending:
+            handler.block_end = self._here
+        self._leave_to_here(names.end_label())
+        del label
+
+    def _leave_to_here(self, label: Label) -> None:
+        self._land(*label.leaving)
+
+    def _variables(self, node: tree.DeclareVariables, names: Names) -> None:
+        default = self._expression(node.default, names) if node.default is not None else None
+        if isinstance(node.type, tree.RowType):
+            for name in node.names:
+                self._row(name, node.type, default, names)
+            return
+        slots = []
+        for name in node.names:
+            slots.append(names.declare(name))
+        first: int | None = None
+        for name, slot in zip(node.names, slots, strict=True):
+            given = default if first is None or default is None else Expression(ast.Marker(0), (first,))
+            self._add(to.Declare(slot, name, self._type(node.type, names), given))
+            first = slot if first is None else first
+
+    def _type(self, type_: Any, names: Names) -> Any:
+        """TYPE OF a variable is known by its slot."""
+        if isinstance(type_, tree.TypeOf) and len(type_.name) == 1:
+            slot = names.slot(type_.name)
+            if slot is None:
+                raise error("SP_UNDECLARED_VAR", type_.name[0])
+            return slot
+        return type_
+
+    def _row(self, name: str, type_: tree.RowType, default: Expression | None, names: Names) -> None:
+        row = Row(name, fixed=not type_.like)
+        for field, field_type in type_.fields:
+            if field.lower() in row.fields:
+                raise error("DUP_FIELDNAME", field)
+            slot = row.fields[field.lower()] = names.new_slot(field)
+            self._add(to.Declare(slot, field, field_type, None))
+        is_cursor = type_.like is not None and type_.like.schema is None and names.has_cursor(type_.like.name)
+        names.declare_row(row)
+        if type_.like is not None and not is_cursor:
+            self._add(to.DeclareRow(row, type_.like))
+        if default is not None:
+            if not isinstance(default.node, ast.RowExpr) or len(default.node.items) != len(row.fields):
+                raise error("OPERAND_COLUMNS", len(row.fields))
+            for (field, slot), item in zip(row.fields.items(), default.node.items, strict=True):
+                self._add(to.Assign(slot, field, Expression(item, default.slots)))
+
+    def _cursor(self, node: tree.DeclareCursor, names: Names) -> None:
+        if isinstance(node.query, ast.Select) and node.query.into_variables:
+            raise error("SP_BAD_CURSOR_SELECT")
+        self._add(to.ClosedCursor(names.declare_cursor(node).number))
+
+    def _handler(self, node: tree.DeclareHandler, names: Names, around: Handlers | None) -> Handler:
+        """Its body stands where it is declared, and is jumped over.  Of its own block no handler holds in it."""
+        handler = Handler(tuple([names.condition(each) for each in node.conditions]), node.goes_on, self._depth)
+        over = self._add(to.Jump())
+        own = self._handlers if self._handlers is not around else None
+        self._handlers = around
+        self._depth += 1
+        handler.entry = self._here
+        self.statement(node.body, names.inner(in_handler=True))
+        self._add(to.EndHandler())
+        self._depth -= 1
+        self._handlers = own or Handlers(around)
+        self._handlers.own.append(handler)
+        self._land(over)
+        return handler
+
+    # ── control ──
+
+    def _if(self, node: tree.If, names: Names) -> None:
+        ends: list[int] = []
+        tests: list[int] = []
+        for condition, statements in node.branches:
+            tests.append(self._add(to.JumpUnless(self._expression(condition, names))))
+            self._all(statements, names)
+            ends.append(self._add(to.Jump()))
+            self._land(tests[-1])
+        self._all(node.otherwise, names)
+        self._land(*ends)
+        self._go_on_here(*tests)
+
+    def _case(self, node: tree.CaseStatement, names: Names) -> None:
+        ends: list[int] = []
+        tests: list[int] = []
+        slot = -1
+        if node.operand is not None:
+            slot = names.new_slot("")
+            tests.append(self._add(to.Keep(slot, self._expression(node.operand, names))))
+        for value, statements in node.branches:
+            test = self._expression(value, names)
+            if slot >= 0:
+                test = Expression(ast.Binary("=", ast.Marker(len(test.slots)), test.node), (*test.slots, slot))
+            tests.append(self._add(to.JumpUnless(test)))
+            self._all(statements, names)
+            ends.append(self._add(to.Jump()))
+            self._land(tests[-1])
+        if node.otherwise is None:
+            tests.append(self._add(to.Fail("SP_CASE_NOT_FOUND")))
+        else:
+            self._all(node.otherwise, names)
+        self._land(*ends)
+        self._go_on_here(*tests)
+
+    def _loop(self, node: tree.Loop, names: Names) -> None:
+        start = self._here
+        label = names.begin_label(node.label, start)
+        tests: list[int] = []
+        if node.while_ is not None:
+            tests.append(self._add(to.JumpUnless(self._expression(node.while_, names))))
+        self._all(node.statements, names)
+        if node.until is not None:
+            tests.append(self._add(to.JumpUnless(self._expression(node.until, names), start)))
+        else:
+            self._add(to.Jump(start))
+            self._land(*tests)
+        self._go_on_here(*tests)
+        self._leave_to_here(names.end_label())
+        del label
+
+    def _for_range(self, node: tree.ForRange, names: Names) -> None:
+        """The variable is an integer of its own; both bounds are computed once."""
+        inner = names.inner()
+        low, high = self._expression(node.low, names), self._expression(node.high, names)
+        last = inner.new_slot("")
+        slot = inner.declare(node.variable)
+        integer = ast.TypeName("BIGINT")
+        self._add(to.Declare(slot, node.variable, integer, high if node.reverse else low))
+        self._add(to.Declare(last, "[upper_bound]", integer, low if node.reverse else high))
+        over = self._add(to.Jump())
+        next_round = self._here
+        label = names.begin_label(node.label, next_round)
+        step = ast.Binary("-" if node.reverse else "+", ast.Marker(0), ast.Literal(ast.LiteralKind.INTEGER, 1))
+        self._add(to.Assign(slot, node.variable, Expression(step, (slot,))))
+        self._land(over)
+        test = self._add(
+            to.JumpUnless(Expression(ast.Binary(">=" if node.reverse else "<=", ast.Marker(0), ast.Marker(1)), (slot, last)))
+        )
+        self._all(node.statements, inner)
+        self._add(to.Jump(next_round))
+        self._land(test)
+        self._leave_to_here(names.end_label())
+        del label
+
+    def _for_rows(self, node: tree.ForRows, names: Names) -> None:
+        """The variable has a field for each column."""
+        inner = names.inner()
+        if node.query is not None:
+            number = inner.new_cursor()
+            query, slots = self._bound(ast.QueryStatement(node.query), names)
+            self._add(to.Open(number, query, slots, ()))
+        else:
+            number = names.cursor(node.cursor).number
+            self._open(tree.OpenCursor(node.cursor, node.arguments), names)
+        row = Row(node.variable, fixed=False)
+        inner.declare_row(row)
+        start = self._here
+        label = names.begin_label(node.label, start)
+        fetch = self._add(to.Fetch(number, (), row))
+        self._all(node.statements, inner)
+        self._add(to.Jump(start))
+        self._land(fetch)
+        self._leave_to_here(names.end_label())
+        self._add(to.Close(number))
+        del label
+
+    def _leave(self, node: tree.Leave, names: Names) -> None:
+        names.label(node.label, "LEAVE").leaving.append(self._add(to.Jump()))
+
+    def _iterate(self, node: tree.Iterate, names: Names) -> None:
+        next_round = names.label(node.label, "ITERATE").next_round
+        assert next_round is not None
+        self._add(to.Jump(next_round))
+
+    # ── cursors ──
+
+    def _open(self, node: tree.OpenCursor, names: Names) -> None:
+        cursor = names.cursor(node.name)
+        declared = cursor.declared
+        if len(declared.parameters) != len(node.arguments):
+            raise error("WRONG_PARAMCOUNT_TO_CURSOR", node.name)
+        seen = cursor.seen.inner()
+        arguments = tuple(
+            [
+                (seen.declare(name), name, type_, self._expression(value, names))
+                for (name, type_), value in zip(declared.parameters, node.arguments, strict=True)
+            ]
+        )
+        query, slots = self._bound(ast.QueryStatement(declared.query), seen)
+        self._add(to.Open(cursor.number, query, slots, arguments))
+
+    def _fetch(self, node: tree.FetchCursor, names: Names) -> None:
+        number = names.cursor(node.name).number
+        first = names.find(node.into[0])
+        if len(node.into) == 1 and isinstance(first, Row):
+            self._add(to.Fetch(number, (), first))
+            return
+        self._add(to.Fetch(number, tuple([names.must_find(name) for name in node.into])))
+
+    def _close(self, node: tree.CloseCursor, names: Names) -> None:
+        self._add(to.Close(names.cursor(node.name).number))
+
+    # ── conditions ──
+
+    def _signal(self, node: tree.SignalCondition, names: Names) -> None:
+        condition = names.condition(node.condition) if node.condition is not None else None
+        if condition is not None and condition.kind != "SQLSTATE":
+            raise error("SIGNAL_BAD_CONDITION_TYPE")
+        items = tuple([(name, self._expression(value, names)) for name, value in node.items])
+        self._add(to.Signal(condition, items, node.again))
+
+    def _diagnose(self, node: tree.GetDiagnostics, names: Names) -> None:
+        number = self._expression(node.number, names) if node.number is not None else None
+        items = [(name if name.startswith("@") else names.must_find(name), what) for name, what in node.items]
+        self._add(to.Diagnose(number, tuple(items)))
+
+
+_STATEMENTS: Final[dict[type[ast.Statement], Callable[[_Compiler, Any, Names], None]]] = {
+    tree.Block: _Compiler._block,
+    tree.If: _Compiler._if,
+    tree.CaseStatement: _Compiler._case,
+    tree.Loop: _Compiler._loop,
+    tree.ForRange: _Compiler._for_range,
+    tree.ForRows: _Compiler._for_rows,
+    tree.Leave: _Compiler._leave,
+    tree.Iterate: _Compiler._iterate,
+    tree.Return: _Compiler._return,
+    tree.OpenCursor: _Compiler._open,
+    tree.FetchCursor: _Compiler._fetch,
+    tree.CloseCursor: _Compiler._close,
+    tree.SignalCondition: _Compiler._signal,
+    tree.GetDiagnostics: _Compiler._diagnose,
+    ast.SetStatement: _Compiler._set,
+    ast.CallProcedure: _Compiler._call,
+}

@@ -1,0 +1,101 @@
+"""SHOW STATUS counts what happens, in the session and on the server."""
+
+from __future__ import annotations
+
+import socket
+from typing import Any
+
+import pymysql
+import pytest
+
+from tests.servers import Server
+
+# What phpMyAdmin, DBeaver, MySQL Workbench, Zabbix, Datadog and the exporter for Prometheus draw their first page from.
+READ_BY_TOOLS = {
+    "Aborted_clients", "Aborted_connects", "Bytes_received", "Bytes_sent", "Com_begin", "Com_commit", "Com_delete", "Com_insert",
+    "Com_replace", "Com_rollback", "Com_select", "Com_update", "Connections", "Handler_delete", "Handler_update", "Handler_write", "Max_used_connections", "Prepared_stmt_count", "Queries",
+    "Questions", "Slow_queries", "Threads_cached", "Threads_connected", "Threads_created", "Threads_running", "Uptime",
+}  # fmt: skip
+
+
+def status(cursor: Any, scope: str = "SESSION") -> dict[str, str]:
+    cursor.execute(f"SHOW {scope} STATUS")
+    return dict(cursor.fetchall())
+
+
+def gained(before: dict[str, str], after: dict[str, str], *names: str) -> list[int]:
+    return [int(after[name]) - int(before[name]) for name in names]
+
+
+@pytest.fixture
+def cursor(server: Server) -> Any:
+    with server.database("counted"), server.connect(database="counted") as connection, connection.cursor() as cursor:
+        cursor.execute("CREATE TABLE t (id INT PRIMARY KEY, v INT)")
+        yield cursor
+
+
+def test_what_tools_read_is_there(cursor: Any) -> None:
+    assert set(status(cursor, "GLOBAL")) >= READ_BY_TOOLS
+    cursor.execute("SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'UPTIME'")
+    assert int(cursor.fetchone()[0]) >= 0
+
+
+def test_statements_and_rows(cursor: Any) -> None:
+    before = status(cursor)
+    cursor.execute("INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)")
+    cursor.execute("INSERT INTO t VALUES (4, 4)")
+    cursor.execute("REPLACE INTO t VALUES (4, 5)")
+    cursor.execute("SELECT * FROM t")
+    cursor.execute("SELECT COUNT(*) FROM t")
+    cursor.execute("BEGIN")
+    cursor.execute("UPDATE t SET v = 9 WHERE id < 3")
+    cursor.execute("DELETE FROM t WHERE id = 3")
+    cursor.execute("COMMIT")
+    cursor.execute("BEGIN")
+    cursor.execute("ROLLBACK")
+    after = status(cursor)
+    commands = ("Com_insert", "Com_replace", "Com_select", "Com_update", "Com_delete", "Com_begin", "Com_commit", "Com_rollback")
+    assert gained(before, after, *commands) == [2, 1, 2, 1, 1, 2, 1, 1]
+    assert gained(before, after, "Handler_update") == [3]
+
+
+def test_rows_of_all_sessions(server: Server, cursor: Any) -> None:
+    """Also of one that is over."""
+    before = status(cursor, "GLOBAL")
+    with server.connect(database="counted", autocommit=True) as other, other.cursor() as writing:
+        writing.execute("INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)")
+        writing.execute("UPDATE t SET v = v + 1")
+        writing.execute("DELETE FROM t WHERE id > 1")
+    after = status(cursor, "GLOBAL")
+    rows = ("Handler_write", "Handler_update", "Handler_delete")
+    assert gained(before, after, *rows) == [3, 3, 2]
+
+
+def test_slow_queries(cursor: Any) -> None:
+    before = status(cursor)
+    cursor.execute("SET long_query_time = 0.05")
+    cursor.execute("SELECT SLEEP(0.1)")
+    cursor.execute("SELECT 1")
+    assert gained(before, status(cursor), "Slow_queries") == [1]
+
+
+def test_clients_that_went_without_a_word(server: Server, cursor: Any) -> None:
+    before = status(cursor, "GLOBAL")
+    connection = server.connect()
+    assert isinstance(connection, pymysql.Connection)
+    connection._sock.shutdown(socket.SHUT_RDWR)  # type: ignore[attr-defined]
+    connection._force_close()  # type: ignore[no-untyped-call]
+    server.connect().close()
+    for _ in range(100):
+        after = status(cursor, "GLOBAL")
+        if after["Aborted_clients"] != before["Aborted_clients"]:
+            break
+    assert gained(before, after, "Aborted_clients", "Connections") == [1, 2]
+
+
+def test_flush_status_begins_anew(cursor: Any) -> None:
+    cursor.execute("SELECT 1")
+    on_server = int(status(cursor, "GLOBAL")["Com_select"])
+    cursor.execute("FLUSH STATUS")
+    assert status(cursor)["Com_select"] == "0"
+    assert int(status(cursor, "GLOBAL")["Com_select"]) >= on_server

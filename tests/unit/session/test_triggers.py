@@ -1,0 +1,136 @@
+"""Triggers and events in a program that embeds the database: what they write is there exactly once, whatever the way in."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from fauna import database
+from fauna.client.database import Database
+from fauna.settings import Settings
+
+SHARDS = pytest.mark.parametrize("shards", [1, 3])
+
+
+def opened(path: Path, shards: int = 1) -> Database:
+    db = database.connect(path=path, settings=Settings(data=path, shards=shards))
+    db.execute("CREATE DATABASE IF NOT EXISTS d")
+    db.execute("USE d")
+    return db
+
+
+def until(condition: Callable[[], object]) -> None:
+    end = time.monotonic() + 30
+    while not condition():
+        assert time.monotonic() < end, "it does not happen"
+        time.sleep(0.02)
+
+
+@pytest.mark.parametrize(("shards", "explicit"), [(1, False), (1, True), (3, False)])
+def test_a_wait_does_nothing_twice(tmp_path: Path, shards: int, explicit: bool) -> None:
+    with opened(tmp_path / "data", shards) as here, database.connect(path=tmp_path / "data", database="d") as there:
+        here.execute("CREATE TABLE t (id INT PRIMARY KEY, v INT DEFAULT 0)")
+        here.execute("CREATE TABLE sums (k INT PRIMARY KEY, total INT)")
+        here.execute("CREATE TABLE log (n INT AUTO_INCREMENT PRIMARY KEY, id INT)")
+        here.execute("INSERT INTO sums VALUES (1, 0)")
+        for event in ("INSERT", "UPDATE"):
+            here.execute(
+                f"CREATE TRIGGER t_{event} AFTER {event} ON t FOR EACH ROW BEGIN INSERT INTO log (id) VALUES (NEW.id); "
+                "SET @n = IFNULL(@n, 0) + 1; UPDATE sums SET total = total + 1 WHERE k = 1; END"
+            )
+        done = 0
+        for sql, count in (
+            ("INSERT INTO t (id) VALUES (1), (2), (3)", 3),
+            ("UPDATE t SET v = v + 1 WHERE id < 3", 2),
+            ("INSERT INTO t (id) VALUES (1), (9) ON DUPLICATE KEY UPDATE v = v + 1", 2),
+        ):
+            here.execute("START TRANSACTION")
+            here.execute("UPDATE sums SET total = total + 1000 WHERE k = 1")
+            there.execute("SET @n = 0")
+            if explicit:
+                there.execute("START TRANSACTION")
+            writer = threading.Thread(target=there.execute, args=(sql,))
+            writer.start()
+            writer.join(0.3)
+            assert writer.is_alive()
+            here.execute("COMMIT")
+            writer.join()
+            there.execute("COMMIT")
+            done += count
+            assert there.query("SELECT @n")[0][0] == count
+            assert here.query("SELECT COUNT(*) FROM log")[0][0] == done
+            assert here.query("SELECT total % 1000 FROM sums")[0][0] == done
+
+
+@SHARDS
+def test_load_data_meets_them(tmp_path: Path, shards: int) -> None:
+    opened(tmp_path / "data", shards).close()
+    (tmp_path / "rows.csv").write_text("".join([f"{number},a{number}\n" for number in range(300)]))
+    with database.connect(path=tmp_path / "data", database="d", local_infile=True) as db:
+        db.execute("CREATE TABLE t (id INT PRIMARY KEY, v VARCHAR(9))")
+        db.execute("CREATE TABLE log (id INT)")
+        db.execute("CREATE TRIGGER t_bi BEFORE INSERT ON t FOR EACH ROW SET NEW.v = UPPER(NEW.v)")
+        db.execute("CREATE TRIGGER t_ai AFTER INSERT ON t FOR EACH ROW INSERT INTO log VALUES (NEW.id)")
+        load = f"LOAD DATA LOCAL INFILE '{tmp_path / 'rows.csv'}' {{}} INTO TABLE t FIELDS TERMINATED BY ','"
+        db.execute(load.format(""))
+        assert db.query("SELECT COUNT(DISTINCT id), COUNT(*) FROM log")[0] == (300, 300)
+        db.execute(load.format("REPLACE"))
+        assert db.query("SELECT COUNT(DISTINCT id), COUNT(*) FROM log")[0] == (300, 600)
+        assert db.query("SELECT v FROM t WHERE id = 7")[0][0] == "A7"
+
+
+@SHARDS
+def test_every_way_to_write_meets_them(tmp_path: Path, shards: int) -> None:
+    with opened(tmp_path / "data", shards) as db:
+        db.execute("CREATE TABLE t (id INT PRIMARY KEY, v INT)")
+        db.execute("CREATE TABLE log (n INT AUTO_INCREMENT PRIMARY KEY, id INT)")
+
+        def write(first: int) -> None:
+            for number in range(first, first + 3):
+                db.execute("INSERT INTO t VALUES (%s, %s)", (number, 1))
+            with db.transaction() as tx:
+                for number in range(first + 3, first + 6):
+                    tx.execute("INSERT INTO t VALUES (%s, %s)", (number, 1))
+            db.execute("INSERT INTO t VALUES " + ", ".join([f"({number}, 1)" for number in range(first + 6, first + 600)]))
+
+        write(0)
+        before = db.query("SELECT NOW(6)")[0][0]
+        db.execute("CREATE TRIGGER t_ai AFTER INSERT ON t FOR EACH ROW INSERT INTO log (id) VALUES (NEW.id)")
+        write(1000)
+        assert db.query("SELECT COUNT(*), COUNT(DISTINCT id), MIN(id), MAX(id) FROM log")[0] == (600, 600, 1000, 1599)
+        with pytest.raises(database.Error), db.transaction() as tx:
+            tx.execute("INSERT INTO t VALUES (5000, 1)")
+            tx.execute("INSERT INTO t VALUES (5001, 1), (5000, 1)")
+        assert db.query("SELECT COUNT(*) FROM log")[0][0] == 600
+        db.execute(f"FLASHBACK TABLE t TO TIMESTAMP '{before}'")  # a table goes back without a word to its triggers
+        assert db.query("SELECT COUNT(*) FROM t")[0][0] == 600 and db.query("SELECT COUNT(*) FROM log")[0][0] == 600
+    with opened(tmp_path / "data", shards) as db:
+        db.execute("INSERT INTO t VALUES (7000, 1)")
+        assert db.query("SELECT MAX(id) FROM log")[0][0] == 7000
+        assert db.verify()
+
+
+def test_events(tmp_path: Path) -> None:
+    with opened(tmp_path / "data") as db:
+        db.execute("CREATE TABLE t (a INT, who VARCHAR(50))")
+        db.execute("CREATE EVENT once ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO INSERT INTO t VALUES (1, CURRENT_USER())")
+        db.execute(
+            "CREATE EVENT kept ON SCHEDULE AT NOW() + INTERVAL 1 SECOND ON COMPLETION PRESERVE DO INSERT INTO nosuch VALUES (1)"
+        )
+        db.execute("CREATE EVENT often ON SCHEDULE EVERY 1 SECOND DO BEGIN INSERT INTO t VALUES (2, ''); SELECT 1; END")
+        assert db.query("SELECT COUNT(*) FROM t")[0][0] == 0
+        db.execute("SET GLOBAL event_scheduler = ON")
+        until(lambda: db.query("SELECT COUNT(*) > 1 AND MIN(a) = 1 FROM t")[0][0])
+        until(lambda: [row[1] for row in db.query("SHOW EVENTS")] == ["kept", "often"])
+        until(lambda: db.query("SELECT status FROM information_schema.events WHERE event_name = 'kept'")[0][0] == "DISABLED")
+        assert db.query("SELECT last_executed IS NOT NULL FROM information_schema.events WHERE event_name = 'often'")[0][0]
+        assert db.query("SELECT who FROM t WHERE a = 1")[0][0] == "root@localhost"
+        db.execute("SET GLOBAL event_scheduler = OFF")
+    with opened(tmp_path / "data") as db:
+        assert [row[1] for row in db.query("SHOW EVENTS")] == ["kept", "often"]
+        db.execute("DROP DATABASE d")
+        assert db.query("SELECT COUNT(*) FROM information_schema.events")[0][0] == 0
