@@ -181,7 +181,8 @@ static PyObject *commit(RowWriter *self, Work *work, PyObject *const *given, PyO
   } else if (given[NAME] != Py_None) return NULL; /* that has a block all the same */
   PyObject *found = PyBytes_FromStringAndSize((char *)hash, leaves > 0 ? DIGEST_BYTES : 0);
   if (found != NULL && run_text(self, "COMMIT", nothing) != DONE) Py_CLEAR(found);
-  if (found != NULL && self->syncs != NULL) begin_to_write(self->syncs);
+  /* One that has a name is on disk by its record at the coordinator: nobody waits for this log. */
+  if (found != NULL && self->syncs != NULL && given[NAME] == Py_None) begin_to_write(self->syncs);
   return found;
 }
 
