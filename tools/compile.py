@@ -80,7 +80,7 @@ MODULES = [
 ]
 NATIVE = SOURCES / "fauna" / "native"
 NATIVE_MADE = NATIVE / "library.abi3.so"
-NATIVE_FLAGS = ["-std=c11", "-O2", "-g1", "-Wall", "-Wextra", "-fPIC", "-fvisibility=hidden"]
+NATIVE_FLAGS = ["-std=c11", "-O2", "-g1", "-Wall", "-Wextra", "-fPIC", "-fvisibility=hidden", "-fno-plt"]
 
 
 def compiled() -> list[Path]:
@@ -126,7 +126,7 @@ def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
         for written in Path(scratch).rglob("*.c"):
             written.write_text(mend(written.read_text()))
         for extension in extensions:
-            extension.extra_compile_args = [*extension.extra_compile_args, "-fvisibility=hidden"]  # direct calls between files
+            extension.extra_compile_args = [*extension.extra_compile_args, "-fvisibility=hidden", "-fno-plt"]  # direct calls
         command = ParallelBuild(Distribution({"name": "faunasql", "ext_modules": extensions, "package_dir": {"": "."}}))
         command.build_temp = scratch
         command.build_lib = target or scratch

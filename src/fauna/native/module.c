@@ -45,6 +45,8 @@ static int (*const parts[])(PyObject *) = {
     add_noting,
     add_queries,
     add_read_transactions,
+    add_relayed_rows,
+    add_senders,
     add_sorts,
     add_stores,
     add_stored_arguments,

@@ -31,6 +31,8 @@ int add_syncs(PyObject *module);
 int add_trees(PyObject *module);
 int add_values(PyObject *module);
 int add_read_transactions(PyObject *module);
+int add_relayed_rows(PyObject *module);
+int add_senders(PyObject *module);
 int add_sorts(PyObject *module);
 
 #endif

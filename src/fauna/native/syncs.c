@@ -4,12 +4,10 @@
    Who waits syncs the log himself when nobody is at it.  An event loop watches a bell instead, which is rung when a sync has ended. */
 #define _GNU_SOURCE /* sync_file_range */
 #include "syncs.h"
+#include "threads.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
-#include <semaphore.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -78,11 +76,10 @@ typedef struct {
   PyObject_HEAD
   int descriptor, made; /* made: the lock and what follows it are */
   pthread_mutex_t lock; /* never held while the log is synced or a bell is rung */
-  sem_t wanted; /* the thread has something to do.  A condition would cost it one more call of the system. */
   pthread_cond_t ended; /* a sync has */
-  pthread_t thread;
+  Thread thread;
   int forks; /* when it was made: a fork has no thread, and who held the lock may be missing too */
-  int running, idle, busy, waiting, closed;
+  int busy, waiting, closed;
   uint64_t named, asked; /* the latest commit that anybody has named; that the thread is to sync */
   _Atomic uint64_t synced;
   _Atomic int problem; /* errno of the sync that failed: nobody knows what is on disk after it, and nothing is synced any more */
@@ -97,14 +94,6 @@ static void count_fork(void) {
 
 static int is_over(Syncs *self, uint64_t number) {
   return atomic_load(&self->synced) >= number || atomic_load(&self->problem) != 0;
-}
-
-/* Give the lock back and wake the thread if it sleeps: in this order, or it would have to wait for the lock. */
-static void wake(Syncs *self) {
-  int idle = self->idle;
-  self->idle = 0; /* it is on its way: nobody need call it again */
-  pthread_mutex_unlock(&self->lock);
-  if (idle) sem_post(&self->wanted);
 }
 
 static void ring(const int *descriptors, int count) {
@@ -130,7 +119,7 @@ int is_syncs(PyObject *object) {
 
 void begin_to_write(PyObject *syncs) {
   Syncs *self = (Syncs *)syncs;
-  if (!self->running && !self->busy && !self->closed) sync_file_range(self->descriptor, 0, 0, SYNC_FILE_RANGE_WRITE);
+  if (!self->thread.running && !self->busy && !self->closed) sync_file_range(self->descriptor, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
 /* By the holder of the lock, which is free meanwhile, when nobody else is at it. */
@@ -149,7 +138,7 @@ static void sync_log(Syncs *self) {
   }
   int waiting = self->waiting, count = due(self, ringing);
   if (is_over(self, self->asked)) pthread_mutex_unlock(&self->lock);
-  else wake(self);
+  else thread_wake(&self->thread, &self->lock);
   if (waiting) pthread_cond_broadcast(&self->ended);
   ring(ringing, count);
   pthread_mutex_lock(&self->lock);
@@ -164,25 +153,16 @@ static void *run(void *given) {
       continue;
     }
     int ringing[BELLS_MAX], count = due(self, ringing); /* some are when a checkpoint has failed meanwhile */
-    self->idle = count == 0;
+    if (count == 0) {
+      thread_sleep(&self->thread, &self->lock);
+      continue;
+    }
     pthread_mutex_unlock(&self->lock);
-    if (count != 0) ring(ringing, count);
-    else while (sem_wait(&self->wanted) != 0) continue; /* a signal */
+    ring(ringing, count);
     pthread_mutex_lock(&self->lock);
   }
   pthread_mutex_unlock(&self->lock);
   return NULL;
-}
-
-/* With the lock. */
-static int has_thread(Syncs *self) {
-  if (self->running) return 1;
-  sigset_t all, before; /* signals are for Python's threads */
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  self->running = pthread_create(&self->thread, NULL, run, self) == 0;
-  pthread_sigmask(SIG_SETMASK, &before, NULL);
-  return self->running;
 }
 
 static struct timespec after(double seconds) {
@@ -219,17 +199,12 @@ static int wait_for(Syncs *self, uint64_t number, uint64_t latest, double second
 static void end(Syncs *self) {
   pthread_mutex_lock(&self->lock);
   self->closed = 1;
-  wake(self);
-  pthread_mutex_lock(&self->lock);
   while (self->busy) {
     self->waiting++;
     pthread_cond_wait(&self->ended, &self->lock);
     self->waiting--;
   }
-  int running = self->running;
-  self->running = 0;
-  pthread_mutex_unlock(&self->lock);
-  if (running) pthread_join(self->thread, NULL);
+  thread_end(&self->thread, &self->lock);
 }
 
 static int Syncs_init(PyObject *object, PyObject *arguments, PyObject *named) {
@@ -246,7 +221,7 @@ static int Syncs_init(PyObject *object, PyObject *arguments, PyObject *named) {
   }
   pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
   pthread_mutex_init(&self->lock, NULL); /* on Linux none of these fails */
-  sem_init(&self->wanted, 0, 0);
+  thread_init(&self->thread);
   pthread_cond_init(&self->ended, &clock);
   pthread_condattr_destroy(&clock);
   self->descriptor = descriptor;
@@ -260,7 +235,7 @@ static void Syncs_dealloc(PyObject *object) {
   PyTypeObject *type = Py_TYPE(object);
   if (self->made && self->forks == forks) {
     if (!self->closed) end(self); /* the thread needs nothing of Python's to end */
-    sem_destroy(&self->wanted);
+    thread_destroy(&self->thread);
     pthread_cond_destroy(&self->ended);
     pthread_mutex_destroy(&self->lock);
   }
@@ -337,7 +312,7 @@ static PyObject *Syncs_ask(PyObject *object, PyObject *const *given, Py_ssize_t 
   pthread_mutex_lock(&self->lock);
   int place = 0, asked = 0;
   while (place < BELLS_MAX && self->listeners[place].bell != NULL && (PyObject *)self->listeners[place].bell != given[2]) place++;
-  if (place < BELLS_MAX && !self->closed && !is_over(self, number) && has_thread(self)) {
+  if (place < BELLS_MAX && !self->closed && !is_over(self, number) && thread_runs(&self->thread, run, self)) {
     Listener *listener = &self->listeners[place];
     if (listener->bell == NULL) listener->bell = (Bell *)Py_NewRef(given[2]);
     if (listener->asked < number) listener->asked = number;
@@ -345,7 +320,7 @@ static PyObject *Syncs_ask(PyObject *object, PyObject *const *given, Py_ssize_t 
     if (self->asked < number) self->asked = number;
     asked = 1;
   }
-  if (asked && !self->busy) wake(self);
+  if (asked && !self->busy) thread_wake(&self->thread, &self->lock);
   else pthread_mutex_unlock(&self->lock); /* who is at it wakes the thread */
   return PyBool_FromLong(asked);
 }

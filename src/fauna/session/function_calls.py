@@ -21,7 +21,7 @@ def begin_calls(session: State, plan: Plan) -> None:
     if session.statement.inline:
         raise MustMove
     session.statement.calls, session.diagnostics.reusable = True, None
-    session.statement.used = {*session.statement.used, *[(need.database, need.table) for need in _of_tables(plan)]}
+    session.statement.used |= frozenset([(need.database, need.table) for need in _of_tables(plan)])
 
 
 def end_calls(session: State) -> None:

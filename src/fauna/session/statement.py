@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Final
 
 from fauna.answer import SqlType, Stored
 from fauna.execute.over_shards import Fetched
 
 Params = Sequence[tuple[SqlType, Stored]]
+
+_NO_TABLES: Final[frozenset[tuple[str, str]]] = frozenset()
 
 
 class Statement:
@@ -45,4 +48,4 @@ class Statement:
         self.past_states: list[tuple[int, int]] = []
         self.noted: list[Fetched] | None = None
         self.note: object | None = None
-        self.used: set[tuple[str, str]] = set()
+        self.used = _NO_TABLES

@@ -16,6 +16,7 @@ from typing import Any, Final, Protocol, cast
 from fauna.access.passwords import new_nonce
 from fauna.access.server_keys import Keys
 from fauna.errors import SqlError, error
+from fauna.serving.outlets import Outlets
 from fauna.serving.workers import Workers
 from fauna.session.charset import UTF8MB4
 from fauna.session.counters import Counters
@@ -45,6 +46,7 @@ class Server(Protocol):
     backend: Backend
     loop: asyncio.AbstractEventLoop
     workers: Workers
+    outlets: Outlets
     keys: Keys
     authenticator: Authenticator
     counters: Counters
@@ -87,7 +89,8 @@ class Connection(asyncio.Protocol):
         self.transport = cast(asyncio.Transport, transport)
         self.transport.set_write_buffer_limits(high=WRITE_BUFFER_HIGH)
         self.peer_host = host_of(self.transport)
-        self.layers = Layers(self.transport, self.close)
+        self._outlet = self.server.outlets.of(self.transport)
+        self.layers = Layers(self._outlet.write, self.close)
         self.write = self.layers.write
         self._unwrap = self.layers.unwrap
         self.incoming = Incoming(self.transport, self.server.loop, self.fail, self.broken)
@@ -119,7 +122,11 @@ class Connection(asyncio.Protocol):
         except Exception as problem:  # noqa: BLE001 (logged; the client is told 1105)
             self.broken(problem)
 
+    def eof_received(self) -> None:
+        self._outlet.release()  # the transport closes, once it has sent what it has
+
     def connection_lost(self, exc: Exception | None) -> None:
+        self._outlet.release()
         self.lost = True
         self.on_writable = None
         self.incoming.stop()
@@ -220,12 +227,14 @@ class Connection(asyncio.Protocol):
         if not self.closing:
             self.closing = self.incoming.stopped = True
             self.since = self.server.loop.time()
+            self._outlet.release()
             self.transport.close()
 
     def abort(self) -> None:
         """End the connection now."""
         self.incoming.straight = False
         self.closing = self.incoming.stopped = True
+        self._outlet.release()
         self.transport.abort()
 
     def finish_and_close(self) -> None:

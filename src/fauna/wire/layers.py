@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import ssl
 from collections.abc import Callable
 
@@ -18,11 +17,11 @@ class Layers:
     unwrap  makes the packets' bytes of what the socket received; None: they are the same
     """
 
-    def __init__(self, transport: asyncio.Transport, end: Callable[[], None]) -> None:
-        """end: called when the client has closed TLS."""
-        self.write: Callable[[bytes], None] = transport.write
+    def __init__(self, send: Callable[[bytes], None], end: Callable[[], None]) -> None:
+        """send: to the socket.  end: called when the client has closed TLS."""
+        self.write: Callable[[bytes], None] = send
         self.unwrap: Callable[[bytes], bytes] | None = None
-        self._transport = transport
+        self._send = send
         self._end = end
         self._tls: TlsLayer | None = None
         self._compression: Compression | None = None
@@ -73,7 +72,7 @@ class Layers:
         finally:
             pending = tls.pending()
             if pending:
-                self._transport.write(pending)
+                self._send(pending)
         if plain is None:
             self._end()
             return b""
@@ -81,4 +80,4 @@ class Layers:
 
     def _write_encrypted(self, data: bytes) -> None:
         assert self._tls is not None
-        self._transport.write(self._tls.encrypt(data))
+        self._send(self._tls.encrypt(data))

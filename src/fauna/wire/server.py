@@ -12,6 +12,7 @@ from typing import Any, Final
 from fauna.access.known_passwords import KnownPasswords
 from fauna.access.server_keys import Keys, load_keys
 from fauna.errors import SqlError, error
+from fauna.serving.outlets import Outlets
 from fauna.serving.ports import Port
 from fauna.serving.workers import Workers, submit
 from fauna.session.counters import Counters
@@ -55,6 +56,7 @@ class WireServer:
         self.port = settings.port
         self.loop: asyncio.AbstractEventLoop
         self.workers: Workers
+        self.outlets: Outlets
         self.keys: Keys
         self.authenticator: Authenticator
         self.clients_max = settings.max_connections
@@ -92,6 +94,7 @@ class WireServer:
             self.backend.account, self.keys.rsa_key, settings.default_authentication_plugin, known,
             getattr(self.backend, "login_delays", None),
         )  # fmt: skip
+        self.outlets = Outlets(self.loop)
         self._bound_clients()
         self._listening = port or Port(settings.host, settings.port)
         await self._listening.listen(self._accept, BACKLOG)
@@ -123,6 +126,7 @@ class WireServer:
         await self._until_empty(2.0)
         if self._sweep_timer is not None:
             self._sweep_timer.cancel()
+        self.outlets.close()
         for close in (self.workers.close, self._verifies.shutdown, self._infiles.shutdown):
             await self.loop.run_in_executor(None, close)
 

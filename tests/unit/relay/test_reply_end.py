@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import random
+from itertools import pairwise
+
 import pytest
 
+from fauna import native
 from fauna.wire.relay.reply_end import DONE, FILE_WANTED, FIRST, MORE, PREPARED, ROWS, ReplyEnd
 
 
@@ -80,3 +84,21 @@ def test_a_row_of_more_than_a_packet() -> None:
     end.begin(FIRST)
     assert end.feed(packets(b"\x01", COLUMN, long, b"\xfe\x00\x00\x02\x00", b"\x01a")) == MORE
     assert end.feed(packets(END)) == DONE
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_many_rows_are_followed_alike_with_c_and_without(seed: int) -> None:
+    dice = random.Random(seed)
+    deprecate_eof, fails = dice.random() < 0.5, dice.random() < 0.3
+    rows = [bytes([dice.choice([0, 1, 0xFB, 0xFC, 0xFD])]) + dice.randbytes(dice.choice([0, 3, 40, 700])) for _ in range(300)]
+    last = ERROR if fails else ok(3, head=b"\xfe") if deprecate_eof else eof(3)
+    reply = packets(b"\x01", COLUMN, *([] if deprecate_eof else [eof()]), *rows, last)
+    cuts = [0, *sorted(dice.sample(range(1, len(reply)), dice.choice([0, 3, 200]))), len(reply)]
+    for in_c in (False, True):
+        native.turn(in_c)
+        end = ReplyEnd(deprecate_eof)
+        native.turn(True)
+        end.begin(FIRST)
+        verdicts = [end.feed(reply[start:stop]) for start, stop in pairwise(cuts)]
+        assert verdicts == [MORE] * (len(cuts) - 2) + [DONE]
+        assert (end.error, end.status) == ((1146, 2) if fails else (0, 3))

@@ -5,12 +5,16 @@ https://mariadb.com/kb/en/result-set-packets/
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Final
+
+from fauna import native
 
 PACKET_BYTES_MAX: Final = 0xFFFFFF
 MORE_RESULTS_EXIST: Final = 8
 CURSOR_EXISTS: Final = 64
 _EOF_BYTES_MAX: Final = 8  # of the EOF packet without CLIENT_DEPRECATE_EOF: a row that begins with its byte is longer
+_ROWS_IN_C_BYTES_MIN: Final = 64  # fewer behind a row are the reply's end, or little more
 
 # What the next packet is.
 FIRST: Final = 0  # of a result: OK, an error, a file that is asked for, or the number of columns
@@ -51,6 +55,8 @@ class ReplyEnd:
         self._skip = 0  # bytes to come of a packet that needs no look
         self._continues = False  # the next packet goes on with the one before it
         self._kept = b""
+        library = native.compiled()
+        self._past_rows: Callable[[bytes, int], int] | None = library.past_rows if library is not None else None
 
     def begin(self, kind: int) -> None:
         """Another command has been sent."""
@@ -84,6 +90,8 @@ class ReplyEnd:
                 first = data[position + 4]
                 if step == ROWS and (first < 0xFE or (first == 0xFE and size > self._end_bytes_max)):
                     self._continues = size == PACKET_BYTES_MAX
+                    if self._past_rows is not None and not self._continues and after + _ROWS_IN_C_BYTES_MIN < end:
+                        after = self._past_rows(data, after)
                 elif step == COLUMNS:
                     self._count -= 1
                     if not self._count:

@@ -39,7 +39,7 @@ class EngineSettings:
     readers_max: int = 64
     reader_cache_kib: int = 2 * 1024
     spare_reader_cache_kib: int = 128
-    inline_cache_kib: int = 16 * 1024
+    inline_cache_kib: int = 32 * 1024
     writer_cache_kib: int = 32 * 1024
     sorting_cache_kib: tuple[int, int] = (2 * 1024, 3 * 1024)
     mmap_bytes: int = 0

@@ -1,0 +1,52 @@
+"""What an event loop writes to its sockets by: while it is busy with several, a thread in C sends for it (`native/sender.c`)."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from collections.abc import Callable
+from typing import Any, Protocol
+
+from fauna import native
+
+
+class Outlet(Protocol):
+    """Stands in the place of a transport, to which nobody else writes."""
+
+    @property
+    def write(self) -> Callable[[bytes], None]: ...
+
+    def release(self) -> None:
+        """Before the transport is closed, and at the latest in `connection_lost`: the socket is the transport's alone."""
+
+
+class _Direct:
+    def __init__(self, transport: asyncio.Transport) -> None:
+        self.write: Callable[[bytes], None] = transport.write
+
+    def release(self) -> None: ...
+
+
+class Outlets:
+    """Of one loop, and used in its thread alone."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        self._sender: Any = None
+        library = native.compiled()
+        if library is not None and len(os.sched_getaffinity(0)) > 1:
+            self._sender = library.Sender(loop.call_soon)
+            loop.add_reader(self._sender.fileno(), self._sender.rung)
+
+    def of(self, transport: asyncio.Transport) -> Outlet:
+        """For a transport whose bytes are those of its socket."""
+        socket = transport.get_extra_info("socket") if self._sender is not None else None
+        outlet: Outlet = self._sender.outlet(transport, socket.fileno()) if socket is not None else _Direct(transport)
+        return outlet
+
+    def close(self) -> None:
+        """The thread ends; outlets go on without it."""
+        if self._sender is not None:
+            self._loop.remove_reader(self._sender.fileno())
+            self._sender.close()
+            self._sender = None
