@@ -138,7 +138,7 @@ def test_what_a_full_socket_has_not_taken_follows_without_another_write(loop):
     run(story, loop)
 
 
-@pytest.mark.parametrize(("count", "is_sent_for_it"), [(1, False), (2, False), (8, True)])
+@pytest.mark.parametrize(("count", "is_sent_for_it"), [(1, False), (3, False), (8, True)])
 def test_the_loop_sends_for_few_clients_itself(count, is_sent_for_it):
     async def story(outlets):
         lines = [await line(outlets) for _ in range(count)]

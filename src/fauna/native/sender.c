@@ -10,6 +10,7 @@
 #include "threads.h"
 
 #include <errno.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -19,8 +20,9 @@
 enum {
   OUTLETS_MAX = 32,
   NOTED_BYTES_MAX = 32 * 1024, /* of one */
-  CROWD = 3,                   /* so many sockets in a row, each another, */
-  CROWD_GAP_US = 500           /* with no longer pause between two of them: for fewer the loop has time itself */
+  CROWD = 4,                   /* so many sockets in a row, each another, */
+  CROWD_GAP_US = 500,          /* with no longer pause between two of them: for fewer the loop has time itself */
+  LINGER_US = 50               /* the thread looks out for more before it sleeps: to wake it costs the loop half of a send */
 };
 
 typedef struct Outlet Outlet;
@@ -36,6 +38,7 @@ typedef struct {
   int closed, watched;          /* watched: the loop waits for `sent` */
   Outlet *outlets[OUTLETS_MAX]; /* those that have had bytes noted lately, the earliest first; referred to */
   int count;
+  _Atomic unsigned notes; /* how often bytes were noted */
   /* The loop's alone: */
   int has_turn, has_noted; /* since its last turn */
   const Outlet *latest[CROWD - 1];
@@ -87,13 +90,22 @@ static void send_noted(Sender *self, Outlet *outlet) {
   if (self->watched) pthread_cond_broadcast(&self->sent);
 }
 
+/* Whether bytes are noted soon.  The lock is free meanwhile, and so is the processor for whoever wants it. */
+static int more_comes(Sender *self) {
+  unsigned notes = self->notes;
+  pthread_mutex_unlock(&self->lock);
+  for (int64_t until = now_us() + LINGER_US; self->notes == notes && now_us() < until;) sched_yield();
+  pthread_mutex_lock(&self->lock);
+  return self->notes != notes;
+}
+
 static void *run(void *given) {
   Sender *self = given;
   pthread_mutex_lock(&self->lock);
   while (!self->closed) {
     Outlet *outlet = next_due(self);
     if (outlet != NULL) send_noted(self, outlet);
-    else thread_sleep(&self->thread, &self->lock);
+    else if (!more_comes(self) && !self->closed) thread_sleep(&self->thread, &self->lock);
   }
   pthread_mutex_unlock(&self->lock);
   return NULL;
@@ -216,6 +228,7 @@ static int note(Outlet *self, const char *bytes, size_t size) {
   buffer_put(noted, bytes, size);
   if (!self->is_listed) sender->outlets[sender->count++] = (Outlet *)Py_NewRef((PyObject *)self);
   self->is_listed = sender->has_noted = 1;
+  sender->notes++;
   thread_wake(&sender->thread, &sender->lock);
   return 1;
 }

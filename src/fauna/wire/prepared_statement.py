@@ -18,17 +18,18 @@ class KeptAnswer:
     client   the character set for which it reads arguments
     formats  by which it writes rows
     head     of the result, before the rows and the EOF that some clients want before them
-    end      after the rows, of the last result, and what it was for: mostly the next is the same
+    between  that EOF, and
+    end      what is after the rows, of the last result; and what they were for: mostly the next is the same
     """
 
-    __slots__ = ("client", "end", "end_for", "formats", "head", "read")
+    __slots__ = ("between", "client", "end", "end_for", "formats", "head", "read")
 
     def __init__(self, read: object, client: Charset, formats: Formats, head: bytes) -> None:
         self.read = read
         self.client = client
         self.formats = formats
         self.head = head
-        self.end = b""
+        self.between = self.end = b""
         self.end_for = (-1, -1, -1)
 
 

@@ -165,12 +165,12 @@ class PreparedStatements:
         if packets is None:
             return False
         status, warnings = self._session.status, packets.warnings
-        between = b"" if reply.deprecate_eof else replies.eof(packets.sequence - 1, status, warnings, False)
         wanted = packets.sequence + packets.count, status, warnings
         if kept.end_for != wanted:
+            kept.between = b"" if reply.deprecate_eof else replies.eof(packets.sequence - 1, status, warnings, False)
             kept.end = replies.eof(packets.sequence + packets.count, status, warnings, reply.deprecate_eof)
             kept.end_for = wanted
-        reply.connection.write(b"".join((kept.head, between, packets.data, kept.end)))
+        reply.connection.write(b"".join((kept.head, kept.between, packets.data, kept.end)))
         if not reply.incoming.idle:
             reply.end()
         return True

@@ -81,6 +81,11 @@ class Snapshot:
             self._siblings.open_snapshot()
         return self.reader or self.open()
 
+    def is_latest(self) -> bool:
+        """Whether nobody has committed since it was opened, or has begun to: what any connection has read by now is of it."""
+        recent_commits = self._shard.recent_commits
+        return not recent_commits.committing and recent_commits.position == self._position
+
     def close(self) -> None:
         self.mixed = None
         reader, self.reader = self.reader, None

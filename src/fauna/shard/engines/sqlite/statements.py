@@ -88,6 +88,9 @@ class SqliteStatements:
         if reader.in_c is None:
             return None
         branch.snapshot.remember(reads)
+        if branch.snapshot.is_latest():  # then all sessions read on one connection, whose pages are in memory
+            packets = self._shard.packets(sql, params, form, branch.terms.watch)
+            return packets if branch.snapshot.is_latest() else None
         reader.guard.start(branch.terms.watch, inline=True)
         return reader.in_c.packets(sql, params, form)
 
@@ -100,8 +103,13 @@ class SqliteStatements:
         reader = branch.snapshot.reader or branch.snapshot.open_all()
         if reader.in_c is None:
             return None
-        reader.guard.start(branch.terms.watch, inline=True)
-        packets = reader.in_c.answer(query, packet)
+        if branch.snapshot.is_latest():  # as in `packets`
+            packets = self._shard.answer(query, packet, branch.terms.watch)
+            if not branch.snapshot.is_latest():
+                return None
+        else:
+            reader.guard.start(branch.terms.watch, inline=True)
+            packets = reader.in_c.answer(query, packet)
         if packets is not None:  # else the packet may name other types, by which its arguments are to be read
             branch.snapshot.remember_later(query, packet)
         return packets
