@@ -2,11 +2,11 @@
 
    To hand a reply to the system, which delivers it and wakes who waits for it, takes as long as to answer a short query.  So while
    several sockets are written to in quick turns, their bytes are noted here, and a thread sends them while the loop goes on with the
-   next client.  The loop sends what is left as soon as it has nothing else to do: it never sleeps while somebody waits for bytes that
-   nobody is sending.
+   next client.  What the thread is late with the loop sends itself: it never sleeps while there are bytes that nobody is sending.
 
    A socket's bytes keep their order: its transport is written to only when nothing of it is here, and nothing is noted here while the
    transport has some.  What a socket does not take at once goes to its transport, which knows how to wait. */
+#define _GNU_SOURCE /* sched_getcpu, pthread_setaffinity_np */
 #include "threads.h"
 
 #include <errno.h>
@@ -22,6 +22,8 @@ enum {
   NOTED_BYTES_MAX = 32 * 1024, /* of one */
   CROWD = 4,                   /* so many sockets in a row, each another, */
   CROWD_GAP_US = 500,          /* with no longer pause between two of them: for fewer the loop has time itself */
+  CROWD_LASTS_US = 3000,
+  LATE_US = 200,
   LINGER_US = 50               /* the thread looks out for more before it sleeps: to wake it costs the loop half of a send */
 };
 
@@ -40,9 +42,10 @@ typedef struct {
   int count;
   _Atomic unsigned notes; /* how often bytes were noted */
   /* The loop's alone: */
-  int has_turn, has_noted; /* since its last turn */
+  int has_turn;
+  int processor; /* on which it was seen last, and the thread is not; -1: not seen */
   const Outlet *latest[CROWD - 1];
-  int64_t latest_us;
+  int64_t latest_us, crowded_us;
 } Sender;
 
 struct Outlet {
@@ -51,6 +54,7 @@ struct Outlet {
   PyObject *write, *buffered; /* the transport's `write` and `get_write_buffer_size` */
   int descriptor;             /* -1: all goes to the transport */
   Buffer noted;
+  int64_t noted_us; /* the first of them */
   _Atomic int is_sending;
   int is_full;
   int is_listed, may_buffer; /* the loop's alone: among `outlets`; its transport may have bytes */
@@ -170,17 +174,16 @@ static int ask_for_turn(Sender *self) {
   return self->has_turn ? 0 : -1;
 }
 
-/* Between two looks of the loop at its sockets.  When the last one has led to no reply, it has time to send one. */
+/* Between two looks of the loop at its sockets. */
 static PyObject *Sender_turn(PyObject *object, PyObject *nothing) {
   (void)nothing;
   Sender *self = (Sender *)object;
   pthread_mutex_lock(&self->lock);
-  Outlet *outlet = self->has_noted ? NULL : next_due(self);
-  if (outlet != NULL) send_noted(self, outlet);
-  int is_due = next_due(self) != NULL;
+  Outlet *due = next_due(self);
+  for (int64_t now = now_us(); due != NULL && now - due->noted_us > LATE_US; due = next_due(self)) send_noted(self, due);
   pthread_mutex_unlock(&self->lock);
-  self->has_turn = self->has_noted = 0;
-  return (is_due && ask_for_turn(self) < 0) || tidy(self) < 0 ? NULL : Py_NewRef(Py_None);
+  self->has_turn = 0;
+  return (due != NULL && ask_for_turn(self) < 0) || tidy(self) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
 static PyObject *Sender_rung(PyObject *object, PyObject *nothing) {
@@ -192,7 +195,7 @@ static PyObject *Sender_rung(PyObject *object, PyObject *nothing) {
 
 /* --- Outlet -------------------------------------------------------------------------------------------------------- */
 
-/* The outlet is written to: whether others have been just before. */
+/* The outlet is written to: whether many have been in turns, just now. */
 static int is_crowded(Sender *self, const Outlet *outlet) {
   int64_t now = now_us();
   if (now - self->latest_us > CROWD_GAP_US) memset(self->latest, 0, sizeof self->latest);
@@ -201,7 +204,20 @@ static int is_crowded(Sender *self, const Outlet *outlet) {
   memmove(self->latest + 1, self->latest, sizeof self->latest - sizeof *self->latest);
   self->latest[0] = outlet;
   self->latest_us = now;
-  return crowded;
+  if (crowded) self->crowded_us = now;
+  return now - self->crowded_us < CROWD_LASTS_US;
+}
+
+/* The thread may run wherever the loop may, but where the loop is.  Linux tends to put a thread on the processor of who wakes it:
+   this one, and the clients that it wakes in turn, would take their time from the loop while another processor is idle. */
+static void keep_apart(Sender *self) {
+  int processor = sched_getcpu();
+  cpu_set_t others;
+  if (processor < 0 || processor == self->processor) return;
+  self->processor = processor;
+  if (processor >= CPU_SETSIZE || sched_getaffinity(0, sizeof others, &others) != 0) return;
+  CPU_CLR(processor, &others);
+  pthread_setaffinity_np(self->thread.id, sizeof others, &others); /* refused when none is left: it stays as it is */
 }
 
 static int transport_is_empty(Outlet *self) {
@@ -225,11 +241,13 @@ static int note(Outlet *self, const char *bytes, size_t size) {
     pthread_mutex_unlock(&sender->lock);
     return 0;
   }
+  if (noted->size == 0) self->noted_us = sender->latest_us;
   buffer_put(noted, bytes, size);
   if (!self->is_listed) sender->outlets[sender->count++] = (Outlet *)Py_NewRef((PyObject *)self);
-  self->is_listed = sender->has_noted = 1;
+  self->is_listed = 1;
   sender->notes++;
   thread_wake(&sender->thread, &sender->lock);
+  keep_apart(sender);
   return 1;
 }
 
@@ -300,6 +318,7 @@ static PyObject *Sender_new(PyTypeObject *type, PyObject *arguments, PyObject *n
     return NULL;
   }
   self->bell = bell;
+  self->processor = -1;
   self->process = getpid();
   self->call_soon = Py_NewRef(call_soon);
   pthread_mutex_init(&self->lock, NULL); /* on Linux neither fails */
