@@ -23,7 +23,8 @@ enum {
   CROWD = 4,                   /* so many sockets in a row, each another, */
   CROWD_GAP_US = 500,          /* with no longer pause between two of them: for fewer the loop has time itself */
   CROWD_LASTS_US = 3000,
-  LATE_US = 200,
+  LATE_US = 200,               /* bytes that the thread has not taken by then, the loop sends */
+  IDLE_TURN_US = 8,            /* a shorter turn of the loop has found nothing to do: it may as well send */
   LINGER_US = 50               /* the thread looks out for more before it sleeps: to wake it costs the loop half of a send */
 };
 
@@ -45,7 +46,7 @@ typedef struct {
   int has_turn;
   int processor; /* on which it was seen last, and the thread is not; -1: not seen */
   const Outlet *latest[CROWD - 1];
-  int64_t latest_us, crowded_us;
+  int64_t latest_us, crowded_us, turn_us;
 } Sender;
 
 struct Outlet {
@@ -180,9 +181,12 @@ static PyObject *Sender_turn(PyObject *object, PyObject *nothing) {
   Sender *self = (Sender *)object;
   pthread_mutex_lock(&self->lock);
   Outlet *due = next_due(self);
-  for (int64_t now = now_us(); due != NULL && now - due->noted_us > LATE_US; due = next_due(self)) send_noted(self, due);
+  int64_t now = now_us();
+  int is_idle = now - self->turn_us < IDLE_TURN_US && self->latest_us < self->turn_us;
+  for (; due != NULL && (is_idle || now - due->noted_us > LATE_US); due = next_due(self), is_idle = 0) send_noted(self, due);
   pthread_mutex_unlock(&self->lock);
   self->has_turn = 0;
+  self->turn_us = now_us();
   return (due != NULL && ask_for_turn(self) < 0) || tidy(self) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
