@@ -50,7 +50,7 @@ MODULES = [
     execute/run execute/inserting execute/triggered_inserting execute/row_numbering execute/writing
     execute/point_writes execute/short_sort
     execute/executor execute/over_shards execute/auto_increment
-    access/column_secrets session/variables session/temporary_tables session/state session/reading
+    access/column_secrets session/variables session/temporary_tables session/state session/reading session/locking_reads
     session/run_plans session/next_transaction session/transactions session/session session/xa
     session/statement session/diagnostics session/plan_scope session/binding session/lifted_plans session/supplies
     session/embedded_shards session/security_context session/prepared_statement session/prepared_statements session/packet_read

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from itertools import islice
 from typing import Final
 
 from fauna.answer import MustMove, Row, Stored
@@ -20,6 +21,7 @@ from fauna.plan.parameters import ShardStatement
 from fauna.plan.placement import RowPlace
 from fauna.plan.steps import WriteOnShards
 from fauna.plan.writing import (
+    ChangePlan,
     DeletePlan,
     RowwiseDeletePlan,
     RowwisePlan,
@@ -33,9 +35,10 @@ from fauna.shard.engine_errors import (
     UniqueViolation,
 )
 from fauna.shard.row_statements import ReadOther, ReadRow
-from fauna.shard.shard import MatchCheck, Statements
+from fauna.shard.shard import LATEST, MatchCheck, Statements
 
 BATCH_ROWS: Final = 256
+_LOCKED_AHEAD_MAX: Final = 1_000
 _ROW: Final = "fauna_row"
 _FIRST: Final = (SINGLE_SHARD,)
 
@@ -84,10 +87,13 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
 
 def _lock_missing(run: Run, plan: UpdatePlan | DeletePlan, args: Args, writer: Statements) -> None:
     """Nothing was found.  A row that is named by its rowid is locked all the same: nobody else is to insert it meanwhile."""
-    table = plan.table.physical
-    named = [a.low for a in plan.reads(args, run.supply) if a.table == table and a.low is not None and a.low == a.high]
+    named = _named_rows(run, plan, plan.table.physical, args)
     if named:
-        writer.claim([(table, rowid) for rowid in named])
+        writer.claim(named)
+
+
+def _named_rows(run: Run, plan: ChangePlan, table: str, args: Args) -> list[tuple[str, Stored]]:
+    return [(table, a.low) for a in plan.reads(args, run.supply) if a.table == table and a.low is not None and a.low == a.high]
 
 
 def _duplicate(run: Run, writer: Statements, plan: UpdatePlan, args: Args, problem: UniqueViolation) -> SqlError:
@@ -153,11 +159,31 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
 
 def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowsKept:
     """What a rowwise plan has found, all of it; with what it stores in HASHED columns."""
+    if plan.found_alone and plan.match is None:
+        rows = RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), LATEST).fetch)
+        _lock_found(run, plan, args, rows)
+        return rows
     hashes, lock = run.context.session.hashes, True if plan.match is None else _matching(run, plan, plan.match, args)
     if not plan.needs.hashes or hashes is None:
         return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
     with hashes.ahead():
         return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
+
+
+def _lock_found(run: Run, plan: RowwisePlan, args: Args, rows: RowsKept) -> None:
+    """Before any of them meets a trigger.  Those beyond a limit are locked as they are written."""
+    target = plan.targets[0]
+    table, at = target.table.physical, target.first if isinstance(target, TargetUpdate) else target.position
+    keys: dict[int, list[tuple[str, Stored]]] = {}
+    for row in islice(rows, _LOCKED_AHEAD_MAX):
+        if row[at] is not None:
+            for shard in _shards_of_found(run, target.place, row):
+                keys.setdefault(shard, []).append((table, row[at]))
+    if not keys:
+        named = _named_rows(run, plan, table, args)
+        keys = dict.fromkeys(range(run.shards), named) if named else {}
+    for shard in sorted(keys):
+        run.transaction.writer(shard).claim(keys[shard])
 
 
 def _matching(run: Run, plan: RowwisePlan, match: ShardStatement, args: Args) -> MatchCheck:

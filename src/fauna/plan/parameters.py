@@ -13,7 +13,7 @@ import apsw
 from fauna.answer import Stored
 from fauna.errors import SqlError, error
 from fauna.plan.context import current
-from fauna.shard.typed import DIRECT_MAX, Const, ParamSource, Slot, Unchanged, ValueList
+from fauna.shard.typed import DIRECT_MAX, Const, ParamSource, SessionValue, Slot, Unchanged, ValueList
 
 # Any: a stored value, or an object that only our SQL functions understand.
 Supply = Callable[[str], Any]
@@ -96,6 +96,8 @@ def _list_maker(source: ValueList) -> BuildOne:
     width = source.width
     if not width:
         only = source.items[0]
+        if isinstance(only, SessionValue):
+            return value_of(only)
         assert isinstance(only, Slot)
         return partial(_whole_list, only.index, only.convert)
     makers = [value_of(item) for item in source.items]  # type: ignore[arg-type]

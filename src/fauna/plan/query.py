@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 from fauna.answer import ResultColumn, Stored
 from fauna.plan.distribution import Distribution
@@ -81,12 +81,31 @@ class LockedRows:
     table: str
 
 
+INSIDE: Final = "INSIDE"
+SKIP_LOCKED: Final = "SKIP LOCKED"
+TAKEN: Final = "taken:"
+"""Before a table's SQL alias: the name by which the session supplies the rowids that an `InnerLock` has taken there."""
+
+
+@dataclass(frozen=True, slots=True)
+class InnerLock:
+    """A SELECT with a locking clause that is part of a statement: its rows are locked before the statement runs.
+
+    plan     locks them, and gives their rowids in its first columns
+    aliases  with SKIP LOCKED the SQL alias of the table of each of these columns: the statement reads no other rows there
+    """
+
+    plan: QueryPlan
+    aliases: tuple[str, ...] = ()
+
+
 @dataclass(frozen=True, slots=True)
 class QueryPlan:
     """A SELECT.
 
     locking  FOR UPDATE / SHARE: "WAIT", "NOWAIT", "SKIP LOCKED" or for how many seconds; shared: SHARE; match: what it aims at,
              by table, and match_distribution says how several shards find those of all tables together
+    locks    of its parts, the innermost first; `locking` is `INSIDE` where it has no others
     count    SQL_CALC_FOUND_ROWS
     past     it reads past states alone, which are the same in every transaction
     notes    warnings of each run
@@ -111,3 +130,4 @@ class QueryPlan:
     match_distribution: Distribution | None = None
     needs: Needs = NO_NEEDS
     in_c: bool = False
+    locks: tuple[InnerLock, ...] = ()

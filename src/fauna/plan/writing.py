@@ -12,6 +12,7 @@ from fauna.plan.distribution import Distribution, Route
 from fauna.plan.needs import NO_NEEDS, Needs
 from fauna.plan.parameters import BuildOne, Parameters, ShardStatement, Supply
 from fauna.plan.placement import RowMove, RowPlace, Spread, SpreadKey
+from fauna.plan.query import InnerLock
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.shard.shard import Into, TableAccess
 from fauna.shard.typed import ParamSource, Slot
@@ -151,6 +152,7 @@ class InsertPlan:
     children: tuple[ChildAction, ...] = ()
     triggered: bool = False
     undefaulted: frozenset[str] = frozenset()
+    locks: tuple[InnerLock, ...] = ()
 
     @property
     def into(self) -> Into | None:
@@ -189,6 +191,7 @@ class UpdatePlan:
     spread: Spread = ""
     route: Route | None = None
     notes: tuple[tuple[str, ...], ...] = ()
+    locks: tuple[InnerLock, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -230,7 +233,8 @@ class TargetDelete:
 class RowwiseUpdatePlan:
     """UPDATE of several tables, or with ORDER BY/LIMIT, subqueries or triggers: rows are found first, then written by rowid.
 
-    match  the rows of one table that are wanted, so that these alone are locked; None: whatever is read"""
+    match  the rows of one table that are wanted, so that these alone are locked; None: whatever is read, unless
+    found_alone   the rows that `select` finds are all that has to be locked"""
 
     select: ShardStatement
     targets: tuple[TargetUpdate, ...]
@@ -241,6 +245,8 @@ class RowwiseUpdatePlan:
     distribution: Distribution | None = None
     notes: tuple[tuple[str, ...], ...] = ()
     match: ShardStatement | None = None
+    found_alone: bool = False
+    locks: tuple[InnerLock, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -256,13 +262,14 @@ class DeletePlan:
     needs: Needs = NO_NEEDS
     spread: Spread = ""
     route: Route | None = None
+    locks: tuple[InnerLock, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class RowwiseDeletePlan:
     """DELETE from several tables, or with ORDER BY/LIMIT or triggers: the select gives one rowid per target.
 
-    match        as above
+    match, found_alone   as above
     returning    of a DELETE from one table; from `returned_from` on the rows have its values
     """
 
@@ -276,6 +283,8 @@ class RowwiseDeletePlan:
     match: ShardStatement | None = None
     returning: tuple[ResultColumn, ...] | None = None
     returned_from: int = 0
+    found_alone: bool = False
+    locks: tuple[InnerLock, ...] = ()
 
 
 RowwisePlan = RowwiseUpdatePlan | RowwiseDeletePlan

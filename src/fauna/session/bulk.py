@@ -21,7 +21,7 @@ from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import WriteOnShards, to_write
 from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan
-from fauna.session import run_plans
+from fauna.session import locking_reads, run_plans
 from fauna.session.arguments import Absent, BulkRow
 from fauna.session.rights import must_hold_all
 from fauna.sql import ast
@@ -45,7 +45,7 @@ def run(session: State, statement: PreparedStatement, rows: Sequence[BulkRow]) -
     if session.statement.inline and len(rows) > INLINE_ROWS_MAX:
         raise MustMove
     planned = _planned(session, statement, _alike(rows))
-    if isinstance(tree, ast.Insert) and not _has_markers(tree.on_duplicate):
+    if isinstance(tree, ast.Insert) and not _has_markers(tree.on_duplicate) and not any(plan.locks for plan, _ in planned):
         return run_plans.insert(session, _grouped(planned))
     if session.statement.inline:
         raise MustMove
@@ -183,7 +183,8 @@ def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
         with session.hashes.ahead() if any(plan.needs.hashes for plan, _ in planned) else nullcontext():
             for plan, args in planned:
                 change = partial(_change, session.executor, plan, args)
-                _add(total, run_plans.written(session, plan, run_, change))
+                locked = locking_reads.with_parts_locked(session, run_, plan.locks, args) if plan.locks else run_
+                _add(total, run_plans.written(session, plan, locked, change))
     except BaseException:  # MustWait too: a row may be another's, and all is done anew
         if transaction.is_open:
             transaction.rollback_to(_POINT)

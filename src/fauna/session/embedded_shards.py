@@ -236,6 +236,7 @@ def _on_several(
         statements = transaction.reader
         # It may have to wait for locks, or to move its snapshots: that concerns all branches.
         one_by_one = transaction.has_written or transaction.holds_lock
+        one_by_one = one_by_one or any(statements(n).branch.reads_lock for each in step.gathers for n in each.shards)
     elif transaction is not None and transaction.has_written:
         transaction.lock()  # the state stands still on all shards, and has this transaction's own writes
         statements = transaction.writer

@@ -9,7 +9,7 @@ from fauna.catalog.charsets import string_codec
 from fauna.errors import error
 from fauna.execute.executor import RowsMoved
 from fauna.plan.query import QueryPlan
-from fauna.session import reading
+from fauna.session import locking_reads, reading
 from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls
 from fauna.sql import ast
@@ -57,9 +57,12 @@ def queried(session: State, query: ast.Query) -> tuple[list[SqlType], list[Row]]
         session.sequences_ready(plan.sequences)
     if plan.needs.calls:
         begin_calls(session, plan)
-    transaction = session.transactions.for_reading() if plan.tables else None
-    reads = plan.reads(args, session.supply)
-    rows = list(reading.read(session, transaction, plan.statement, plan.distribution, args, reads))
+    if plan.locking:
+        rows = locking_reads.all_rows(session, plan, args)
+    else:
+        transaction = session.transactions.for_reading() if plan.tables else None
+        reads = plan.reads(args, session.supply)
+        rows = list(reading.read(session, transaction, plan.statement, plan.distribution, args, reads))
     session.sequences_moved()
     if plan.needs.calls:
         end_calls(session)

@@ -94,8 +94,8 @@ def insert_plans(session: State, lifted: Lifted) -> list[tuple[InsertPlan, list[
             raise
         if not isinstance(plan, InsertPlan):
             raise error("UNKNOWN_ERROR", "an INSERT was expected")
-        if statement.times:
-            raise TogetherOnly  # which rows name the times of the statement?
+        if statement.times or plan.locks:
+            raise TogetherOnly  # which rows name the times of the statement, and lock rows?
         if any(not plans.serves(segment.shape, key, plan, row) for row in rows[1:]):
             raise TogetherOnly
         found.append((plan, rows))

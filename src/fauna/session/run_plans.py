@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import closing
 from dataclasses import replace
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
@@ -24,7 +23,7 @@ from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan, ShortSort
 from fauna.plan.steps import ON_FIRST, OnOneShard, ReadStep, WriteOnShards, to_read, to_write
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseDeletePlan, RowwisePlan, RowwiseUpdatePlan, UpdatePlan
-from fauna.session import reading, system_time
+from fauna.session import locking_reads, reading, system_time
 from fauna.session.audit import noted
 from fauna.session.ddl.table_expressions import compile_expression, parse_expression
 from fauna.session.function_calls import begin_calls, must_not_be_used
@@ -33,7 +32,7 @@ from fauna.session.packet_rows import PacketRows
 from fauna.session.rights import must_hold_all
 from fauna.session.triggers import Firing, done_once
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
-from fauna.shard.shard import MatchCheck, Rows, Transaction
+from fauna.shard.shard import Rows, Transaction
 from fauna.sql.bind.expression_text import with_arguments
 from fauna.sql.narrow import NarrowOverflow
 from fauna.sql.user_variables import kept
@@ -42,8 +41,6 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 BATCH_ROWS: Final = 512
-LOCKED_ROWS_MAX: Final = 10_000
-"""Who locks more on several shards at once locks all that is read."""
 FIRST: Final = (SINGLE_SHARD,)
 Args = Sequence[Stored]
 
@@ -153,45 +150,15 @@ def _past_query(
 def _in_transaction(
     session: State, transaction: Transaction, plan: QueryPlan, statement: ShardStatement, step: ReadStep, args: Args
 ) -> Rows:
-    reads, inline = plan.reads(args, session.supply), session.statement.inline
     try:
-        if not plan.locking:
-            return session.executor.read(transaction, step, statement, args, reads, inline=inline)
-        if plan.locking == "NOWAIT":
-            transaction.lock_wait_timeout_s = 0.0
-        elif plan.locking.isdigit():
-            transaction.lock_wait_timeout_s = float(plan.locking)
-        match = _match(session, transaction, plan, args) if plan.match else None
-        locking = Locking(match, plan.shared, inline)
-        return session.executor.lock_and_read(transaction, step, statement, args, reads, locking)
+        if plan.locking:
+            return locking_reads.read(session, transaction, plan, args)
+        reads = plan.reads(args, session.supply)
+        return session.executor.read(transaction, step, statement, args, reads, inline=session.statement.inline)
     except EngineError as problem:
         if isinstance(problem, (NoSuchObject, Overflow)):
             raise
         raise problem.sql_error() from None
-
-
-def _match(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> MatchCheck | None:
-    """The rows that a locking read aims at; None: they are too many to tell apart."""
-    skips = plan.locking == "SKIP LOCKED"
-    if plan.match_distribution is None:
-        found = [(each.find, each.find.params.build(args, session.supply), each.table) for each in plan.match]
-        return _together([MatchCheck(find.sql, params, table, skips) for find, params, table in found])
-    # Each shard by itself would lock as many rows as all of them together may: first see which they are.
-    looking = _together([MatchCheck("", (), each.table, skips, looks=True) for each in plan.match])
-    locking = Locking(looking, plan.shared, session.statement.inline)
-    rows = reading.lock_and_read(session, transaction, plan.match[0].find, plan.match_distribution, args, (), locking)
-    with closing(rows):
-        numbers = [row[: len(plan.match)] for row in islice(rows, LOCKED_ROWS_MAX + 1)]
-    if len(numbers) > LOCKED_ROWS_MAX:
-        return None
-    return _together([
-        MatchCheck("", (), each.table, skips, frozenset([int(row[at]) for row in numbers if row[at] is not None]))  # type: ignore[arg-type]
-        for at, each in enumerate(plan.match)
-    ])  # fmt: skip
-
-
-def _together(checks: Sequence[MatchCheck]) -> MatchCheck:
-    return replace(checks[0], also=tuple(checks[1:])) if len(checks) > 1 else checks[0]
 
 
 def _counted_rows(session: State, transaction: Transaction | None, plan: QueryPlan, args: Args) -> int:
@@ -365,6 +332,8 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
         if named:
             _lock(session, transaction, plan, ())
         run = run_of(session, transaction, context)
+        if plan.locks:
+            run = locking_reads.with_parts_locked(session, run, plan.locks, tail)
         counts = written(session, plan, run, lambda run: session.executor.insert(run, plans, tail))
     if counts.generated_id:
         session.diagnostics.last_insert_id = counts.generated_id
@@ -419,6 +388,8 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
     if counts is None:
         step = step or _lock(session, transaction, plan, args)
         run, on_shards = run_of(session, transaction, context), step
+        if plan.locks:
+            run = locking_reads.with_parts_locked(session, run, plan.locks, args)
         counts = written(session, plan, run, lambda run: session.executor.change(run, plan, args, on_shards))
     session.tally.changed("UPDATE" if updates else "DELETE", counts.changed if updates else counts.affected)
     if not updates:

@@ -29,12 +29,13 @@ class Statement:
     past_states       tables, and the times as of which it reads them
     noted             gets what is fetched from several shards, for EXPLAIN ANALYZE
     used              tables of the statements that it runs in the middle of, by database and name
+    taken             rowids, as JSON, that its parts with SKIP LOCKED have locked, by the name that it asks for them
     note              what the audit trail is to say of it; None: nothing, or nothing yet
     """
 
     __slots__ = (
         "calls", "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "runs", "started_s",
-        "text", "times", "used", "wide",
+        "taken", "text", "times", "used", "wide",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -47,5 +48,6 @@ class Statement:
         self.times: list[int | None] = []
         self.past_states: list[tuple[int, int]] = []
         self.noted: list[Fetched] | None = None
+        self.taken: dict[str, str] | None = None
         self.note: object | None = None
         self.used = _NO_TABLES

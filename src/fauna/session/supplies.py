@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from fauna.answer import Stored, to_unsigned
+from fauna.plan.query import TAKEN
 from fauna.session import information
 from fauna.session.variables import SERVER_VERSION
 from fauna.sql.user_variables import kept
@@ -24,7 +25,11 @@ def supplied(session: State, name: str) -> Any:
     if name.startswith("info:"):
         return information.fauna_rows(name[5:], session)
     supply = _SUPPLIES.get(name)
-    return supply(session) if supply is not None else session.statement.times[int(name.removeprefix("moment:"))]
+    if supply is not None:
+        return supply(session)
+    if name.startswith(TAKEN):
+        return (session.statement.taken or {}).get(name, "[]")
+    return session.statement.times[int(name.removeprefix("moment:"))]
 
 
 _SUPPLIES: dict[str, Callable[[State], Stored]] = {

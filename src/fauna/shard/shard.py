@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from enum import IntEnum
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
 from fauna.answer import MustWait, Row, Stored, Ticket
 from fauna.answer.packets import PacketForm, PacketQuery, Packets, PacketSource
@@ -62,6 +62,10 @@ class MatchCheck:
     chosen: frozenset[int] | None = None
     looks: bool = False
     also: tuple[MatchCheck, ...] = ()
+
+
+LATEST: Final = MatchCheck("", (), "", looks=True)
+"""Of a locking read that locks no row: what it needs is locked before, or after."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -402,6 +406,11 @@ class Branch(Transaction, Protocol):
     @property
     def keeps_lock(self) -> bool:
         """Whether it will have the write lock until its end: row locks are not enough for what it did."""
+        ...
+
+    @property
+    def reads_lock(self) -> bool:
+        """Whether it takes the write lock to read."""
         ...
 
     def keep_lock(self) -> None:

@@ -76,7 +76,8 @@ class ValueList(Typed):
     """Constants that SQLite gets as one value and reads as the rows of a subquery: it takes 32,766 single ones.
 
     items   numbers and texts, as stored
-    width   how many columns the rows have; `items` has them row after row.  0: its only item is an argument with all of them
+    width   how many columns the rows have; `items` has them row after row.  0: its only item has all of them: an
+            argument, or what the session supplies, as JSON
     """
 
     items: tuple[Typed, ...]
@@ -227,11 +228,12 @@ class CteSource:
 @dataclass(frozen=True, slots=True)
 class DerivedSource:
     """materialized: its rows are made before the query around it begins, because they set user variables, or keep
-    the order in which that query is to read them."""
+    the order in which that query is to read them.  view: the name that the statement has for the view that it is."""
 
     query: BoundQuery
     alias: str
     materialized: bool = False
+    view: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from fauna.ddl.plan_ddl import plan_ddl
 from fauna.ddl.planned import DdlPlan
 from fauna.errors import SqlError, error
 from fauna.plan.writing import InsertPlan
-from fauna.session import run_plans
+from fauna.session import locking_reads, run_plans
 from fauna.session.audit import noted
 from fauna.session.awaited_hashes import awaited
 from fauna.session.binding import bind_context
@@ -180,6 +180,7 @@ def _is_temporary(session: State, name: ast.TableName) -> bool:
 
 def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
     """The INSERT of CREATE TABLE … SELECT, against the catalog to be."""
+    from fauna.sql.bind.inner_locks import inner_locks
     from fauna.sql.bind.insert import InsertBinder
 
     assert plan.fill is not None
@@ -188,6 +189,7 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
     context.catalog = plan.catalog if plan.commits else catalog
     binder = InsertBinder(context, plan.fill)  # of the table that is made, even if a temporary one hides it
     context.catalog = catalog
+    context.locking.collects = True
     insert = binder.bind()
     assert isinstance(insert, InsertPlan)
     must_hold(session, [need for need in context.needed.columns if need.privilege == DECRYPT])
@@ -197,8 +199,11 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
     if insert.ignore:
         statement.strict = False
     statement.null_fails = statement.strict
+    run, locks = run_plans.run_of(session, transaction, statement), inner_locks(context)
+    if locks:
+        run = locking_reads.with_parts_locked(session, run, locks, ())
     with session.hashes.at_once():
-        return session.executor.insert(run_plans.run_of(session, transaction, statement), [(insert, ((),))], ()).affected
+        return session.executor.insert(run, [(insert, ((),))], ()).affected
 
 
 def drop_temporaries(session: State) -> None:

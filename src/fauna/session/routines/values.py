@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 from fauna.answer import BIGINT_TYPE, INTEGERS, NULL_TYPE, Row, SqlType, Stored, integer_range
 from fauna.errors import SqlError, error
 from fauna.plan.query import QueryPlan
-from fauna.session import reading
+from fauna.session import locking_reads, reading
 from fauna.session.function_calls import begin_calls, end_calls
 from fauna.session.rights import must_hold_all
 from fauna.session.routines.frame import Frame, Value
@@ -92,9 +92,11 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
     if plan.needs.calls:
         begin_calls(session, plan)
     statement = plan.statement
-    if plan.tables:
+    if plan.locking:
+        found: Any = locking_reads.all_rows(session, plan, args)
+    elif plan.tables:
         transaction = session.transactions.for_reading()
-        found: Any = reading.read(session, transaction, statement, plan.distribution, args, plan.reads(args, session.supply))
+        found = reading.read(session, transaction, statement, plan.distribution, args, plan.reads(args, session.supply))
     else:
         params = statement.params.build(args, session.supply)
         found = session.node.means.without_tables.query(statement.sql, params, inline=False, watch=session.watch)

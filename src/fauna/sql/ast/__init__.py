@@ -434,7 +434,6 @@ class SetOperation(Query):
     order_by: tuple[OrderItem, ...] = ()
     limit: Limit | None = None
     with_: With | None = None
-    locking: Locking | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from fauna.catalog.schema import Catalog, Table
 from fauna.plan.compiler import Compiler
 from fauna.plan.program_functions import ProgramFunction
 from fauna.sql import ast
+from fauna.sql.bind.locking_parts import LockingParts
 from fauna.sql.bind.needed import Needed
 from fauna.sql.bind.times import Times
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
@@ -98,6 +99,7 @@ class BindContext:
     policies         see RowPolicies
     program          functions of the program that embeds the database, by upper-case name
     guards           filled while binding: how many conditions of row policies there are
+    locking          filled while binding: see LockingParts
     measured         rows that are read are counted, for ANALYZE
     """
 
@@ -121,6 +123,7 @@ class BindContext:
     needed: Needed = field(default_factory=Needed)
     policies: RowPolicies = RowPolicies()
     guards: int = 0
+    locking: LockingParts = field(default_factory=LockingParts)
     measured: bool = False
     program: Mapping[str, ProgramFunction] = field(default_factory=dict)
 

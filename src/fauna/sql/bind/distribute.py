@@ -155,16 +155,16 @@ def _nodes(node: Any) -> Iterator[Typed]:
         yield from _nodes(child)
 
 
-def _everything(tree: Any) -> Iterator[Any]:
+def everything(tree: Any) -> Iterator[Any]:
     """Every part of a bound query, however deep."""
     yield tree
     if isinstance(tree, tuple):
         for item in tree:
-            yield from _everything(item)
+            yield from everything(item)
     elif is_dataclass(tree) and not isinstance(tree, (Table, SqlType)):
         for field in fields(tree):
             if field.name not in _NOT_PARTS:
-                yield from _everything(getattr(tree, field.name))
+                yield from everything(getattr(tree, field.name))
 
 
 # ── what can be done on each shard by itself ─────────────────────────────────────────────────────────────────────
@@ -310,7 +310,7 @@ class _Distributor:
 
     def _reads_copies_only(self, query: BoundQuery) -> bool:
         """Whether a subquery reads nothing that is not whole on every shard."""
-        for part in _everything(query):
+        for part in everything(query):
             if isinstance(part, (InfoSource, CteSource)) or isinstance(part, Op) and not part.deterministic:
                 return False
             if isinstance(part, TableSource) and (part.table.temporary or placement_of(part.table).kind != "BROADCAST"):
@@ -428,7 +428,7 @@ class _Distributor:
     def _needed(self, query: BoundQuery) -> dict[str, dict[str, ColumnRef]]:
         """The columns that are named, by the SQL alias of their source."""
         needed: dict[str, dict[str, ColumnRef]] = {}
-        for part in _everything(query):
+        for part in everything(query):
             if isinstance(part, ColumnRef):
                 needed.setdefault(part.source, {})[part.physical] = part
         return needed
@@ -571,7 +571,7 @@ def _shown(part: BoundSelect) -> str:
 
 def _filters_of(query: BoundQuery) -> Iterator[tuple[TableSource, list[Typed]]]:
     """Every mention of a table, with the conditions on it alone that may be tested where its rows are."""
-    for part in _everything(query):
+    for part in everything(query):
         if isinstance(part, BoundSelect) and part.source is not None:
             yield from _filters(part.source, conjuncts(part.where) if part.where is not None else [])
 

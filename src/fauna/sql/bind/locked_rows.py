@@ -2,55 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 from fauna.answer import BIGINT_TYPE
 from fauna.errors import error
 from fauna.plan.distribution import Distribution
 from fauna.plan.query import LockedRows
-from fauna.shard.operations import Ours
+from fauna.shard.operations import Ours, RowsOfAll
 from fauna.shard.statements import Matching
-from fauna.shard.typed import (
-    BoundQuery,
-    BoundSelect,
-    CteSource,
-    DerivedSource,
-    JoinSource,
-    Op,
-    OutputColumn,
-    Source,
-    TableSource,
-    Typed,
-)
-from fauna.sql import ast
+from fauna.shard.typed import BoundSelect, Op, OutputColumn, TableSource, Typed
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
-from fauna.sql.bind.operators import all_of
+from fauna.sql.bind.locked_tables import (
+    Names,
+    has_untold_rows,
+    is_row_by_row,
+    locked_tables,
+    sources_of,
+    with_rowid,
+    with_rows_tested,
+)
 from fauna.sql.bind.place import is_spread
 from fauna.sql.bind.target_rows import rowid_of
 
 
-def passing_over(query: BoundQuery, locking: ast.Locking) -> BoundQuery:
+def passing_over(select: BoundSelect, of: Names) -> BoundSelect:
     """SKIP LOCKED: without the rows that others have locked."""
-    if not isinstance(query, BoundSelect) or query.source is None:
-        return query
-    source, free = _among_free(query.source, locking)
-    terms = [] if query.where is None else [query.where]
-    return replace(query, source=source, where=all_of([*terms, *free])) if free or source is not query.source else query
-
-
-def _among_free(source: Source, locking: ast.Locking) -> tuple[Source, list[Typed]]:
-    """What is asked of its rows; where an outer join may have none, ON asks it."""
-    if isinstance(source, TableSource):
-        return source, [_free(source)] if _is_locked(source, locking) else []
-    if not isinstance(source, JoinSource):
-        return source, []
-    (left, of_left), (right, of_right) = _among_free(source.left, locking), _among_free(source.right, locking)
-    asked = of_right if source.kind == "LEFT" else of_left if source.kind == "RIGHT" else []
-    on = all_of([*([source.on] if source.on is not None else []), *asked]) if asked else source.on
-    left_over = of_left if source.kind == "LEFT" else of_right if source.kind == "RIGHT" else [*of_left, *of_right]
-    return replace(source, left=left, right=right, on=on), left_over
+    return with_rows_tested(select, of, _free)
 
 
 def _free(source: TableSource) -> Typed:
@@ -58,66 +37,49 @@ def _free(source: TableSource) -> Typed:
     return Op(BIGINT_TYPE, False, "FREE", (rowid_of(source.alias),), taken)
 
 
-def _is_locked(source: TableSource, locking: ast.Locking) -> bool:
-    return source.past is None and (not locking.of or source.name in locking.of)
-
-
-def _sources(source: Source) -> Iterator[Source]:
-    if isinstance(source, JoinSource):
-        yield from _sources(source.left)
-        yield from _sources(source.right)
-    else:
-        yield source
-
-
-def locked_rows(
-    context: BindContext, select: BoundQuery, locking: ast.Locking
-) -> tuple[tuple[LockedRows, ...], Distribution | None]:
+def locked_rows(context: BindContext, select: BoundSelect, of: Names) -> tuple[tuple[LockedRows, ...], Distribution | None]:
     """By table; empty where they cannot be told, and all that is read is locked.  With several shards one statement finds those
     of all tables, and the second value says how."""
-    if not isinstance(select, BoundSelect) or select.source is None:
+    tables = locked_tables(select, of)
+    if has_untold_rows(select, of) or not tables:
         return (), None
-    sources = list(_sources(select.source))
-    _check_names(sources, locking)
-    tables = [each for each in sources if isinstance(each, TableSource) and _is_locked(each, locking)]
-    # A view's rows are its tables'.
-    known = all(isinstance(each, (TableSource, CteSource, DerivedSource)) and not _is_view(context, each) for each in sources)
-    if not known or not tables:
-        return (), None
-    first = _lets_some_through(select)
-    if isinstance(select.source, TableSource) and not first:
+    if isinstance(select.source, TableSource) and not _lets_some_through(select) and not select.ctes:
         whole = context.compiler.statement(Matching(select.source, select.where))
         return (LockedRows(whole, select.source.table.physical),), None
     if any(is_spread(context.catalog, each.table) for each in tables):
-        wanted = _numbers(select, tables, first=first)
+        wanted = row_numbers(select, tables)
         statement = context.compiler.statement(wanted)
         return tuple([LockedRows(statement, each.table.physical) for each in tables]), distribute(context, wanted)
     return tuple([
-        LockedRows(context.compiler.statement(_numbers(select, [each], first=first)), each.table.physical) for each in tables
+        LockedRows(context.compiler.statement(row_numbers(select, [each])), each.table.physical) for each in tables
     ]), None  # fmt: skip
 
 
-def _check_names(sources: list[Source], locking: ast.Locking) -> None:
+def check_names(select: BoundSelect, of: Names) -> None:
+    sources = sources_of(select.source)
     names = {each.name for each in sources if isinstance(each, TableSource)}
-    for name in locking.of:
-        if name not in names and len(names) == len(sources):
+    for name in of:
+        if sources and name not in names and len(names) == len(sources):
             raise error("UNRESOLVED_TABLE_LOCK", name)
 
 
-def _is_view(context: BindContext, source: Source) -> bool:
-    return isinstance(source, DerivedSource) and source.alias in context.needed.sources
-
-
-def _numbers(select: BoundSelect, tables: Sequence[TableSource], *, first: bool) -> BoundSelect:
-    """The rowids of the tables' rows, NULL where an outer join has none."""
-    numbers = [OutputColumn("", f"n{at}", rowid_of(each.alias)) for at, each in enumerate(tables)]
-    if first:
-        return replace(select, outputs=(*numbers, *select.outputs))  # ORDER BY may need those
-    return BoundSelect(tuple(numbers), select.source, select.where)
+def row_numbers(select: BoundSelect, tables: Sequence[TableSource]) -> BoundSelect:
+    """The rowids of the tables' rows that are locked, also those before OFFSET; NULL where an outer join has none."""
+    source, numbers = select.source, list[OutputColumn]()
+    assert source is not None
+    for at, table in enumerate(tables):
+        source, rowid = with_rowid(source, table)
+        assert rowid is not None
+        numbers.append(OutputColumn("", f"n{at}", rowid))
+    if select.limit is None or not _lets_some_through(select):
+        return BoundSelect(tuple(numbers), source, select.where, ctes=select.ctes)
+    limit = select.limit
+    if select.offset is not None:
+        limit = Op(BIGINT_TYPE, False, "+", (limit, select.offset), RowsOfAll())
+    order = tuple([replace(key, expr=key.expr or select.outputs[key.position - 1].expr, position=0) for key in select.order_by])
+    return BoundSelect(tuple(numbers), source, select.where, order_by=order, limit=limit, ctes=select.ctes)
 
 
 def _lets_some_through(select: BoundSelect) -> bool:
     """Whether LIMIT says which rows are locked: not where a row of the result is not one of the tables."""
-    if select.limit is None or select.offset is not None:
-        return False
-    return not (select.group_by or select.having is not None or select.distinct or select.aggregate)
+    return select.limit is not None and is_row_by_row(select)

@@ -128,6 +128,7 @@ class QueryBinder:
                 outputs = _renamed(body.outputs, cte.columns)
                 in_sight = CteInSight(sql_name, outputs, cte, dict(inner.ctes))
             bound.append(BoundCte(sql_name, tuple(o.alias for o in outputs), body))
+            self.context.locking.ctes[sql_name] = bound[-1]
             inner.ctes[cte.name.lower()] = in_sight
         result = inner.bind(replace(query, with_=None), parent)  # type: ignore[call-arg]
         return replace(result, ctes=(*bound, *result.ctes))
@@ -204,6 +205,9 @@ class QueryBinder:
             aggregate,
         )
         bound = nearby(most_relevant_first(bound))
+        if select.locking is not None and not self.context.view_depth:
+            ties = select.limit is not None and select.limit.ties
+            bound = self.context.locking.met(bound, select.locking, ties=ties, assigns=bool(self.context.users.assignments))
         return sorted_first(self.context, bound) if self.context.users.assignments else bound
 
     def _check_group_mode(
@@ -523,7 +527,7 @@ class QueryBinder:
 
         def read(alias: str) -> Source:
             context.needed.sources[alias] = view
-            return DerivedSource(query, alias)
+            return DerivedSource(query, alias, view=ref.alias or view.name)
 
         return self._add_columns(scope, ref.alias or view.name, view.schema, outputs, read, keep_origin=True)
 

@@ -13,6 +13,7 @@ from fauna.sql import ast
 from fauna.sql.ast.routines import LocalName
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.delete import bind_delete
+from fauna.sql.bind.inner_locks import inner_locks
 from fauna.sql.bind.insert import InsertBinder
 from fauna.sql.bind.query_plan import bind_query_plan
 from fauna.sql.bind.update import bind_update
@@ -23,8 +24,11 @@ def bind_statement(context: BindContext, statement: ast.Statement) -> Plan:
     """The plan of a query or a row-changing statement."""
     context.statement = statement
     context.times.of_session = context.scope.as_of and isinstance(statement, ast.QueryStatement)
+    context.locking.collects = True
     try:
         plan = _bound(context, statement)
+        if context.locking.is_asked and not isinstance(plan, QueryPlan):
+            plan = replace(plan, locks=inner_locks(context))
     except RecursionError:
         raise error("STACK_OVERRUN_NEED_MORE", DEPTH_MAX) from None
     return replace(plan, sequences=tuple(context.needed.sequences), needs=context.needed.found())

@@ -21,6 +21,7 @@ from fauna.sql.bind.barrier import fenced, is_silent
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder, default_value
+from fauna.sql.bind.inner_locks import locks_found_alone
 from fauna.sql.bind.new_rows import checked_sets
 from fauna.sql.bind.other_shards import may_move, set_keys, set_references, sets_shard_key
 from fauna.sql.bind.place import row_move, spread_of
@@ -238,4 +239,5 @@ def _rowwise_update(
         accesses(access_rules(select)),
         ignore,
         distribution=distribute(context, select),
+        found_alone=locks_found_alone(context, select, [tables[alias] for alias in sets]),
     )

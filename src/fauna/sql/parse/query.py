@@ -159,16 +159,21 @@ def _tail(p: Stream, body: Query) -> Query:
     ordering = order_by(p)
     limit = limit_clause(p)
     locking = locking_clause(p)
-    if not ordering and limit is None and locking is None:
+    if locking is not None:
+        body = _with_locking(body, locking)
+    if not ordering and limit is None:
         return body
-    if isinstance(body, SetOperation) and not body.order_by and body.limit is None:
-        return replace(body, order_by=ordering, limit=limit, locking=locking)
-    if isinstance(body, ValuesQuery) and not body.order_by and body.limit is None:
+    if isinstance(body, (Select, SetOperation, ValuesQuery)) and not body.order_by and body.limit is None:
         return replace(body, order_by=ordering, limit=limit)
-    if isinstance(body, Select) and not body.order_by and body.limit is None and body.locking is None:
-        return replace(body, order_by=ordering, limit=limit, locking=locking)
     items = (SelectItem(Star(), None, "*"),)
-    return Select(items, DerivedTable(body, "__inner"), order_by=ordering, limit=limit, locking=locking)
+    return Select(items, DerivedTable(body, "__inner"), order_by=ordering, limit=limit)
+
+
+def _with_locking(body: Query, locking: Locking) -> Query:
+    """The clause is that of the last SELECT before it."""
+    if isinstance(body, SetOperation):
+        return replace(body, right=_with_locking(body.right, locking))
+    return replace(body, locking=locking) if isinstance(body, Select) else body
 
 
 # ── SELECT ──

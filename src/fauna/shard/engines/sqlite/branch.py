@@ -10,6 +10,10 @@
 The write lock is for moments, except at SERIALIZABLE and for large transactions.  Between statements (`pause`) a transaction
 offers it; its rows stay its own by row locks, which others wait for.
 
+A *worker* has passed over locked rows (SKIP LOCKED), and other workers are not to wait for it.  It may change more rows and still
+offer the write lock; the rows that it takes are its own as they are now, whatever its snapshot; and at SERIALIZABLE, if it begins
+so, it offers the lock until it reads something that row locks do not keep as it is.
+
 Here is a transaction's course: when it locks, waits, gives way and ends.  Its parts:
 
     statements.py     running statements: reads, locking reads, writes, definitions
@@ -23,7 +27,7 @@ Here is a transaction's course: when it locks, waits, gives way and ends.  Its p
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence, Set
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, NoReturn
 
@@ -41,7 +45,7 @@ from fauna.shard.engines.sqlite.transaction_row_locks import TransactionRowLocks
 from fauna.shard.engines.sqlite.waiting import Waiting
 from fauna.shard.engines.sqlite.work import Work
 from fauna.shard.row_locks import Key, RowTicket
-from fauna.shard.shard import Isolation, Siblings, Statements, Terms
+from fauna.shard.shard import Isolation, Siblings, Statements, TableAccess, Terms
 from fauna.shard.write_lock import COMMIT_WAIT_S, LockTicket
 from fauna.ticket import done_ticket
 
@@ -53,13 +57,15 @@ _DEADLOCK: Final = 1213
 
 class SqliteBranch:
     """pausable            others may write between its statements
+    reads_lock          it is pausable at SERIALIZABLE: it reads under the write lock, which it keeps from then on
     placed              the version of the homes by which its rows have been placed, or an older one
     may_wait_for_rows   what was found under the write lock is among what it has read
     """
 
     __slots__ = (
         "_is_prepared", "_shard", "_statements", "is_open", "lock_wait_timeout_s", "may_wait_for_rows", "pausable",
-        "_made", "placed", "published", "reads_latest", "results", "rows", "siblings", "snapshot", "terms", "waiting", "work",
+        "_made", "placed", "published", "reads_latest", "reads_lock", "results", "rows", "siblings", "snapshot", "terms",
+        "waiting", "work",
     )  # fmt: skip
 
     spans_shards = False
@@ -77,6 +83,7 @@ class SqliteBranch:
         self.lock_wait_timeout_s = terms.lock_wait_timeout_s
         self.reads_latest = terms.isolation <= Isolation.READ_COMMITTED
         self.pausable = pausable = not terms.alone and terms.isolation < Isolation.SERIALIZABLE
+        self.reads_lock = False
         self.is_open = True
         self._is_prepared = False
         self._made: Statements | None = None
@@ -189,7 +196,7 @@ class SqliteBranch:
                 self.rollback()
             raise
         work.locked = True
-        if self.snapshot.reader is not None and not self.pausable:
+        if self.snapshot.reader is not None and (self.reads_lock or not self.pausable):
             self.snapshot.settle(self.terms.isolation)
 
     def lock_to_write(self) -> None:
@@ -207,9 +214,38 @@ class SqliteBranch:
         if rows.keeps_lock or is_read or not work.can_be_repeated():
             rows.keeps_lock = True
             return
-        if self.snapshot.found_rows and not self.reads_latest:
+        if self.reads_lock:
+            self.snapshot.open()  # it is settled with the next lock, and with it those of its siblings
+        elif self.snapshot.found_rows and not self.reads_latest and not self.snapshot.queues:
             self.snapshot.pin()
         work.offer()
+
+    # -- workers
+
+    def become_worker(self, tables: Set[str]) -> None:
+        """With the write lock: it is going to pass over locked rows of these."""
+        work, rows, snapshot = self.work, self.rows, self.snapshot
+        snapshot.queues = snapshot.queues.union(tables)
+        if self.pausable or self.terms.alone or work.savepoints.statements:
+            return
+        if work.is_empty and self.may_wait_for_rows and not snapshot.reads and not rows.relies_on_write_lock:
+            self.pausable = self.reads_lock = True
+            work.become_pausable()
+            rows.become_pausable()
+
+    def rely_on(self, reads: Sequence[TableAccess]) -> None:
+        """With the write lock, of what is locked or written: at SERIALIZABLE which rows match has to stay so, but in a queue."""
+        if self.reads_lock:
+            self.read_locked([access for access in reads if access.table not in self.snapshot.queues])
+        elif not self.pausable:
+            self.snapshot.remember(reads)
+
+    def read_locked(self, reads: Sequence[TableAccess]) -> None:
+        """Where `reads_lock`: these stay as they are now until its end."""
+        if reads:
+            self.lock()
+            self.snapshot.remember(reads)
+            self.keep_lock()
 
     # -- others' rows
 
@@ -221,7 +257,7 @@ class SqliteBranch:
             self.deadlock()
         if self.siblings is not None:
             self.siblings.let_go(self)
-        if not self.pausable and snapshot.reads and snapshot.reader is None:
+        if (self.reads_lock or not self.pausable) and snapshot.reads and snapshot.reader is None:
             snapshot.open_all()  # nobody else can commit just now: what was read is still so
         work.undo_statement()
         work.locked = False

@@ -67,6 +67,11 @@ class Savepoints:
         self._begun = False
         self.kept = kept
 
+    def note_images(self) -> None:
+        """Nothing has changed yet: of what does the values are noted."""
+        self._images = True
+        self._writer.noted.begin(images=True, every_row=self._every_row)
+
     def written(self) -> None:
         self._dirty = self.wrote = True
 

@@ -24,6 +24,9 @@ class EngineSettings:
     images_max        rows whose values are noted with their change; more are never done again from the notes
     write_set_rows_max, write_set_bytes_max   what a transaction may have changed and still let others write between its
                       statements; a larger one keeps the write lock to its end
+    write_set_rows_per_locked   so many more for each row that it has read FOR UPDATE, up to `images_max`: a batch of jobs is
+                      marked, copied and removed.  Each time that others have written, all of it is done again
+    worker_rows_min   as many, at least, for one that has passed over locked rows: other workers are not to wait for its work
     hidden_rowid      the column that is a rowid which nobody sees
     chain             whether commits are sealed in blocks
     unsealed          tables whose changes are in no block
@@ -51,9 +54,11 @@ class EngineSettings:
     recent_commits_min: int = 256
     tracked_rows_max: int = 10_000
     prepared_rows_max: int = 2_000_000
-    images_max: int = 4_096
+    images_max: int = 10_000
     write_set_rows_max: int = 64
     write_set_bytes_max: int = 1 << 20
+    write_set_rows_per_locked: int = 4
+    worker_rows_min: int = 2_000
     hidden_rowid: str = "_rowid"
     chain: bool = True
     unsealed: frozenset[str] = frozenset({"definition_count", "definition_script"})

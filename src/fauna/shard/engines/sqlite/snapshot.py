@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 # How often opening a snapshot is tried again when a commit falls into it.
 _TRIES: Final = 4
 _LATER_MAX: Final = 256
+_NO_TABLES: Final[frozenset[str]] = frozenset()
 
 
 class Snapshot:
@@ -34,11 +35,12 @@ class Snapshot:
     reads       what the transaction has read, at whatever time; None: nothing
     mixed       set when it had to stay behind while the write lock is held to the end
     found_rows  by conditions, at the latest state, to write or lock them
+    queues      tables of which it has passed over locked rows: what it finds there depends on the moment, whatever the snapshot
     """
 
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_rollback", "_shard", "_siblings", "found_rows", "mixed",
-        "reader", "_reads", "_read_later",
+        "queues", "reader", "_reads", "_read_later",
     )  # fmt: skip
 
     def __init__(
@@ -54,6 +56,7 @@ class Snapshot:
         self._read_later: list[tuple[PacketQuery, bytes]] = []  # what is in `reads` once somebody asks for it
         self.mixed: MixedMode | None = None
         self.found_rows = False
+        self.queues = _NO_TABLES
         self._position = 0
         self._changed: dict[str, set[int] | None] = {}  # by others, from `_position` up to `_changed_to`
         self._changed_to = 0
@@ -213,6 +216,18 @@ class Snapshot:
         changed = self.changed_by_others()
         if table in changed and any(is_changed(table, int(rowid), changed) for rowid in rowids):
             self.must_move()
+
+    def take_over(self, table: str, rowids: Iterable[Any]) -> None:
+        """Rows that it has just taken from a queue are its own as they are now, though others have made or changed them since."""
+        changed = self.changed_by_others()
+        late = [rowid for rowid in rowids if is_changed(table, int(rowid), changed)]
+        if not late or self._moved():
+            return
+        known = changed[table]
+        if known is None:
+            self._deadlock()
+        known.difference_update(late)
+        self._pinned = True  # whether these are among what it has read can be told no more
 
     def check_written(self, mark: int) -> None:
         """The rows that the writer has changed from `mark` on must not have been changed by others."""

@@ -40,8 +40,6 @@ if TYPE_CHECKING:
 
 # write_many looks whether it should stop every so many rows.
 _LOOK_ROWS: Final = 64
-# A locking read that finds more rows keeps the write lock instead of locking each.
-_LOCKED_ROWS_MAX: Final = 1_000
 
 
 class SqliteStatements:
@@ -60,6 +58,9 @@ class SqliteStatements:
         work, snapshot = branch.work, branch.snapshot
         if not branch.is_open:
             raise has_ended()
+        if branch.reads_lock and reads:
+            branch.read_locked(reads)
+            return branch.results.query(work.writer.handle, sql, params, inline=inline)
         if not work.locked and work.has_written(reads):
             branch.lock()
         if branch.reads_latest:
@@ -132,7 +133,7 @@ class SqliteStatements:
         if not branch.is_open:
             raise has_ended()
         work = branch.work
-        return not (work.locked or work.offered or work.changes or branch.snapshot.mixed is not None)
+        return not (work.locked or work.offered or work.changes or branch.reads_lock or branch.snapshot.mixed is not None)
 
     def _mixed(self, mixed: MixedMode, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool) -> AnyRows:
         branch = self.branch
@@ -160,11 +161,12 @@ class SqliteStatements:
         branch.work.base = len(branch.work.writer.noted.changes)
         if match is not None and match.chosen is not None:
             match = replace(_by_number(match), also=tuple([_by_number(each) for each in match.also]))
+        if match is not None and match.skips_locked:
+            branch.become_worker({each.table for each in (match, *match.also)})
+        branch.rely_on(reads)
         if match is not None and match.looks and not match.skips_locked:
             return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
         if match is not None and match.skips_locked:
-            if not branch.pausable:
-                snapshot.remember(reads)
             return self._lock_free(sql, params, match, shared=shared, inline=inline)
         matches = (match, *match.also) if match is not None else ()
         mixed, results = snapshot.mixed, branch.results
@@ -172,8 +174,6 @@ class SqliteStatements:
             for each in matches:
                 if not (mixed.may_write(results, each, inline=inline) and mixed.may_lock(results, each, inline=inline)):
                     branch.deadlock()
-        if not branch.pausable:
-            snapshot.remember(reads)
         if match is None:
             branch.rows.keeps_lock = True
             branch.rows.have_whole({access.table for access in reads})
@@ -191,11 +191,14 @@ class SqliteStatements:
         if not pausable and not held.locks:
             return
         with closing(branch.results.query(branch.work.writer.handle, match.sql, match.params, inline=inline)) as rows:
-            rowids = {row[0]: None for row in islice(rows, _LOCKED_ROWS_MAX + 1) if row[0] is not None}
-        if len(rowids) > _LOCKED_ROWS_MAX or held.locks.count(held.owner) > OWNED_KEYS_MAX:
+            rowids = {row[0]: None for row in islice(rows, OWNED_KEYS_MAX + 1) if row[0] is not None}
+        had = held.locks.count(held.owner)
+        if len(rowids) > OWNED_KEYS_MAX or had > OWNED_KEYS_MAX:
             held.keep_whole({match.table})
             return
         held.lock([(match.table, rowid) for rowid in rowids], shared=shared)
+        if not shared and len(rowids) > 1:
+            branch.work.make_room(held.locks.count(held.owner) - had, worker=False)
         if snapshot.reader is not None and pausable:
             snapshot.check_rows(match.table, rowids)
 
@@ -205,7 +208,6 @@ class SqliteStatements:
         held, snapshot, pausable = branch.rows, branch.snapshot, branch.pausable
         writer, locks, matches = branch.work.writer, held.locks, (match, *match.also)
         tables = {each.table for each in matches}
-        snapshot.found_rows = True
         if not pausable:
             held.bar(tables)
 
@@ -230,9 +232,11 @@ class SqliteStatements:
                     return branch.results.query(writer.handle, sql, params, inline=inline)
                 if not pausable or locks.take(held.owner, wanted, shared=shared) is None:
                     break  # else somebody has taken one since
+            if pausable:
+                branch.work.make_room(len(wanted), worker=True)
             if snapshot.reader is not None and pausable:
-                for table, rowid in wanted:
-                    snapshot.check_rows(str(table), (rowid,))
+                for name in tables:
+                    snapshot.take_over(name, [key[1] for key in wanted if key[0] == name])
             writer.is_free = lambda rowid, table: rowid is None or (table, rowid) in wanted
             with closing(branch.results.query(writer.handle, sql, params, inline=inline)) as rows:
                 return MemoryRows(list(rows))
@@ -247,7 +251,7 @@ class SqliteStatements:
         if work.locked or work.offered or not branch.pausable or rows.keeps_lock or isinstance(ticket, LockTicket):
             return None
         shard = self._shard
-        if len(work.changes) >= shard.settings.write_set_rows_max or rows.locks.count(rows.owner) >= OWNED_KEYS_MAX:
+        if len(work.changes) >= work.rows_max or rows.locks.count(rows.owner) >= OWNED_KEYS_MAX:
             return None
         if not branch.is_open:
             raise has_ended()
@@ -324,7 +328,7 @@ class SqliteStatements:
         work.begin_statement()
         if match is not None:
             if branch.terms.isolation is Isolation.SERIALIZABLE:
-                snapshot.remember((TableAccess(match.table),))  # which of its rows match is known from now on
+                branch.rely_on((TableAccess(match.table),))  # which of its rows match is known from now on
             if snapshot.mixed is not None:
                 if not snapshot.mixed.may_write(branch.results, match, inline=inline):
                     branch.deadlock()
@@ -339,7 +343,8 @@ class SqliteStatements:
         mixed, mark = snapshot.mixed, len(writer.noted.changes)
         lasting = work.savepoints.wrote and not (branch.pausable and not rows.keeps_lock and mark == work.base)
         try:
-            written = writer.write(sql, params, watch, inline=inline, mode=Mode.LATER_WRITE if lasting else Mode.FIRST_WRITE)
+            mode = Mode.LATER_WRITE if lasting else Mode.FIRST_WRITE
+            written = writer.write(sql, params, watch, inline=inline, mode=mode, images_max=work.rows_max + 1)
         except BaseException as failed:
             branch.write_failed()
             if isinstance(failed, UniqueViolation) and branch.is_open:
@@ -390,7 +395,7 @@ class SqliteStatements:
         changes = last_rowid = done = 0
         given = iter(rows)
         # Others may write between the statements of a transaction that has changed a few rows alone.
-        few = self._shard.settings.write_set_rows_max if branch.pausable and not branch.rows.keeps_lock else 0
+        few = branch.work.rows_max if branch.pausable and not branch.rows.keeps_lock else 0
         many: ManyInserts | None = None
         try:
             while True:

@@ -69,6 +69,14 @@ class TransactionRowLocks:
             self.locks.bar(self.owner, tables)
             self._barred |= tables
 
+    @property
+    def relies_on_write_lock(self) -> bool:
+        return self.keeps_lock or bool(self._barred)
+
+    def become_pausable(self) -> None:
+        """It locks each row from now on."""
+        self._pausable = True
+
     def unbar(self) -> None:
         """What was done to these tables is undone, and others may write."""
         self.locks.unbar(self.owner)

@@ -8,6 +8,7 @@ lock: whoever takes it has the engine undo them, and the *write set* stays, the 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Final
 
 from fauna.shard.engines.sqlite.savepoints import Savepoints
 from fauna.shard.engines.sqlite.settings import EngineSettings
@@ -17,17 +18,21 @@ from fauna.shard.row_locks import Key
 from fauna.shard.shard import TableAccess
 from fauna.shard.write_lock import WriteQueue
 
+_BATCH_BYTES_TIMES: Final = 16  # jobs are copied with what they carry
+
 
 class Work:
     """locked      it has the write lock
     offered     it has offered the write lock, and not heard yet that somebody took it
     changes     the write set, frozen, while the writer has it not
     base        how many changes there were when the statement began
+    rows_max    how many there may be, for others to write between its statements
     savepoints  what it can go back to
     """
 
     __slots__ = (
-        "_every_row", "_pausable", "_queue", "_settings", "writer", "base", "changes", "locked", "offered", "savepoints",
+        "_every_row", "_pausable", "_queue", "_settings", "writer", "base", "changes", "locked", "offered", "rows_max",
+        "savepoints",
     )  # fmt: skip
 
     def __init__(
@@ -44,6 +49,7 @@ class Work:
         self.offered = False
         self.changes: list[Change] = []
         self.base = 0
+        self.rows_max = settings.write_set_rows_max
 
     def begin(self) -> None:
         """With the write lock: begin the writer's transaction, and do again what is in the write set."""
@@ -64,6 +70,21 @@ class Work:
         self.base = kept
 
     # -- the write lock between two statements
+
+    def make_room(self, locked_count: int, *, worker: bool) -> None:
+        """For what is going to be done with so many rows that it has just locked.  worker: it has passed over those of others."""
+        settings = self._settings
+        least = max(self.rows_max, settings.worker_rows_min) if worker else self.rows_max
+        self.rows_max = min(least + locked_count * settings.write_set_rows_per_locked, settings.images_max)
+
+    @property
+    def has_room_for_many(self) -> bool:
+        return self.rows_max > self._settings.write_set_rows_max
+
+    def become_pausable(self) -> None:
+        """With the write lock, before it has written anything."""
+        self._pausable = True
+        self.savepoints.note_images()
 
     def offer(self) -> None:
         """A statement is over: others may write."""
@@ -104,9 +125,10 @@ class Work:
     def can_be_repeated(self) -> bool:
         """Whether the write set is enough to do everything again, and not too much."""
         writer, settings = self.writer, self._settings
-        if writer.noted.whole or not writer.noted.complete or len(writer.noted.changes) > settings.write_set_rows_max:
+        if writer.noted.whole or not writer.noted.complete or len(writer.noted.changes) > self.rows_max:
             return False
-        return size_of(writer.noted.changes[self.base :]) <= settings.write_set_bytes_max
+        bytes_max = settings.write_set_bytes_max * (_BATCH_BYTES_TIMES if self.has_room_for_many else 1)
+        return size_of(writer.noted.changes[self.base :]) <= bytes_max
 
     # -- rows written at the end alone
 

@@ -75,7 +75,7 @@ class Writer:
         self._noting: Any = None
         if library is not None and sealer is not None:
             self._noting = library.Noting(self._take_many, self._note, apsw.no_change)
-        self._noted_here = 0  # rows of the running statement that Python has noted
+        self._noted_here = 0  # rows of the running statement that Python has noted, less those that it must beyond the usual
         self._overran: set[str] = set()
         self._has_small_cache = False
         self._cache_kib = settings.writer_cache_kib
@@ -318,8 +318,11 @@ class Writer:
 
     # -- statements
 
-    def write(self, sql: str, params: Params, watch: Watch | None, *, inline: bool, mode: Mode) -> Written:
-        """Run one statement.  When it fails it has changed nothing, or `in_transaction` is False."""
+    def write(
+        self, sql: str, params: Params, watch: Watch | None, *, inline: bool, mode: Mode, images_max: int = _MANY_FROM
+    ) -> Written:  # fmt: skip
+        """Run one statement.  When it fails it has changed nothing, or `in_transaction` is False.  images_max: of so many of its
+        rows the values are noted, if of any."""
         handle, noted = self.handle, self.noted
         if inline and mode is Mode.LATER_WRITE and sql in self._overran:
             raise MustMove
@@ -339,7 +342,7 @@ class Writer:
             elif inline or self._noting is None or sql[:1] not in _CHANGES_MANY:
                 rows = handle.execute(sql, params).fetchall()
             else:
-                rows = self._change_many(sql, params)
+                rows = self._change_many(sql, params, images_max)
         except BaseException as failed:
             noted.undo_statement(mark)
             if self.sealer is not None:
@@ -348,7 +351,7 @@ class Writer:
                 if inline and isinstance(failed, apsw.TooBigError):
                     raise MustMove from None
                 if handle.attach_versions(failed):
-                    return self.write(sql, params, watch, inline=inline, mode=mode)
+                    return self.write(sql, params, watch, inline=inline, mode=mode, images_max=images_max)
                 raise translate(failed) from None
             raise
         if noted.ran_untracked:
@@ -359,10 +362,10 @@ class Writer:
         connection = self._connection
         return Written(connection.changes(), connection.last_insert_rowid(), rows)
 
-    def _change_many(self, sql: str, params: Params) -> list[Any]:
+    def _change_many(self, sql: str, params: Params, images_max: int) -> list[Any]:
         """Run an UPDATE or DELETE: from some rows on their changes are noted by `fauna.native`."""
         kept = False
-        self._noted_here = 0
+        self._noted_here = min(_MANY_FROM - images_max, 0)
         self._connection.preupdate_hook(self._noting.note)
         try:
             rows = self.handle.execute(sql, params).fetchall()

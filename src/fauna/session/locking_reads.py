@@ -1,0 +1,120 @@
+"""FOR UPDATE and FOR SHARE: of a query, and of the parts of any statement."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from contextlib import closing
+from dataclasses import replace
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from fauna.answer import MustMove, Row, Stored
+from fauna.execute.executor import Locking
+from fauna.execute.run import Run
+from fauna.plan.distribution import Distribution
+from fauna.plan.parameters import ShardStatement
+from fauna.plan.query import INSIDE, SKIP_LOCKED, TAKEN, InnerLock, QueryPlan
+from fauna.session import reading
+from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow
+from fauna.shard.shard import LATEST, MatchCheck, Rows, TableAccess, Transaction
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+LOCKED_ROWS_MAX: Final = 10_000
+"""Who locks more on several shards at once locks all that is read."""
+Args = Sequence[Stored]
+
+
+def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> Rows:
+    """The rows of a query that locks some."""
+    if plan.locks:
+        lock_parts(session, transaction, plan.locks, args)
+    reads = plan.reads(args, session.supply)
+    if plan.locking == INSIDE and not _pass_over(plan.locks):
+        return reading.read(session, transaction, plan.statement, plan.distribution, args, reads)
+    if plan.locking == "NOWAIT":
+        transaction.lock_wait_timeout_s = 0.0
+    elif plan.locking.isdigit():
+        transaction.lock_wait_timeout_s = float(plan.locking)
+    match = LATEST if plan.locking == INSIDE else _match(session, transaction, plan, args) if plan.match else None
+    locking = Locking(match, plan.shared, session.statement.inline)
+    return reading.lock_and_read(session, transaction, plan.statement, plan.distribution, args, reads, locking)
+
+
+def all_rows(session: State, plan: QueryPlan, args: Args) -> list[Row]:
+    """Of a query that locks some, and gives a value and no answer: outside of transactions its locks go at once."""
+    session.must_be_writable()
+    transactions = session.transactions
+    with closing(read(session, transactions.for_locking(), plan, args)) as rows:
+        found = list(rows)
+    durable = transactions.end_statement()
+    if durable is not None:
+        durable.wait()
+    return found
+
+
+def lock_parts(session: State, transaction: Transaction, locks: Sequence[InnerLock], args: Args) -> None:
+    """Before the statement runs.  It warns of what there is to say of its parts itself."""
+    if session.statement.inline:
+        raise MustMove  # later it would begin anew, and take more rows
+    context, wait_s = session.diagnostics.context, transaction.lock_wait_timeout_s
+    taken: dict[str, str] = {}
+    session.statement.taken = taken
+    muted, context.muted = context.muted, True
+    try:
+        for lock in locks:
+            with closing(read(session, transaction, lock.plan, args)) as rows:
+                found = list(rows) if lock.aliases else []
+            for at, alias in enumerate(lock.aliases):
+                taken[TAKEN + alias] = json.dumps([row[at] for row in found if row[at] is not None])
+            transaction.lock_wait_timeout_s = wait_s
+    except EngineError as problem:
+        if isinstance(problem, (NoSuchObject, Overflow)):
+            raise
+        raise problem.sql_error() from None
+    finally:
+        context.muted = muted
+
+
+def with_parts_locked(session: State, run: Run, locks: Sequence[InnerLock], args: Args) -> Run:
+    """For a statement that writes."""
+    lock_parts(session, run.transaction, locks, args)
+
+    def read_latest(
+        statement: ShardStatement, distribution: Distribution | None, args: Args, reads: Sequence[TableAccess],
+        lock: bool | MatchCheck,
+    ) -> Rows:  # fmt: skip
+        return run.read(statement, distribution, args, reads, lock or LATEST)
+
+    return replace(run, read=read_latest) if _pass_over(locks) else run
+
+
+def _pass_over(locks: Sequence[InnerLock]) -> bool:
+    """Then the statement reads the latest state: its snapshot may not have the rows that were taken."""
+    return any(lock.aliases for lock in locks)
+
+
+def _match(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> MatchCheck | None:
+    """The rows that a locking read aims at; None: they are too many to tell apart."""
+    skips = plan.locking == SKIP_LOCKED
+    if plan.match_distribution is None:
+        found = [(each.find, each.find.params.build(args, session.supply), each.table) for each in plan.match]
+        return _together([MatchCheck(find.sql, params, table, skips) for find, params, table in found])
+    # Each shard by itself would lock as many rows as all of them together may: first see which they are.
+    looking = _together([MatchCheck("", (), each.table, skips, looks=True) for each in plan.match])
+    locking = Locking(looking, plan.shared, session.statement.inline)
+    rows = reading.lock_and_read(session, transaction, plan.match[0].find, plan.match_distribution, args, (), locking)
+    with closing(rows):
+        numbers = [row[: len(plan.match)] for row in islice(rows, LOCKED_ROWS_MAX + 1)]
+    if len(numbers) > LOCKED_ROWS_MAX:
+        return None
+    return _together([
+        MatchCheck("", (), each.table, skips, frozenset([int(row[at]) for row in numbers if row[at] is not None]))  # type: ignore[arg-type]
+        for at, each in enumerate(plan.match)
+    ])  # fmt: skip
+
+
+def _together(checks: Sequence[MatchCheck]) -> MatchCheck:
+    return replace(checks[0], also=tuple(checks[1:])) if len(checks) > 1 else checks[0]

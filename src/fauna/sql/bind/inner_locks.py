@@ -1,0 +1,108 @@
+"""What locks the rows of those parts of a statement that have a locking clause, before the statement runs."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fauna.errors import unsupported
+from fauna.plan.query import SKIP_LOCKED, InnerLock, QueryPlan, accesses
+from fauna.shard.typed import (
+    BoundCte,
+    BoundQuery,
+    BoundSelect,
+    ColumnRef,
+    CteSource,
+    DerivedSource,
+    InfoSource,
+    TableSource,
+    Typed,
+)
+from fauna.sql import ast
+from fauna.sql.bind.access import access_rules
+from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.distribute import distribute, everything, mentions_of
+from fauna.sql.bind.locked_rows import check_names, locked_rows, passing_over, row_numbers
+from fauna.sql.bind.locked_tables import has_untold_rows, locked_tables
+from fauna.sql.bind.operators import all_of
+from fauna.sql.bind.terms import conjuncts
+
+
+def inner_locks(context: BindContext) -> tuple[InnerLock, ...]:
+    """Of the statement that has been bound."""
+    parts = context.locking.selects
+    if context.locking.is_asked and context.times.moments:
+        raise unsupported("FOR UPDATE and FOR SHARE of rows as they were")
+    return tuple([lock for select, locking in parts for lock in _locks(context, select, locking)])
+
+
+def _lock(context: BindContext, select: BoundSelect, locking: ast.Locking) -> InnerLock:
+    tables = [] if has_untold_rows(select, locking.of) else locked_tables(select, locking.of)
+    skips = locking.wait == SKIP_LOCKED
+    free = passing_over(select, locking.of) if skips else select
+    numbers = row_numbers(free, tables) if tables else free
+    rules = access_rules(numbers)
+    match, match_distribution = locked_rows(context, free, locking.of)
+    plan = QueryPlan(
+        context.compiler.statement(numbers),
+        (),
+        accesses(rules),
+        tuple(sorted({rule.table for rule in rules})),
+        locking.wait or "WAIT",
+        match,
+        distribution=distribute(context, numbers),
+        shared=locking.mode == "SHARE",
+        match_distribution=match_distribution,
+    )
+    return InnerLock(plan, tuple([each.alias for each in tables]) if skips else ())
+
+
+def _locks(context: BindContext, select: BoundSelect, locking: ast.Locking) -> list[InnerLock]:
+    """Of a part without the statement around it.  One that is asked for each row of that locks all that it may find for any."""
+    check_names(select, locking.of)
+    whole = _with_ctes(context, select)
+    if not _looks_outside(whole):
+        return [_lock(context, whole, locking)]
+    terms = conjuncts(select.where) if select.where is not None else []
+    return [_lock(context, _candidates(table, terms), replace(locking, of=())) for table in locked_tables(select, locking.of)]
+
+
+def _candidates(table: TableSource, terms: list[Typed]) -> BoundSelect:
+    own = [term for term in terms if not _looks_outside(BoundSelect((), table, term)) and _is_of(table, term)]
+    return BoundSelect((), table, all_of(own) if own else None)
+
+
+def _is_of(table: TableSource, term: Typed) -> bool:
+    return all(part.source == table.alias for part in everything(term) if isinstance(part, ColumnRef))
+
+
+def _with_ctes(context: BindContext, select: BoundSelect) -> BoundSelect:
+    """With the common table expressions of the statement that it reads, and those that these read."""
+    known = context.locking.ctes
+    wanted = _ctes_missed(select)
+    for name in reversed(known):  # each reads only those before it
+        if name in wanted:
+            wanted |= _ctes_missed(known[name].query)
+    return replace(select, ctes=tuple([cte for name, cte in known.items() if name in wanted]))
+
+
+def _ctes_missed(query: BoundQuery) -> set[str]:
+    parts = list(everything(query))
+    own = {part.name for part in parts if isinstance(part, BoundCte)}
+    return {part.cte for part in parts if isinstance(part, CteSource)} - own
+
+
+def _looks_outside(select: BoundSelect) -> bool:
+    parts = list(everything(select))
+    own = {part.alias for part in parts if isinstance(part, (TableSource, DerivedSource, CteSource, InfoSource))}
+    outer = {part.source for part in parts if isinstance(part, ColumnRef) and part.outer}
+    return not outer <= own or bool(_ctes_missed(select))
+
+
+def locks_found_alone(context: BindContext, select: BoundQuery, targets: list[TableSource]) -> bool:
+    """Of what finds the rows of an UPDATE or DELETE: whether it is enough to lock those.  It reads no other table
+    but in parts that lock their own rows, and may be run again after a wait."""
+    needed = context.needed
+    if len(targets) != 1 or context.users.assignments or needed.hashes.any or needed.functions or needed.sequences:
+        return False
+    inside = {table.alias for part, _ in context.locking.selects for table, _ in mentions_of(_with_ctes(context, part))}
+    return all(table.alias == targets[0].alias or table.alias in inside for table, _ in mentions_of(select))

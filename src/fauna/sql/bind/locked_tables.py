@@ -1,0 +1,110 @@
+"""The tables that a locking clause is about: those of its FROM, also behind views.  A derived table needs its own."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from fauna.answer import BIGINT_TYPE, BOOL_TYPE
+from fauna.shard.operations import AND
+from fauna.shard.typed import (
+    BoundQuery,
+    BoundSelect,
+    ColumnRef,
+    DerivedSource,
+    JoinSource,
+    Op,
+    OutputColumn,
+    Source,
+    TableSource,
+    Typed,
+    has_window,
+)
+
+RowTest = Callable[[TableSource], Typed]
+Names = tuple[str, ...]
+"""Of FOR UPDATE OF; none: all tables."""
+
+
+def sources_of(source: Source | None) -> list[Source]:
+    """What FROM names."""
+    if isinstance(source, JoinSource):
+        return [*sources_of(source.left), *sources_of(source.right)]
+    return [source] if source is not None else []
+
+
+def locked_tables(select: BoundSelect, of: Names) -> list[TableSource]:
+    found: list[TableSource] = []
+    for source in sources_of(select.source):
+        if isinstance(source, TableSource) and _is_locked(source, of):
+            found.append(source)
+        elif (view := _plain_view(source, of)) is not None:
+            found += locked_tables(view, ())
+    return found
+
+
+def has_untold_rows(select: BoundSelect, of: Names) -> bool:
+    """Whether it reads a view of which it cannot be told what rows each of its own is made of."""
+    views = [_plain_view(source, of) for source in sources_of(select.source) if _is_view(source, of)]
+    return any(view is None or has_untold_rows(view, ()) for view in views)
+
+
+def is_row_by_row(select: BoundSelect) -> bool:
+    """Whether each row of its answer is one of its FROM."""
+    return not (select.group_by or select.having is not None or select.distinct or select.aggregate or has_window(select))
+
+
+def _is_locked(source: TableSource, of: Names) -> bool:
+    return source.past is None and (not of or source.name in of)
+
+
+def _is_view(source: Source, of: Names) -> bool:
+    return isinstance(source, DerivedSource) and bool(source.view) and (not of or source.view in of)
+
+
+def _plain_view(source: Source, of: Names) -> BoundSelect | None:
+    query: BoundQuery | None = source.query if isinstance(source, DerivedSource) and _is_view(source, of) else None
+    return query if isinstance(query, BoundSelect) and query.limit is None and is_row_by_row(query) else None
+
+
+def with_rows_tested(select: BoundSelect, of: Names, test: RowTest) -> BoundSelect:
+    """As if the tables that are locked had no rows but those that pass."""
+    if select.source is None:
+        return select
+    source, tests = _tested(select.source, of, test)
+    return replace(select, source=source, where=_all(select.where, tests))
+
+
+def _tested(source: Source, of: Names, test: RowTest) -> tuple[Source, list[Typed]]:
+    """What is asked of its rows; where an outer join may have none, ON asks it."""
+    if isinstance(source, TableSource):
+        return source, [test(source)] if _is_locked(source, of) else []
+    if isinstance(source, DerivedSource) and (view := _plain_view(source, of)) is not None:
+        return replace(source, query=with_rows_tested(view, (), test)), []
+    if not isinstance(source, JoinSource):
+        return source, []
+    (left, of_left), (right, of_right) = _tested(source.left, of, test), _tested(source.right, of, test)
+    asked = of_right if source.kind == "LEFT" else of_left if source.kind == "RIGHT" else []
+    left_over = of_left if source.kind == "LEFT" else of_right if source.kind == "RIGHT" else [*of_left, *of_right]
+    return replace(source, left=left, right=right, on=_all(source.on, asked)), left_over
+
+
+def _all(condition: Typed | None, tests: list[Typed]) -> Typed | None:
+    terms = tests if condition is None else [condition, *tests]
+    return Op(BOOL_TYPE, True, "AND", tuple(terms), AND) if len(terms) > 1 else next(iter(terms), None)
+
+
+def with_rowid(source: Source, table: TableSource) -> tuple[Source, Typed | None]:
+    """FROM with views that give the number of a row of `table`, and what reads it; None: it has no such table."""
+    if isinstance(source, TableSource) and source.alias == table.alias:
+        return source, ColumnRef(BIGINT_TYPE, True, table.alias, "_rowid_", "_rowid_")
+    if isinstance(source, JoinSource):
+        (left, in_left), (right, in_right) = with_rowid(source.left, table), with_rowid(source.right, table)
+        return replace(source, left=left, right=right), in_left or in_right
+    if isinstance(source, DerivedSource) and (view := _plain_view(source, ())) is not None and view.source is not None:
+        inner, rowid = with_rowid(view.source, table)
+        if rowid is not None:
+            name = f"n{table.alias}"
+            query = replace(view, source=inner, outputs=(*view.outputs, OutputColumn("", name, rowid)))
+            return replace(source, query=query), ColumnRef(BIGINT_TYPE, True, source.alias, name, name)
+    return source, None

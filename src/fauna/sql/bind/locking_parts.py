@@ -1,0 +1,49 @@
+"""SELECTs with a locking clause that are parts of a statement: derived tables, subqueries, members of a UNION, what is inserted.
+
+They are collected while the statement is bound.  One with SKIP LOCKED reads the rows that were taken for it, by their numbers.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+
+from fauna.answer import BIGINT_TYPE, BOOL_TYPE, NULL_TYPE
+from fauna.plan.query import SKIP_LOCKED, TAKEN
+from fauna.shard.operations import AMONG
+from fauna.shard.typed import BoundCte, BoundSelect, ColumnRef, Op, SessionValue, TableSource, Typed, ValueList
+from fauna.sql import ast
+from fauna.sql.bind.locked_tables import has_untold_rows, locked_tables, with_rows_tested
+
+
+@dataclass(slots=True)
+class LockingParts:
+    """collects   whether the statement has a plan, by which they are locked
+    is_asked   whether any SELECT of it has a locking clause
+    outermost  the clause of a statement that is locked as it is run; None: it has none, or is dealt with as a part
+    selects    as they are without their clause, the innermost first
+    ctes       all of the statement, by their SQL names: a part may read them
+    """
+
+    collects: bool = False
+    is_asked: bool = False
+    outermost: ast.Locking | None = None
+    selects: list[tuple[BoundSelect, ast.Locking]] = field(default_factory=list)
+    ctes: dict[str, BoundCte] = field(default_factory=dict)
+
+    def met(self, select: BoundSelect, locking: ast.Locking, *, ties: bool, assigns: bool) -> BoundSelect:
+        """What the statement reads in its place.  ties: its LIMIT is WITH TIES.  assigns: it may set user variables."""
+        self.is_asked = True
+        if locking is self.outermost:
+            if not ties and not assigns:
+                return select
+            self.outermost = None  # another SELECT will be put around it
+        untold = has_untold_rows(select, locking.of)
+        if not self.collects or not untold and not locked_tables(select, locking.of):
+            return select
+        self.selects.append((replace(select, limit=None, offset=None) if ties else select, locking))
+        return with_rows_tested(select, locking.of, _is_taken) if locking.wait == SKIP_LOCKED and not untold else select
+
+
+def _is_taken(source: TableSource) -> Typed:
+    taken = ValueList(NULL_TYPE, True, (SessionValue(NULL_TYPE, False, TAKEN + source.alias),), 0)
+    return Op(BOOL_TYPE, True, "TAKEN", (ColumnRef(BIGINT_TYPE, True, source.alias, "_rowid_", "_rowid_"), taken), AMONG)
