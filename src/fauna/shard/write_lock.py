@@ -5,7 +5,8 @@ lock already; there is nothing to race for.  Waiters block no thread: they hold 
 wait for and an event loop may be called back by.
 
 A holder that needs the lock no more for a while, but would rather keep what it built under it, *offers* it: the next who
-wants the lock calls the holder's `give_up` and has it; if nobody came, the holder takes it back for nothing.
+wants the lock calls the holder's `give_up` and has it; if nobody came, the holder takes it back for nothing.  One whose
+work is dear to build again offers it with a *grace*, some milliseconds in which it may come back before anybody else.
 """
 
 from __future__ import annotations
@@ -69,6 +70,17 @@ class LockTicket(OneShot):
             self._queue._end(self, error("LOCK_DEADLOCK"))
 
 
+class _Grace:
+    """Until `deadline_s` an offer is taken by nobody but `holder`, who has made it."""
+
+    __slots__ = ("deadline_s", "holder", "is_waiting")
+
+    def __init__(self, holder: Owner, deadline_s: float) -> None:
+        self.holder = holder
+        self.deadline_s = deadline_s
+        self.is_waiting = True
+
+
 class WriteQueue:
     """A first-in-first-out mutual exclusion lock that anyone may release and any thread may use."""
 
@@ -83,6 +95,8 @@ class WriteQueue:
         self._offer: Callable[[], None] | None = None
         self._waiting: deque[LockTicket] = deque()
         self._deadlines: Deadlines[LockTicket] = Deadlines(self._refuse, self._clock, timer=timer)
+        self._grace: _Grace | None = None
+        self._graces: Deadlines[_Grace] = Deadlines(self._end_grace, self._clock, timer=timer)
 
     def try_acquire(self, owner: Owner = None) -> bool:
         """Take the lock if it is free or on offer; never waits.  Free implies that nobody is queued."""
@@ -158,12 +172,40 @@ class WriteQueue:
         give_up()
         self.release()
 
+    def offer_later(self, give_up: Callable[[], None], grace_s: float) -> None:
+        """As `offer`, but for so long only `take_back` gets it.  Who waits meanwhile waits for the time, and for no transaction."""
+        grace = _Grace(self._holder, self._clock.monotonic_s() + grace_s)
+        with self._lock:
+            assert self._held, "offered a write lock that nobody holds"
+            self._offer, self._grace, self._holder = give_up, grace, None
+        self._graces.add(grace)
+
+    def _end_grace(self, grace: _Grace) -> None:
+        with self._lock:
+            if self._grace is not grace:
+                return
+            self._leave_grace(grace)
+            give_up = self._offer
+            if give_up is None or not any(ticket.is_waiting for ticket in self._waiting):
+                return
+            self._offer = None
+            give_up()  # under the mutex, as in `_take`
+            granted = self._grant_next()
+        if granted is not None:
+            granted.complete()
+
+    def _leave_grace(self, grace: _Grace) -> None:
+        grace.is_waiting = False
+        self._grace, self._holder = None, grace.holder
+
     def take_back(self, give_up: Callable[[], None]) -> bool:
         """By who made the offer: True when nobody came, the lock is held as before; False: it is gone."""
         with self._lock:
             if self._offer != give_up:
                 return False
             self._offer = None
+            if self._grace is not None:
+                self._leave_grace(self._grace)
             return True
 
     def while_offered(self, give_up: Callable[[], None], look: Callable[[], _T]) -> _T | None:
@@ -197,6 +239,7 @@ class WriteQueue:
 
     def expire(self) -> float | None:
         """Refuse every waiter whose time is up; returns when the next one's will be."""
+        self._graces.expire()
         return self._deadlines.expire()
 
     def _refuse(self, ticket: LockTicket) -> None:
@@ -236,6 +279,7 @@ class WriteQueue:
 
     def close(self) -> None:
         self._deadlines.close()
+        self._graces.close()
 
     def _take(self, owner: Owner) -> bool:
         """Under the mutex: whether the lock is ours now.  Who had offered it gives up before the mutex is free again, and so
@@ -244,6 +288,8 @@ class WriteQueue:
             self._held = True
             self._holder = owner
             return True
+        if self._grace is not None:
+            return False
         give_up, self._offer = self._offer, None
         if give_up is None:
             return False

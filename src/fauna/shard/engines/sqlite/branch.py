@@ -181,9 +181,7 @@ class SqliteBranch:
             self.go_on(ticket)
             ticket = None
         if ticket is None and not queue.try_acquire(self.rows.owner):
-            if self.siblings is not None:
-                self.siblings.give_places_up(self)
-            ticket = queue.enqueue(max(self.lock_wait_timeout_s, queue.moment_s), self.rows.owner)
+            ticket = self._queue_up()
         if ticket is not None:
             self.go_on(ticket)
         try:
@@ -198,6 +196,23 @@ class SqliteBranch:
         work.locked = True
         if self.snapshot.reader is not None and (self.reads_lock or not self.pausable):
             self.snapshot.settle(self.terms.isolation)
+
+    def _queue_up(self) -> LockTicket:
+        """For the write lock.  A circle of waits that its siblings' write locks close is no deadlock: they let go, and the
+        statement begins anew."""
+        queue, siblings = self._shard.queue, self.siblings
+        timeout_s = max(self.lock_wait_timeout_s, queue.moment_s)
+        if siblings is None:
+            return queue.enqueue(timeout_s, self.rows.owner)
+        siblings.give_places_up(self)
+        ticket = queue.enqueue(timeout_s, self.rows.owner)
+        if not _closes_circle(ticket):
+            return ticket
+        siblings.let_go(self)
+        ticket = self.waiting.ticket = queue.enqueue(timeout_s, self.rows.owner)
+        if ticket.done() and not _closes_circle(ticket):
+            raise MustWait(ticket)
+        return ticket
 
     def lock_to_write(self) -> None:
         """As `lock`, which locking reads use also in READ ONLY transactions."""
@@ -475,6 +490,15 @@ class SqliteBranch:
                 self._shard.writer.rollback()
         finally:
             _let_go(self)
+
+
+def _closes_circle(ticket: LockTicket) -> bool:
+    try:
+        if ticket.done():
+            ticket.check()
+    except SqlError as failed:
+        return failed.errno == _DEADLOCK
+    return False
 
 
 def _let_go(branch: SqliteBranch) -> None:

@@ -327,14 +327,28 @@ class SqliteStatements:
             branch.results.detach()
         work.begin_statement()
         if match is not None:
+            if branch.reads_lock:
+                return self._write_and_rely(sql, params, match.table, inline=inline)
             if branch.terms.isolation is Isolation.SERIALIZABLE:
-                branch.rely_on((TableAccess(match.table),))  # which of its rows match is known from now on
+                snapshot.remember((TableAccess(match.table),))  # which of its rows match is known from now on
             if snapshot.mixed is not None:
                 if not snapshot.mixed.may_write(branch.results, match, inline=inline):
                     branch.deadlock()
             elif snapshot.reader is not None and branch.pausable:
                 snapshot.check_meant(match, inline=inline)
         return self._write(sql, params, branch.terms.watch, inline=inline)
+
+    def _write_and_rely(self, sql: str, params: Params, table: str, *, inline: bool) -> Written:
+        """Which of its rows match is known when the statement has an outcome: until then it can give way and wait for a row."""
+        branch = self.branch
+        try:
+            written = self._write(sql, params, branch.terms.watch, inline=inline)
+        except (EngineError, SqlError):
+            if branch.work.locked:
+                branch.rely_on((TableAccess(table),))
+            raise
+        branch.rely_on((TableAccess(table),))
+        return written
 
     def _write(self, sql: str, params: Params, watch: Watch | None, *, inline: bool) -> Written:
         branch = self.branch

@@ -7,6 +7,7 @@ lock: whoever takes it has the engine undo them, and the *write set* stays, the 
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 from typing import Final
 
@@ -19,6 +20,10 @@ from fauna.shard.shard import TableAccess
 from fauna.shard.write_lock import WriteQueue
 
 _BATCH_BYTES_TIMES: Final = 16  # jobs are copied with what they carry
+# Who has done a batch again goes on before others for a multiple of the time that took: or busy workers would do nothing else.
+_GRACE_TIMES: Final = 6
+_GRACE_FROM_ROWS: Final = 16
+_GRACE_MAX_S: Final = 0.1
 
 
 class Work:
@@ -31,8 +36,8 @@ class Work:
     """
 
     __slots__ = (
-        "_every_row", "_pausable", "_queue", "_settings", "writer", "base", "changes", "locked", "offered", "rows_max",
-        "savepoints",
+        "_every_row", "_grace_ends_s", "_pausable", "_queue", "_repeated_s", "_settings", "writer", "base", "changes", "locked",
+        "offered", "rows_max", "savepoints",
     )  # fmt: skip
 
     def __init__(
@@ -50,9 +55,13 @@ class Work:
         self.changes: list[Change] = []
         self.base = 0
         self.rows_max = settings.write_set_rows_max
+        self._repeated_s = 0.0  # when it began to do a batch again, until that statement is over
+        self._grace_ends_s = 0.0
 
     def begin(self) -> None:
         """With the write lock: begin the writer's transaction, and do again what is in the write set."""
+        if self.rows_max > self._settings.write_set_rows_max and len(self.changes) > _GRACE_FROM_ROWS:
+            self._repeated_s = time.monotonic()
         self.savepoints.begin(self.changes, images=self._pausable or self._every_row, every_row=self._every_row)
         self.changes = []
         self.base = len(self.writer.noted.changes)
@@ -91,7 +100,19 @@ class Work:
         self.base = len(self.writer.noted.changes)
         self.locked = False
         self.offered = True
-        self._queue.offer(self._give_up)
+        grace_s = self._grace_s() if self._repeated_s or self._grace_ends_s else 0.0
+        if grace_s > 0:
+            self._queue.offer_later(self._give_up, grace_s)
+        else:
+            self._queue.offer(self._give_up)
+
+    def _grace_s(self) -> float:
+        """How long it still goes on before others.  Its statement counts to its end: it has done the same on other shards."""
+        now_s = time.monotonic()
+        if self._repeated_s:
+            self._grace_ends_s = now_s + min(_GRACE_TIMES * (now_s - self._repeated_s), _GRACE_MAX_S)
+            self._repeated_s = 0.0
+        return self._grace_ends_s - now_s
 
     def take_back(self) -> bool:
         """Whether the write lock is ours: still, or again, because nobody else wanted it."""
