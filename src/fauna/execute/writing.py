@@ -159,7 +159,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
 
 def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowsKept:
     """What a rowwise plan has found, all of it; with what it stores in HASHED columns."""
-    if plan.found_alone and plan.match is None:
+    if plan.found_alone and plan.match is None and (not plan.reads_others or _is_worker(run)):
         rows = RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), LATEST).fetch)
         _lock_found(run, plan, args, rows)
         return rows
@@ -168,6 +168,10 @@ def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowsKept:
         return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
     with hashes.ahead():
         return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
+
+
+def _is_worker(run: Run) -> bool:
+    return any(run.transaction.writer(shard).branch.is_worker for shard in range(run.shards))
 
 
 def _lock_found(run: Run, plan: RowwisePlan, args: Args, rows: RowsKept) -> None:

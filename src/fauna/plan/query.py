@@ -88,18 +88,6 @@ TAKEN: Final = "taken:"
 
 
 @dataclass(frozen=True, slots=True)
-class InnerLock:
-    """A SELECT with a locking clause that is part of a statement: its rows are locked before the statement runs.
-
-    plan     locks them, and gives their rowids in its first columns
-    aliases  with SKIP LOCKED the SQL alias of the table of each of these columns: the statement reads no other rows there
-    """
-
-    plan: QueryPlan
-    aliases: tuple[str, ...] = ()
-
-
-@dataclass(frozen=True, slots=True)
 class QueryPlan:
     """A SELECT.
 
@@ -131,3 +119,15 @@ class QueryPlan:
     needs: Needs = NO_NEEDS
     in_c: bool = False
     locks: tuple[InnerLock, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class InnerLock:
+    """A SELECT with a locking clause that is part of a statement: its rows are locked before the statement runs.
+
+    plan     locks them, and gives their rowids in its first columns
+    aliases  with SKIP LOCKED the SQL alias of the table of each of these columns: the statement reads no other rows there
+    """
+
+    plan: QueryPlan
+    aliases: tuple[str, ...] = ()

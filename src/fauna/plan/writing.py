@@ -234,7 +234,8 @@ class RowwiseUpdatePlan:
     """UPDATE of several tables, or with ORDER BY/LIMIT, subqueries or triggers: rows are found first, then written by rowid.
 
     match  the rows of one table that are wanted, so that these alone are locked; None: whatever is read, unless
-    found_alone   the rows that `select` finds are all that has to be locked"""
+    found_alone   the rows that `select` finds are all that has to be locked; if it `reads_others`, by a worker alone: that one
+                  waits for no other worker's rows"""
 
     select: ShardStatement
     targets: tuple[TargetUpdate, ...]
@@ -246,6 +247,7 @@ class RowwiseUpdatePlan:
     notes: tuple[tuple[str, ...], ...] = ()
     match: ShardStatement | None = None
     found_alone: bool = False
+    reads_others: bool = False
     locks: tuple[InnerLock, ...] = ()
 
 
@@ -269,7 +271,7 @@ class DeletePlan:
 class RowwiseDeletePlan:
     """DELETE from several tables, or with ORDER BY/LIMIT or triggers: the select gives one rowid per target.
 
-    match, found_alone   as above
+    match, found_alone, reads_others   as above
     returning    of a DELETE from one table; from `returned_from` on the rows have its values
     """
 
@@ -284,6 +286,7 @@ class RowwiseDeletePlan:
     returning: tuple[ResultColumn, ...] | None = None
     returned_from: int = 0
     found_alone: bool = False
+    reads_others: bool = False
     locks: tuple[InnerLock, ...] = ()
 
 

@@ -29,7 +29,7 @@ Invariants (tests/compliance/engine holds every engine to them)
 Known limits
     - A commit is visible a moment before it is on disk: who only reads may be shown what a power cut takes back.
     - Row locks are of rows and values of unique keys, not of ranges: snapshots do the work of gap locks.
-    - SKIP LOCKED waits for a transaction that has the write lock to its end, and in a join or a set operation for everybody.
+    - SKIP LOCKED waits for a transaction that has the write lock to its end.
     - A condition inside a write (UPDATE … WHERE x IN (SELECT …)) is evaluated at the latest state, as InnoDB's is.
 
 Example

@@ -314,6 +314,13 @@ class Tied(Operation):
     """WITH TIES: whether a row stays.  Operands: LIMIT, OFFSET, the row's rank and its number."""
 
 
+@dataclass(frozen=True, slots=True)
+class Free(Operation):
+    """SKIP LOCKED: whether the row of `table` with this number may be taken."""
+
+    table: str
+
+
 # ── subqueries ───────────────────────────────────────────────────────────────────────────────────────────────────
 
 

@@ -87,6 +87,10 @@ class _Lock:
             return True
         return not self.owners or self.owners == {owner}
 
+    def is_shared_with(self, owner: Owner) -> bool:
+        """Whether `owner` shares it, or may without passing one who waits."""
+        return not self.exclusive and (not self.waiting or owner in self.owners)
+
 
 class _Owned:
     """What an owner has: keys by table.  lock: of each key that it took when nobody had it, until somebody queues up for one."""
@@ -198,15 +202,13 @@ class RowLocks:
                     return key
         return None
 
-    def may_take(self, owner: Owner, key: Key, *, shared: bool = False) -> bool:
-        """Whether `take` would get the key just now."""
+    def rows_of_others(self, owner: Owner, table: str, *, shared: bool = False) -> list[int]:
+        """The rowids in a table that `take` would not get just now, unless it is barred."""
         with self._mutex:
-            if self._barred.get(key[0], owner) != owner:
-                return False
-            lock = self._locks.get(key)
-            if lock is None or owner in lock.owners and (shared or lock.exclusive):
-                return True
-            return lock.admits(owner, shared=shared) and (not lock.waiting or owner in lock.owners)
+            keys = [key for other in self._holders.get(table, ()) if other != owner for key in self._owned[other].tables[table]]
+            if shared:
+                keys = [key for key in keys if not self._locks[key].is_shared_with(owner)]
+        return [key[1] for key in keys if len(key) == 2 and isinstance(key[1], int)]
 
     def bar(self, owner: Owner, tables: Iterable[str]) -> None:
         """By the holder of the write lock: until `unbar` or `release_all` nobody else locks rows of `tables`."""

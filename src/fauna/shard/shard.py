@@ -50,7 +50,7 @@ class MatchCheck:
     client means, though at the latest state they may match no more.
 
     skips_locked   of a locking read: rows that others have locked are passed over, which `sql` and the read tell by
-                   fauna_free(rowid, table)
+                   `operations.Free`
     chosen         instead of `sql`, which is "": these rowids.  looks: for finding them, nothing is locked
     also           of a locking read of several tables: the rows of the others
     """
@@ -406,6 +406,11 @@ class Branch(Transaction, Protocol):
     @property
     def keeps_lock(self) -> bool:
         """Whether it will have the write lock until its end: row locks are not enough for what it did."""
+        ...
+
+    @property
+    def is_worker(self) -> bool:
+        """Whether it has passed over rows that others have locked."""
         ...
 
     @property

@@ -173,7 +173,7 @@ class WriteQueue:
         self.release()
 
     def offer_later(self, give_up: Callable[[], None], grace_s: float) -> None:
-        """As `offer`, but for so long only `take_back` gets it.  Who waits meanwhile waits for the time, and for no transaction."""
+        """As `offer`, but for so long only `take_back` gets it.  Others wait for the time then, not for a transaction."""
         grace = _Grace(self._holder, self._clock.monotonic_s() + grace_s)
         with self._lock:
             assert self._held, "offered a write lock that nobody holds"

@@ -16,7 +16,7 @@ from fauna.sql.bind.asked_last import asked_last
 from fauna.sql.bind.barrier import fenced, is_silent
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
-from fauna.sql.bind.inner_locks import locks_found_alone
+from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
 from fauna.sql.bind.place import spread_of
 from fauna.sql.bind.point import point_delete
 from fauna.sql.bind.query import QueryBinder
@@ -90,7 +90,8 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         match=wanted,
         returning=returning,
         returned_from=returned_from,
-        found_alone=locks_found_alone(context, select, targets),
+        found_alone=locks_found_alone(context, targets),
+        reads_others=reads_others(context, select, targets),
     )
 
 

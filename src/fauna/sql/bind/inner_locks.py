@@ -98,11 +98,14 @@ def _looks_outside(select: BoundSelect) -> bool:
     return not outer <= own or bool(_ctes_missed(select))
 
 
-def locks_found_alone(context: BindContext, select: BoundQuery, targets: list[TableSource]) -> bool:
-    """Of what finds the rows of an UPDATE or DELETE: whether it is enough to lock those.  It reads no other table
-    but in parts that lock their own rows, and may be run again after a wait."""
+def locks_found_alone(context: BindContext, targets: list[TableSource]) -> bool:
+    """Of an UPDATE or DELETE: whether its rows can be found first and locked then.  After a wait they are found again."""
     needed = context.needed
-    if len(targets) != 1 or context.users.assignments or needed.hashes.any or needed.functions or needed.sequences:
-        return False
-    inside = {table.alias for part, _ in context.locking.selects for table, _ in mentions_of(_with_ctes(context, part))}
-    return all(table.alias == targets[0].alias or table.alias in inside for table, _ in mentions_of(select))
+    return len(targets) == 1 and not (context.users.assignments or needed.hashes.any or needed.functions or needed.sequences)
+
+
+def reads_others(context: BindContext, select: BoundQuery, targets: list[TableSource]) -> bool:
+    """Whether it finds them by rows that others may change: of tables that neither it writes nor a part of it locks."""
+    locked = {table.alias for part, _ in context.locking.selects for table, _ in mentions_of(_with_ctes(context, part))}
+    locked.update([target.alias for target in targets])
+    return any(table.alias not in locked and not table.table.temporary for table, _ in mentions_of(select))

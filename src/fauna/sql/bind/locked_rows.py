@@ -9,7 +9,7 @@ from fauna.answer import BIGINT_TYPE
 from fauna.errors import error
 from fauna.plan.distribution import Distribution
 from fauna.plan.query import LockedRows
-from fauna.shard.operations import Ours, RowsOfAll
+from fauna.shard.operations import Free, RowsOfAll
 from fauna.shard.statements import Matching
 from fauna.shard.typed import BoundSelect, Op, OutputColumn, TableSource, Typed
 from fauna.sql.bind.context import BindContext
@@ -33,8 +33,7 @@ def passing_over(select: BoundSelect, of: Names) -> BoundSelect:
 
 
 def _free(source: TableSource) -> Typed:
-    taken = Ours("fauna_free", last=(source.table.physical,))
-    return Op(BIGINT_TYPE, False, "FREE", (rowid_of(source.alias),), taken)
+    return Op(BIGINT_TYPE, False, "FREE", (rowid_of(source.alias),), Free(source.table.physical))
 
 
 def locked_rows(context: BindContext, select: BoundSelect, of: Names) -> tuple[tuple[LockedRows, ...], Distribution | None]:

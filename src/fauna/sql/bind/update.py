@@ -21,7 +21,7 @@ from fauna.sql.bind.barrier import fenced, is_silent
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder, default_value
-from fauna.sql.bind.inner_locks import locks_found_alone
+from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
 from fauna.sql.bind.new_rows import checked_sets
 from fauna.sql.bind.other_shards import may_move, set_keys, set_references, sets_shard_key
 from fauna.sql.bind.place import row_move, spread_of
@@ -233,11 +233,13 @@ def _rowwise_update(
     if context.users.assignments:
         order = rows.order_by or tuple(OrderKey(rowid_of(alias)) for alias in sets)
         select = sorted_first(context, replace(select, order_by=order))
+    written = [tables[alias] for alias in sets]
     return RowwiseUpdatePlan(
         context.compiler.statement(select),
         tuple(targets),
         accesses(access_rules(select)),
         ignore,
         distribution=distribute(context, select),
-        found_alone=locks_found_alone(context, select, [tables[alias] for alias in sets]),
+        found_alone=locks_found_alone(context, written),
+        reads_others=reads_others(context, select, written),
     )

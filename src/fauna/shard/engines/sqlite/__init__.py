@@ -9,6 +9,7 @@
         snapshot.py, mixed.py             what it reads, and how a conflict is found; when the snapshot has to stay behind
         work.py, savepoints.py            what it has written, and can go back to
         transaction_row_locks.py          its row locks
+        free_rows.py                      which rows SKIP LOCKED may take
         waiting.py                        what it waits for
         open_results.py, row_homes.py     results that are being read; whether its rows still belong here
     writer.py, noted_changes.py         the one writing connection; what the open transaction has changed

@@ -225,6 +225,8 @@ class SqliteBranch:
         work, rows, results = self.work, self.rows, self.results
         if not work.locked or not self.pausable:
             return
+        if results.streams and work.has_room_for_many and not rows.keeps_lock:
+            results.read_ahead(self._shard.writer.handle, work.rows_max)
         is_read = bool(results.streams) and results.reads_from(self._shard.writer.handle)
         if rows.keeps_lock or is_read or not work.can_be_repeated():
             rows.keeps_lock = True
@@ -236,6 +238,10 @@ class SqliteBranch:
         work.offer()
 
     # -- workers
+
+    @property
+    def is_worker(self) -> bool:
+        return bool(self.snapshot.queues)
 
     def become_worker(self, tables: Set[str]) -> None:
         """With the write lock: it is going to pass over locked rows of these."""

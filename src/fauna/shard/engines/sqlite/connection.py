@@ -13,6 +13,7 @@ import apsw
 from fauna import native
 from fauna.answer import MustMove
 from fauna.catalog.row_versions import SCHEMA
+from fauna.shard.engines.sqlite.free_rows import FreeRows
 from fauna.shard.engines.sqlite.packet_reader import PacketReader
 from fauna.shard.engines.sqlite.settings import EngineSettings
 from fauna.shard.sqlite_files import connect, spill_to_files
@@ -208,7 +209,7 @@ def open_connection(
         if not writer:  # they lock rows; a reader only explains statements that have them
             connection.create_scalar_function("fauna_hold", _locks_nothing, 2)
             connection.create_scalar_function("fauna_leave", _locks_nothing, 2)
-            connection.create_scalar_function("fauna_free", every_row_is_free, 2)
+            FreeRows(connection)
         configure(connection)
         if writer:
             connection.create_scalar_function("fauna_replaying", guard.is_replaying, 0)
@@ -232,11 +233,6 @@ def open_connection(
 
 def _locks_nothing(*row: object) -> int:
     return 0
-
-
-def every_row_is_free(*row: object) -> int:
-    """fauna_free(rowid, table), where nobody locks rows."""
-    return 1
 
 
 def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, *, writer: bool, busy: bool) -> None:

@@ -47,6 +47,12 @@ class OpenResults:
     def reads_from(self, handle: Handle) -> bool:
         return any(stream.reads_from(handle) for stream in self.streams)
 
+    def read_ahead(self, handle: Handle, rows_max: int) -> None:
+        """Of those that read from this connection."""
+        for stream in tuple(self.streams):
+            if isinstance(stream, StreamRows) and stream.reads_from(handle):
+                stream.read_ahead(rows_max)
+
     def detach(self, *, keep: bool = True) -> None:
         """Their connection is about to move on: read the rest into memory, or without `keep` forget it."""
         for stream in tuple(self.streams):

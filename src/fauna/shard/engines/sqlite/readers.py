@@ -88,6 +88,15 @@ class StreamRows:
         self.close()
         self._buffer = iter(rows)
 
+    def read_ahead(self, rows_max: int) -> None:
+        """Read so many more into memory: if those are all, the connection is free."""
+        rows = list(self._buffer)
+        try:
+            rows += self._read(rows_max)
+        except FaunaError as failed:
+            self._failed = failed
+        self._buffer = iter(rows)
+
     def _read(self, rows_max: int) -> list[Row]:
         cursor = self._cursor
         if cursor is None:

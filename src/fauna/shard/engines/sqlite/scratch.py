@@ -10,8 +10,9 @@ from typing import Final
 import apsw
 
 from fauna.answer import Row
-from fauna.shard.engines.sqlite.connection import Configure, Guard, Handle, every_row_is_free
+from fauna.shard.engines.sqlite.connection import Configure, Guard, Handle
 from fauna.shard.engines.sqlite.errors import translate
+from fauna.shard.engines.sqlite.free_rows import FreeRows
 from fauna.shard.engines.sqlite.readers import AnyRows, StreamRows, run_streamed
 from fauna.shard.shard import Params
 from fauna.shard.sqlite_files import connect_to_scratch
@@ -35,7 +36,7 @@ class SqliteScratch:
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DDL, 0)
         guard = Guard()
-        connection.create_scalar_function("fauna_free", every_row_is_free, 2)
+        FreeRows(connection)
         configure(connection)
         connection.set_progress_handler(guard.look, _STEPS)
         self._handle = Handle(connection, guard)

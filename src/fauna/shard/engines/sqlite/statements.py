@@ -11,6 +11,7 @@ import json
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
+from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
@@ -20,6 +21,7 @@ from fauna.errors import SqlError
 from fauna.shard.conflict import is_changed
 from fauna.shard.engine_errors import EngineError, UniqueViolation
 from fauna.shard.engines.sqlite.branch import SqliteBranch
+from fauna.shard.engines.sqlite.compile.conditions import free
 from fauna.shard.engines.sqlite.connection import Mode
 from fauna.shard.engines.sqlite.errors import has_ended
 from fauna.shard.engines.sqlite.many_inserts import MORE, ManyInserts, many_inserts
@@ -30,6 +32,7 @@ from fauna.shard.engines.sqlite.recent_commits import SOMETHING
 from fauna.shard.engines.sqlite.transaction_row_locks import OWNED_KEYS_MAX
 from fauna.shard.keyed_change import CHANGED, LEFT, MATCHED, MISSED, KeyedChange
 from fauna.shard.memory_rows import MemoryRows
+from fauna.shard.operations import Free
 from fauna.shard.row_locks import Key, RowTicket
 from fauna.shard.shard import Into, Isolation, MatchCheck, Params, TableAccess, Written
 from fauna.shard.watch import Watch
@@ -40,6 +43,8 @@ if TYPE_CHECKING:
 
 # write_many looks whether it should stop every so many rows.
 _LOOK_ROWS: Final = 64
+# Between finding a free row and locking it somebody may take it by its rowid, which needs no write lock.
+_TAKE_TRIES_MAX: Final = 100
 
 
 class SqliteStatements:
@@ -165,6 +170,7 @@ class SqliteStatements:
             branch.become_worker({each.table for each in (match, *match.also)})
         branch.rely_on(reads)
         if match is not None and match.looks and not match.skips_locked:
+            snapshot.found_rows = True
             return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
         if match is not None and match.skips_locked:
             return self._lock_free(sql, params, match, shared=shared, inline=inline)
@@ -205,43 +211,45 @@ class SqliteStatements:
     def _lock_free(self, sql: str, params: Params, match: MatchCheck, *, shared: bool, inline: bool) -> AnyRows:
         """Lock the matching rows that nobody else has, and read those."""
         branch = self.branch
-        held, snapshot, pausable = branch.rows, branch.snapshot, branch.pausable
-        writer, locks, matches = branch.work.writer, held.locks, (match, *match.also)
+        held, writer, matches = branch.rows, branch.work.writer, (match, *match.also)
         tables = {each.table for each in matches}
-        if not pausable:
+        if not branch.pausable:
             held.bar(tables)
-
-        def is_free(rowid: int | None, table: str) -> bool:
-            if rowid is None:
-                return True  # an outer join has found none
-            return locks.may_take(held.owner, (table, rowid), shared=shared)
-
-        try:
-            writer.is_free = is_free
+        with writer.free.all_but(partial(held.locks.rows_of_others, held.owner, shared=shared)):
             if match.looks:
-                with closing(branch.results.query(writer.handle, sql, params, inline=inline)) as rows:
-                    return MemoryRows(list(rows))
-            while True:
-                wanted: set[Key] = set()
-                for each in matches:
-                    with closing(branch.results.query(writer.handle, each.sql, each.params, inline=inline)) as found:
-                        wanted.update((each.table, row[0]) for row in islice(found, OWNED_KEYS_MAX + 1) if row[0] is not None)
-                if len(wanted) > OWNED_KEYS_MAX or locks.count(held.owner) > OWNED_KEYS_MAX:
-                    writer.is_free = None  # too many rows to tell them apart: wait for who has any
-                    held.keep_whole(tables)
-                    return branch.results.query(writer.handle, sql, params, inline=inline)
-                if not pausable or locks.take(held.owner, wanted, shared=shared) is None:
-                    break  # else somebody has taken one since
-            if pausable:
-                branch.work.make_room(len(wanted), worker=True)
-            if snapshot.reader is not None and pausable:
-                for name in tables:
-                    snapshot.take_over(name, [key[1] for key in wanted if key[0] == name])
-            writer.is_free = lambda rowid, table: rowid is None or (table, rowid) in wanted
-            with closing(branch.results.query(writer.handle, sql, params, inline=inline)) as rows:
-                return MemoryRows(list(rows))
-        finally:
-            writer.is_free = None
+                return self._all_rows(sql, params, inline=inline)
+            taken = self._take_free(matches, shared=shared, inline=inline)
+        if taken is None:  # too many rows to tell them apart: wait for who has any
+            held.keep_whole(tables)
+            return branch.results.query(writer.handle, sql, params, inline=inline)
+        if branch.pausable:
+            branch.work.make_room(sum(map(len, taken.values())), worker=True)
+            if branch.snapshot.reader is not None:
+                for table, rowids in taken.items():
+                    branch.snapshot.take_over(table, rowids)
+        with writer.free.only(taken.__getitem__):
+            return self._all_rows(sql, params, inline=inline)
+
+    def _all_rows(self, sql: str, params: Params, *, inline: bool) -> MemoryRows:
+        branch = self.branch
+        with closing(branch.results.query(branch.work.writer.handle, sql, params, inline=inline)) as rows:
+            return MemoryRows(list(rows))
+
+    def _take_free(self, matches: Sequence[MatchCheck], *, shared: bool, inline: bool) -> dict[str, set[int]] | None:
+        """Their rowids, by table; None: they cannot be told apart."""
+        branch = self.branch
+        held = branch.rows
+        for _ in range(_TAKE_TRIES_MAX):
+            taken: dict[str, set[int]] = {each.table: set() for each in matches}
+            for each in matches:
+                with closing(branch.results.query(branch.work.writer.handle, each.sql, each.params, inline=inline)) as found:
+                    taken[each.table].update([row[0] for row in islice(found, OWNED_KEYS_MAX + 1) if isinstance(row[0], int)])
+            keys: list[Key] = [(table, rowid) for table, rowids in taken.items() for rowid in rowids]
+            if len(keys) > OWNED_KEYS_MAX or held.locks.count(held.owner) > OWNED_KEYS_MAX:
+                return None
+            if not branch.pausable or held.locks.take(held.owner, keys, shared=shared) is None:
+                return taken
+        return None
 
     # -- one row, by its rowid
 
@@ -507,5 +515,5 @@ def _by_number(match: MatchCheck) -> MatchCheck:
     """Of chosen rows those that are here, and free where locked ones are passed over."""
     sql = f"SELECT rowid FROM {match.table} WHERE rowid IN (SELECT value FROM json_each(?1))"
     if match.skips_locked:
-        sql += f" AND fauna_free(rowid, '{match.table}')"
+        sql += f" AND {free(Free(match.table), ('rowid',))}"
     return replace(match, sql=sql, params=(json.dumps(sorted(match.chosen or ())),))

@@ -17,6 +17,7 @@ from fauna.errors import FaunaError, error
 from fauna.shard.engines.sqlite.block_sealer import BY_ITSELF, Sealer, Stamp
 from fauna.shard.engines.sqlite.connection import LARGE_BYTES, Handle, Mode
 from fauna.shard.engines.sqlite.errors import translate
+from fauna.shard.engines.sqlite.free_rows import FreeRows
 from fauna.shard.engines.sqlite.full_text import silence_triggers
 from fauna.shard.engines.sqlite.group_commit import GroupCommit
 from fauna.shard.engines.sqlite.noted_changes import NotedChanges, Statement
@@ -46,7 +47,7 @@ class Writer:
                  them
     left_alone   the same by fauna_leave(table, rowid): rows that already are as an UPDATE would have them, and locked like those
                  that it changes
-    is_free      fauna_free(rowid, table): whether a read that passes over locked rows takes this one; None: it takes all
+    free         which rows a read that passes over locked ones may take
     """
 
     def __init__(
@@ -71,7 +72,7 @@ class Writer:
         self.noted = NotedChanges(self.shapes, sealer.captured if sealer is not None else None, settings)
         self.relied_on = RowsMet(answer=1)
         self.left_alone = RowsMet(answer=0)
-        self.is_free: Callable[[int | None, str], bool] | None = None
+        self.free = FreeRows(handle.connection)
         self._noting: Any = None
         if library is not None and sealer is not None:
             self._noting = library.Noting(self._take_many, self._note, apsw.no_change)
@@ -85,7 +86,6 @@ class Writer:
         self._connection.preupdate_hook(self.noted.note)
         self._connection.create_scalar_function("fauna_hold", self.relied_on.add, 2)
         self._connection.create_scalar_function("fauna_leave", self.left_alone.add, 2)
-        self._connection.create_scalar_function("fauna_free", self._free, 2)
 
     # -- transactions
 
@@ -443,10 +443,6 @@ class Writer:
             raise translate(raised) from None
 
     # -- rows in the way
-
-    def _free(self, *row: Any) -> int:
-        """fauna_free(rowid, table): whether a read that passes over locked rows takes this one."""
-        return int(self.is_free is None or self.is_free(*row))
 
     def standing_in_the_way(self, sql: str, params: Params) -> list[tuple[str, int]]:
         """The rows with whose unique keys an INSERT or UPDATE has collided: those that it would replace."""

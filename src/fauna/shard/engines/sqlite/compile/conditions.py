@@ -8,7 +8,7 @@ from typing import Final
 from fauna.answer import to_wide
 from fauna.catalog.literals import sqlite_literal
 from fauna.shard.engines.sqlite.compile.text import chained, collated
-from fauna.shard.operations import Among, Between, Comparison, Is, Like, Logic, NotZero, Tied
+from fauna.shard.operations import Among, Between, Comparison, Free, Is, Like, Logic, NotZero, Tied
 
 COMPARISONS: Final = {"=": "=", "<=>": "IS", "<>": "<>", "<": "<", "<=": "<=", ">": ">", ">=": ">="}
 
@@ -58,6 +58,13 @@ def not_zero(operation: NotZero, operands: Sequence[str]) -> str:
 
 
 _WIDE_ZERO: Final = sqlite_literal(to_wide(0))
+
+
+def free(operation: Free, operands: Sequence[str]) -> str:
+    """See `free_rows`.  What is in a subquery is computed once."""
+    table = sqlite_literal(operation.table)
+    are_free, listed = f"(SELECT fauna_free({table}))", f"SELECT value FROM json_each(fauna_listed({table}))"
+    return f"({are_free} IS NOT NULL AND ({operands[0]} IN ({listed})) = {are_free})"
 
 
 def tied(operation: Tied, operands: Sequence[str]) -> str:

@@ -42,6 +42,7 @@ EXPRESSIONS: Final[dict[type[o.Operation], Callable[[Any, Sequence[str]], str]]]
     o.Is: conditions.is_test,
     o.NotZero: conditions.not_zero,
     o.Tied: conditions.tied,
+    o.Free: conditions.free,
     o.Searched: fulltext.searched,
     o.Near: fulltext.near,
 }

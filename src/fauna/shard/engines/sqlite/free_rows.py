@@ -1,0 +1,56 @@
+"""Which rows a read that passes over locked ones may take.  SQLite asks once a statement, and tests each row itself:
+
+    fauna_listed(table)   rowids, as JSON
+    fauna_free(table)     1: the listed rows are free; 0: all others are; NULL: none is
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Collection, Iterator
+from contextlib import AbstractContextManager, contextmanager
+from typing import Any
+
+import apsw
+
+RowsOf = Callable[[str], Collection[int]]
+
+
+def _none(table: str) -> Collection[int]:
+    return ()
+
+
+class FreeRows:
+    """Of one connection.  All are free unless it is told otherwise."""
+
+    __slots__ = ("_are_free", "_rows_of")
+
+    def __init__(self, connection: apsw.Connection) -> None:
+        self._rows_of: RowsOf = _none
+        self._are_free = False
+        connection.create_scalar_function("fauna_listed", self._listed, 1)
+        connection.create_scalar_function("fauna_free", self._free, 1)
+
+    def all_but(self, locked: RowsOf) -> AbstractContextManager[None]:
+        return self._meanwhile(locked, are_free=False)
+
+    def only(self, taken: RowsOf) -> AbstractContextManager[None]:
+        return self._meanwhile(taken, are_free=True)
+
+    @contextmanager
+    def _meanwhile(self, rows_of: RowsOf, *, are_free: bool) -> Iterator[None]:
+        """A stored function may pass over rows in the middle of a query that does."""
+        before = self._rows_of, self._are_free
+        self._rows_of, self._are_free = rows_of, are_free
+        try:
+            yield
+        finally:
+            self._rows_of, self._are_free = before
+
+    def _listed(self, *table: Any) -> str:
+        return json.dumps(list(self._rows_of(table[0])))
+
+    def _free(self, *table: Any) -> int | None:
+        if not self._are_free:
+            return 0
+        return 1 if self._rows_of(table[0]) else None
