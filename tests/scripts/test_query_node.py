@@ -33,6 +33,7 @@ DIFFERENT = {
     **{("session/prepared_elsewhere", line): _IN_PREPARED for line in (120, 331, 338, 349, 352)},
     **{("transactions/basics", line): _XA for line in (201, 203, 205)},
     **{("transactions/one_row", line): _SNAPSHOT for line in (242, 245, 251)},
+    **{("transactions/queue_snapshot", line): _SNAPSHOT for line in (17, 22, 29)},
 }
 # Of tests/oracle and tests/drivers, with FAUNA_QUERY_NODE=1.
 RIGHTS_DIFFERENT = {

@@ -68,6 +68,23 @@ def test_workers_take_other_rows(directory: Path) -> None:
         assert time.monotonic() - started < 5  # innodb_lock_wait_timeout is 50
 
 
+def test_what_a_serializable_worker_reads_stays_so(directory: Path) -> None:
+    worker, other = (database.connect(path=directory, database="shop") for _ in range(2))
+    with worker, other:
+        other.query("CREATE TABLE prices (id INT PRIMARY KEY, cents INT)")
+        other.query("SET innodb_lock_wait_timeout = 0")
+        worker.query("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
+        worker.query("BEGIN")
+        worker.query("SELECT id FROM stock ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED")
+        worker.query("UPDATE stock SET n = 0 WHERE id = 1")
+        other.query("INSERT INTO prices VALUES (1, 5)")
+        assert worker.query("SELECT COUNT(*) AS n FROM prices")[0].n == 1
+        with pytest.raises(fauna.OperationalError, match="1205"):
+            other.query("INSERT INTO prices VALUES (2, 5)")
+        worker.query("COMMIT")
+        assert other.query("SELECT n FROM stock WHERE id = 1")[0].n == 0
+
+
 def _until(happened: object) -> None:
     deadline = time.monotonic() + 20
     while not happened():  # type: ignore[operator]

@@ -194,3 +194,28 @@ def test_one_shot_is_completed_once() -> None:
     ticket.complete(SqlError(1, "HY000", "too late"))
     ticket.check()
     assert calls == [1]
+
+
+def test_an_offer_with_a_grace_is_taken_when_that_is_over(queue: WriteQueue, clock: ManualClock) -> None:
+    gave_up: list[bool] = []
+
+    def give_up() -> None:
+        gave_up.append(True)
+
+    assert queue.try_acquire("holder")
+    queue.offer_later(give_up, 1)
+    waiter = queue.enqueue(10, "waiter")
+    assert not granted(waiter) and queue.take_back(give_up)
+    queue.offer_later(give_up, 1)
+    clock.advance(1)
+    queue.expire()
+    assert granted(waiter) and gave_up == [True] and not queue.take_back(give_up)
+
+
+def test_an_offer_that_nobody_came_for_outlasts_its_grace(queue: WriteQueue, clock: ManualClock) -> None:
+    assert queue.try_acquire("holder")
+    queue.offer_later(lambda: None, 1)
+    assert not queue.try_acquire("other")
+    clock.advance(1)
+    queue.expire()
+    assert queue.try_acquire("other")
