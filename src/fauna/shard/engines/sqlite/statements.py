@@ -170,7 +170,6 @@ class SqliteStatements:
             branch.become_worker({each.table for each in (match, *match.also)})
         branch.rely_on(reads)
         if match is not None and match.looks and not match.skips_locked:
-            snapshot.found_rows = True
             return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
         if match is not None and match.skips_locked:
             return self._lock_free(sql, params, match, shared=shared, inline=inline)
