@@ -23,6 +23,7 @@ DIFFERENT = {
     ("ddl/kept_texts", 97): _VIEW_S_COLLATION,
     ("ddl/kept_texts", 106): _VIEW_S_COLLATION,
     ("ddl/sequences_as_tables", 60): "time travel is error 1235 on a cluster",
+    ("fulltext/elsewhere", 73): "every table of a cluster is InnoDB's, which searches by keys alone",
     ("functions/collations", 63): _LITERAL,
     ("functions/collations", 74): _LITERAL,
     ("functions/information", 4): "the statement before it was one of the query node's own",

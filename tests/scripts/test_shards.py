@@ -19,9 +19,9 @@ DIFFERENT = {
     ("ddl/alter_table", 39): _ROWS_BY_SHARD,
     ("ddl/alter_table", 162): _ROWS_BY_SHARD,
     **{("ddl/alter_table", line): _NUMBERED for line in (173, 175, 180, 199)},
-    **{("fulltext/natural_language", line): "1235: WITH QUERY EXPANSION over several shards" for line in (125, 130)},
     **dict.fromkeys(
-        (("fulltext/boolean_mode", 144), ("fulltext/natural_language", 15)), "how rare a word is is known of one shard"
+        (("fulltext/boolean_mode", 144), ("fulltext/natural_language", 15), ("fulltext/elsewhere", 6)),
+        "how rare a word is is known of one shard",
     ),
     ("ddl/foreign_keys", 197): "1235: ON DUPLICATE KEY UPDATE of a shard key",
     **dict.fromkeys(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -214,7 +214,7 @@ def _check_check(expr: ast.Expr, check: Check, columns: Mapping[str, Column]) ->
             raise error("GENERATED_FUNCTION_NOT_ALLOWED", "AUTO_INCREMENT", "CHECK", f"`{columns[name.lower()].name}`")
 
 
-def _indexes(table: Table, resolved: list[Key], words: Rules) -> tuple[Index, ...]:
+def _indexes(table: Table, resolved: list[Key], words: Callable[[], Rules]) -> tuple[Index, ...]:
     """Indexes with their SQLite names: those of before keep theirs; the rowid as a key has none."""
     bare = replace(table, indexes=tuple(keys.to_index(key, "") for key in resolved))
     by_rowid = bare.rowid_column is not None
@@ -234,7 +234,9 @@ def _indexes(table: Table, resolved: list[Key], words: Rules) -> tuple[Index, ..
             physical = f"{prefix}{number}"
         index = keys.to_index(key, physical)
         if key.kind == "FULLTEXT":
-            rules = replace(words, ngram=words.ngram if key.parser == "ngram" else 0)
+            rules = Rules.load(index.words) if index.words else words()
+            if not index.words and key.parser != "ngram":
+                rules = replace(rules, ngram=0)
             index = fulltext_keys.with_rules(index, table, rules)
         indexes.append(index)
     return tuple(indexes)

@@ -17,10 +17,9 @@ from fauna.sql.fulltext.words import Rules
 
 
 def with_rules(index: Index, table: Table, rules: Rules) -> Index:
-    """An index of `table` with how it cuts texts.  rules: of a new one; another one keeps its own."""
+    """An index of `table` with how it cuts texts."""
     column = table.column(index.parts[0].column)
     assert column is not None
-    rules = Rules.load(index.words) if index.words else rules
     rules = replace(rules, collation=column.sql_type.collation, columns=len(index.parts))
     return replace(index, words=rules.dump())
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import secrets
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from fauna.answer import DEFAULT_COLLATION, SqlType, Stored
 from fauna.catalog.schema import TEMPORARY_IDS, Catalog, ScriptLine, Secret, Table
@@ -47,6 +47,13 @@ class DefinerRights:
     may_decrypt: Callable[[str, str, str], bool] = lambda database, table, column: True
 
 
+class HiddenRowIds(Protocol):
+    """See `execute.row_ids.RowIds`."""
+
+    def take_for_rows(self, table: Table, of: Table) -> int | None: ...
+    def go_past(self, table: Table, other: Table) -> None: ...
+
+
 def _no_value(expr: ast.Expr) -> tuple[SqlType, Stored]:
     raise AssertionError("the definition has no expressions")
 
@@ -73,6 +80,7 @@ class DdlContext:
                         to add a column: it reads every definition there is again
     must_be_setting     error 1193 for a name that no system variable has
     words               how new full-text indexes cut texts; ngram: for those WITH PARSER ngram
+    row_ids             who numbers the rows of tables that are on several shards
     of_server           it is the server itself that defines: also in the databases that are its own
     """
 
@@ -96,8 +104,9 @@ class DdlContext:
     is_cheap_to_copy: Callable[[Table], bool] = lambda table: False
     of_server: bool = False
     must_be_setting: Callable[[str], object] = lambda name: None
-    words: Rules = Rules("", ngram=2)
+    words: Callable[[], Rules] = lambda: Rules("", ngram=2)
     evaluate: Callable[[ast.Expr], tuple[SqlType, Stored]] = _no_value
+    row_ids: HiddenRowIds | None = None
 
     @property
     def strict(self) -> bool:

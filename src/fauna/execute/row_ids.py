@@ -28,6 +28,22 @@ class RowIds:
             self._next[table.id] = number + 1
             return number
 
+    def take_for_rows(self, table: Table, of: Table) -> int | None:
+        """The first of enough ids for the rows of another table, when the shards take them in turns; None: it has no rows."""
+        most = max(self._asked(f"SELECT count(*) FROM {of.physical}"))
+        with self._lock:
+            first = self._next.get(table.id) or self._highest(table) + 1
+            self._next[table.id] = first + (most + 1) * len(self._shards())
+        return first if most else None
+
+    def go_past(self, table: Table, other: Table) -> None:
+        """The table gets rows of another, which keep their ids."""
+        with self._lock:
+            self._next[table.id] = max(self._next.get(table.id, 0), self._highest(table) + 1, self._highest(other) + 1)
+
     def _highest(self, table: Table) -> int:
-        sql = f"SELECT coalesce(max(_rowid_), 0) FROM {table.physical}"
-        return max(int(rows[0][0]) for shard in self._shards() if (rows := list(shard.autocommit_query(sql, (), inline=False))))  # type: ignore[arg-type]
+        return max(self._asked(f"SELECT coalesce(max(_rowid_), 0) FROM {table.physical}"))
+
+    def _asked(self, sql: str) -> list[int]:
+        """One number of each shard."""
+        return [int(row[0]) for shard in self._shards() for row in list(shard.autocommit_query(sql, (), inline=False))]  # type: ignore[arg-type]

@@ -10,7 +10,7 @@ from fauna.answer import Kind, MustMove
 from fauna.answer.result import LocalInfile, Result
 from fauna.catalog.values import to_python
 from fauna.errors import error
-from fauna.session import as_of
+from fauna.session import as_of, stop_words
 from fauna.session.audit import noted
 from fauna.session.evaluation import evaluate
 from fauna.session.rights import must_hold
@@ -85,6 +85,8 @@ def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
         value = _variable_value(session, item.value)
         if name == "system_versioning_asof":
             value = as_of.as_of_value(given, value, str(variables.values["time_zone"]))
+        elif name in stop_words.TABLE_VARIABLES:
+            stop_words.check_table(session, name, value)
     if of_server:
         if name == "read_only" and session.storage.read_only:
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")

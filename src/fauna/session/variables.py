@@ -35,6 +35,8 @@ _COMBINED: Final = {
     ),
 }
 
+_FT_OPERATORS: Final = '+ -><()~*:""&|'
+
 Value = Any
 
 
@@ -212,6 +214,9 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("explicit_defaults_for_timestamp", True, check=_boolean),
     Variable("event_scheduler", "OFF", "global", _one_of("OFF", "ON")),
     Variable("foreign_key_checks", True, check=_boolean),
+    Variable("ft_boolean_syntax", _FT_OPERATORS, "global", _one_of(_FT_OPERATORS)),
+    Variable("ft_query_expansion_limit", 20, "global", read_only=True),
+    Variable("ft_stopword_file", "(built-in)", "global", read_only=True),
     Variable("ft_min_word_len", 4, "global", read_only=True),  # MyISAM's
     Variable("ft_max_word_len", 84, "global", read_only=True),
     Variable("general_log", False, "global", _boolean),
@@ -228,10 +233,11 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("innodb_ft_enable_stopword", True, check=_boolean),
     Variable("innodb_ft_min_token_size", 3, "global", read_only=True),
     Variable("innodb_ft_max_token_size", 84, "global", read_only=True),
-    Variable("innodb_ft_server_stopword_table", "", "global", read_only=True),
-    Variable("innodb_ft_user_stopword_table", "", "global", read_only=True),
+    Variable("innodb_ft_server_stopword_table", None, "global"),
+    Variable("innodb_ft_user_stopword_table", None),
     Variable("innodb_large_prefix", "ON", "global", read_only=True),
     Variable("innodb_lock_wait_timeout", 50, check=_integer(0, 100000000)),
+    Variable("innodb_optimize_fulltext_only", False, "global", _boolean),
     Variable("innodb_page_size", 16384, "global", read_only=True),
     Variable("innodb_read_only", False, "global", read_only=True),
     Variable("innodb_snapshot_isolation", True, check=_boolean),

@@ -447,7 +447,7 @@ class Searched(Operation):
 
     index   the engine's name of the index; "": there is none where the row is
     words   how it cuts texts, see `sql.fulltext.words.Rules`
-    mode    NATURAL, BOOLEAN or EXPANSION
+    mode    NATURAL or BOOLEAN
     alone   nothing is known of other rows: how rare a word is does not count
     tests   whether there is any, instead
     """

@@ -20,6 +20,7 @@ from fauna.session.definers import definer_of
 from fauna.session.evaluation import evaluate
 from fauna.session.rights import may_name, must_hold
 from fauna.session.state import State
+from fauna.session.stop_words import rules_of_new_keys
 from fauna.session.variables import must_variable
 from fauna.shard.engines.sqlite.compile.table import expression
 from fauna.shard.operations import Converted
@@ -28,7 +29,6 @@ from fauna.sql.ast.accounts import AccountName
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.secret_values import secrets_of
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
-from fauna.sql.fulltext.words import Rules
 from fauna.sql.parse.deparse import deparse
 
 
@@ -52,7 +52,8 @@ def ddl_context(session: State) -> DdlContext:
         user=definer_of(session, None),
         temporaries=session.temporaries.by_name,
         must_be_setting=must_variable,
-        words=_rules(session),
+        words=lambda: rules_of_new_keys(session),
+        row_ids=session.node.numbers.row_ids,
         rights=DefinerRights(
             must_govern=lambda table: must_hold(session, [Need(each, table.schema, table.name) for each in GOVERNING]),
             grantee=lambda name: grantee(session, name),
@@ -60,15 +61,6 @@ def ddl_context(session: State) -> DdlContext:
             may_decrypt=session.security.may_decrypt,
         ),
     )
-
-
-def _rules(session: State) -> Rules:
-    """How new full-text indexes cut texts."""
-    get = session.variables.get
-    return Rules(
-        "", int(get("ngram_token_size")), int(get("innodb_ft_min_token_size")), int(get("innodb_ft_max_token_size")),
-        bool(get("innodb_ft_enable_stopword")),
-    )  # fmt: skip
 
 
 def _store_expression(session: State) -> Callable[[SqlType, SqlType, str, str], str]:

@@ -13,6 +13,7 @@ from fauna.plan.program_functions import ProgramFunction
 from fauna.sql import ast
 from fauna.sql.bind.locking_parts import LockingParts
 from fauna.sql.bind.needed import Needed
+from fauna.sql.bind.searched_columns import SearchedColumns
 from fauna.sql.bind.times import Times
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
 
@@ -100,6 +101,7 @@ class BindContext:
     program          functions of the program that embeds the database, by upper-case name
     guards           filled while binding: how many conditions of row policies there are
     locking          filled while binding: see LockingParts
+    searched         filled while binding: see SearchedColumns
     measured         rows that are read are counted, for ANALYZE
     """
 
@@ -126,6 +128,7 @@ class BindContext:
     locking: LockingParts = field(default_factory=LockingParts)
     measured: bool = False
     program: Mapping[str, ProgramFunction] = field(default_factory=dict)
+    searched: SearchedColumns = field(default_factory=SearchedColumns)
 
     def new_alias(self) -> str:
         self.alias_count += 1

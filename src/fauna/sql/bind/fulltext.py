@@ -5,19 +5,32 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import BIGINT_TYPE, Kind, SqlType
+from fauna.answer import BIGINT_TYPE, CHARS, DOUBLE_TYPE
 from fauna.catalog.schema import Index, Table
 from fauna.errors import error, unsupported
-from fauna.shard.operations import Searched
-from fauna.shard.typed import BoundSelect, ColumnRef, Op, OrderKey, Typed
+from fauna.shard.operations import LibraryAggregate, OneValue, Searched
+from fauna.shard.typed import (
+    AggregateOp,
+    BoundSelect,
+    ColumnRef,
+    Const,
+    DerivedSource,
+    Op,
+    OrderKey,
+    OutputColumn,
+    QueryOp,
+    Typed,
+)
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import to_text
+from fauna.sql.bind.hashed import must_not_have
+from fauna.sql.bind.searched_columns import Origin
 from fauna.sql.bind.terms import conjuncts
 from fauna.sql.fulltext.words import Rules
 
-RELEVANCE: Final = SqlType(Kind.DOUBLE)
-_ROWID: Final = "_rowid_"
+_SEARCH_WITHOUT_KEY: Final = frozenset({"MyISAM", "Aria", "MEMORY"})
+"""Engines whose tables a search IN BOOLEAN MODE reads row by row, as it does a derived table that is not merged."""
 _MODES: Final = {
     "": "NATURAL", "IN NATURAL LANGUAGE MODE": "NATURAL", "IN BOOLEAN MODE": "BOOLEAN",
     "WITH QUERY EXPANSION": "EXPANSION", "IN NATURAL LANGUAGE MODE WITH QUERY EXPANSION": "EXPANSION",
@@ -26,6 +39,24 @@ _MODES: Final = {
 
 def match(binder: Binder, node: ast.Match) -> Typed:
     """The relevance of a row, 0 where it does not match."""
+    columns, mode = _columns(binder, node), _MODES[node.mode]
+    origins = [origin for column in columns if (origin := binder.context.searched.origin_of(column)) is not None]
+    of_one_row = len(origins) == len(columns) and len({origin.number for origin in origins}) == 1
+    index = _key_of(origins[0].table, {origin.name.lower() for origin in origins}) if of_one_row else None
+    if index is None:
+        return _without_key(binder, node, columns, origins)
+    table, number = origins[0].table, origins[0].number
+    against = _against(binder, node, Rules.load(index.words))
+    if mode == "EXPANSION":
+        mode, against = "NATURAL", _expanded(binder, node, table, index, against)
+    alone = binder.context.catalog.slots.shards > 1 or not index.physical
+    rowid = ColumnRef(BIGINT_TYPE, True, columns[0].source, number, number, outer=columns[0].outer)
+    by_name = {origin.name.lower(): column for origin, column in zip(origins, columns, strict=True)}
+    texts = [by_name[part.column.lower()] for part in index.parts]
+    return Op(DOUBLE_TYPE, False, "MATCH", (against, rowid, *texts), Searched(index.physical, index.words, mode, alone))
+
+
+def _columns(binder: Binder, node: ast.Match) -> list[ColumnRef]:
     columns: list[ColumnRef] = []
     for name in node.columns:
         found = binder.scope.resolve(name.parts)
@@ -33,24 +64,14 @@ def match(binder: Binder, node: ast.Match) -> Typed:
         if not isinstance(found, ColumnRef) or columns and found.source != columns[0].source:
             raise error("WRONG_ARGUMENTS", "MATCH")
         columns.append(found)
-    table = columns[0].table
-    index = _key_of(table, {column.name.lower() for column in columns}) if table is not None else None
-    if table is None or index is None:
-        raise error("FT_MATCHING_KEY_NOT_FOUND")
+    return columns
+
+
+def _against(binder: Binder, node: ast.Match, rules: Rules) -> Typed:
     against = binder.scalar(node.against)
     if _names_columns(against):
         raise error("WRONG_ARGUMENTS", "AGAINST")
-    alias = columns[0].source
-    shards = binder.context.catalog.slots.shards
-    searched = Searched(index.physical, index.words, _MODES[node.mode], alone=shards > 1 or not index.physical)
-    if searched.mode == "EXPANSION" and searched.alone:
-        raise unsupported("WITH QUERY EXPANSION over several shards, or in the past")
-    rowid = ColumnRef(BIGINT_TYPE, columns[0].outer, alias, _ROWID, _ROWID)
-    texts = [
-        ColumnRef(column.sql_type, column.nullable, alias, column.physical, column.name, columns[0].source_name, table, column)
-        for part in index.parts if (column := table.column(part.column)) is not None
-    ]  # fmt: skip
-    return Op(RELEVANCE, False, "MATCH", (to_text(against, Rules.load(index.words).collation), rowid, *texts), searched)
+    return to_text(against, rules.collation)
 
 
 def _key_of(table: Table, columns: set[str]) -> Index | None:
@@ -58,10 +79,38 @@ def _key_of(table: Table, columns: set[str]) -> Index | None:
     return next(
         (
             index for index in table.indexes
-            if index.kind == "FULLTEXT" and {part.column.lower() for part in index.parts} == columns
+            if index.kind == "FULLTEXT" and not index.ignored and {part.column.lower() for part in index.parts} == columns
         ),
         None,
     )  # fmt: skip
+
+
+def _without_key(binder: Binder, node: ast.Match, columns: list[ColumnRef], origins: list[Origin]) -> Typed:
+    """Error 1191, unless each row may be read."""
+    may = _MODES[node.mode] == "BOOLEAN" and all(origin.table.engine in _SEARCH_WITHOUT_KEY for origin in origins)
+    if not may or any(column.type.kind not in CHARS or column.column is not None and column.column.secret for column in columns):
+        raise error("FT_MATCHING_KEY_NOT_FOUND")
+    must_not_have("MATCH", columns)
+    rules = Rules(columns[0].type.collation, columns=len(columns))
+    operands = (_against(binder, node, rules), Const(BIGINT_TYPE, True, None), *columns)
+    return Op(DOUBLE_TYPE, False, "MATCH", operands, Searched("", rules.dump(), "BOOLEAN", alone=True))
+
+
+def _expanded(binder: Binder, node: ast.Match, table: Table, index: Index, against: Typed) -> Typed:
+    """What is looked for, and all words of the rows that have it: a subquery like any other, so it reads all shards, and of their
+    rows those that row policies allow."""
+    if not index.physical:
+        raise unsupported("WITH QUERY EXPANSION in the past")
+    names = tuple([ast.Name((part.column,)) for part in index.parts])
+    items = tuple([ast.SelectItem(name, None, name.parts[0]) for name in names])
+    source = ast.NamedTable(ast.TableName(table.name, table.schema))
+    found = binder.bind_query(ast.Select(items, source, where=ast.Match(names, node.against)), None)
+    alias = binder.context.new_alias()
+    texts = [ColumnRef(each.expr.type, True, alias, each.alias, each.name) for each in found.outputs]
+    words = AggregateOp(against.type, True, "FT_EXPANDED", (against, *texts), LibraryAggregate("FT_EXPANDED", (index.words,)))
+    rows = DerivedSource(replace(found, order_by=()), alias)
+    query = BoundSelect((OutputColumn("", "k1", words),), rows, aggregate=True)
+    return QueryOp(against.type, True, "SUBQUERY", (), OneValue(), query)
 
 
 def _names_columns(node: Typed) -> bool:
@@ -74,7 +123,7 @@ def most_relevant_first(select: BoundSelect) -> BoundSelect:
         return select
     for term in conjuncts(select.where):
         if isinstance(term, Op) and isinstance(term.operation, Searched) and term.operation.tests:
-            relevance = replace(term, type=RELEVANCE, operation=replace(term.operation, tests=False))
+            relevance = replace(term, type=DOUBLE_TYPE, operation=replace(term.operation, tests=False))
             return replace(select, order_by=(OrderKey(relevance, descending=True),))
     return select
 

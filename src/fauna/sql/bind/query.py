@@ -127,6 +127,8 @@ class QueryBinder:
                     body = _finished(self.context, body)
                 outputs = _renamed(body.outputs, cte.columns)
                 in_sight = CteInSight(sql_name, outputs, cte, dict(inner.ctes))
+                body = self.context.searched.with_row_numbers(body)
+                outputs = body.outputs
             bound.append(BoundCte(sql_name, tuple(o.alias for o in outputs), body))
             self.context.locking.ctes[sql_name] = bound[-1]
             inner.ctes[cte.name.lower()] = in_sight
@@ -524,6 +526,7 @@ class QueryBinder:
         context.tables.update(inner.tables)
         outputs = _renamed(query.outputs, view.columns)
         query = replace(query, outputs=tuple(replace(o, alias=f"k{i + 1}") for i, o in enumerate(query.outputs)))
+        query = context.searched.with_row_numbers(query)
 
         def read(alias: str) -> Source:
             context.needed.sources[alias] = view
@@ -545,6 +548,7 @@ class QueryBinder:
             if output.name.lower() in seen:
                 raise error("DUP_FIELDNAME", output.name)
             seen.add(output.name.lower())
+        query = self.context.searched.with_row_numbers(query)
         return self._add_columns(scope, ref.alias, "", outputs, lambda alias: DerivedSource(query, alias, assigns))
 
     def _derived_query(self, ref: ast.DerivedTable, scope: Scope) -> BoundQuery:
@@ -584,6 +588,7 @@ class QueryBinder:
                 )
             )
         scope.add(ScopeSource(name, schema, alias, columns))
+        self.context.searched.note(alias, outputs)
         return make(alias)
 
     def _join(self, join: ast.Join, scope: Scope, *privileges: str) -> Source:

@@ -3,7 +3,7 @@
 ft_words(rules, column, …)                     what an index is given of a row
 ft_search(rules, mode, text)                   the expression that MATCH is given
 ft_rank(index, name, rules, mode, text, alone) a row's relevance among all that the index has; alone: as if it had no other
-ft_expanded(text, column, …)                   a text with those of all rows
+a_ft_expanded(text, column, …, rules)          a text, and each word of all rows once
 ft_relevance(rules, mode, text, column, …)     that of a row that is in no index
 """
 
@@ -16,14 +16,14 @@ import apsw
 
 from fauna.sql.fulltext.matching import NOTHING, search
 from fauna.sql.fulltext.relevance import by_mentions, rank, relevance_of, weighed
-from fauna.sql.fulltext.words import indexer
+from fauna.sql.fulltext.words import Rules, cut, indexer, is_found, runs, spelled
 
 
 def register_fulltext(connection: apsw.Connection) -> None:
     """Make the functions above known to `connection`."""
     for name, function, arguments in _FUNCTIONS:
         connection.create_scalar_function(name, function, arguments, deterministic=True)
-    connection.create_aggregate_function("ft_expanded", _expanded, -1)
+    connection.create_aggregate_function("a_ft_expanded", _expanded, -1)
     connection.register_fts5_function("ft_rank", _ranking(connection))
 
 
@@ -47,15 +47,29 @@ _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
 
 
 class _Expanded:
-    """WITH QUERY EXPANSION: what is looked for is no phrase any more."""
+    """WITH QUERY EXPANSION.  A word is added as it is first written, unless an equal one is there."""
 
     def __init__(self) -> None:
         self._texts: list[str] = []
+        self._known: set[str] = set()
 
-    def step(self, text: Any, *columns: Any) -> None:
+    def step(self, text: Any, *others: Any) -> None:
+        *columns, dumped = others
+        rules = Rules.load(dumped)
         if not self._texts:
             self._texts.append(_text(text))
-        self._texts += [column.replace('"', " ") for column in columns if column is not None]
+            self._new_words(rules, _text(text))
+        for column in filter(None, columns):
+            self._texts += self._new_words(rules, column)
+
+    def _new_words(self, rules: Rules, text: str) -> list[str]:
+        new = []
+        for word in runs(text, rules.ngram) if rules.ngram else cut(text):
+            for spelling in filter(is_found, spelled(rules, (word,))):
+                if spelling not in self._known:
+                    self._known.add(spelling)
+                    new.append(word)
+        return new
 
     def final(self) -> str:
         return "\n".join(self._texts)

@@ -7,7 +7,8 @@ expressions in the place of sets, so that what matches is the same, also where t
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Final, Literal, NamedTuple, cast
@@ -39,10 +40,12 @@ class Weight(NamedTuple):
 @dataclass(frozen=True, slots=True)
 class Search:
     """expression   for MATCH
-    weights      of each phrase in it, in order"""
+    weights      of each phrase in it, in order
+    any_of       where it is for rows with any of some words: these, and how often it names each"""
 
     expression: str
     weights: tuple[Weight, ...]
+    any_of: Mapping[str, int] | None = None
 
 
 class _Steps:
@@ -114,7 +117,7 @@ def _leaf(node: Term | Phrase) -> Rows:
     while words and not is_found(words[0]):
         del words[0]
     if node.distance:
-        words = [word for word in words if is_found(word)]
+        words = [word for word in dict.fromkeys(words) if is_found(word)]
     if not words or 0 < node.distance < len(words):
         return None
     return Term(words[0]) if len(words) == 1 else Phrase(words, node.distance)
@@ -210,4 +213,18 @@ def search(text: str, rules: str, mode: Mode) -> Search:
         return Search(NOTHING, ())
     writer = _Writer(loaded.columns)
     expression = writer.steered(steps.rows, steps.steered) if steps.steered else writer.write(steps.rows)
-    return Search(expression, tuple(writer.weights))
+    return Search(expression, tuple(writer.weights), None if steps.steered else _any_of(steps.rows))
+
+
+def _any_of(rows: Rows) -> Counter[str] | None:
+    words: Counter[str] = Counter()
+    left = [rows]
+    while left:
+        each = left.pop()
+        if isinstance(each, tuple) and each[0] == "OR":
+            left += each[1]
+        elif isinstance(each, Term) and not each.begins:
+            words[each.word] += 1
+        else:
+            return None
+    return words

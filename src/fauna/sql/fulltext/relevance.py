@@ -46,8 +46,12 @@ def rank(api: Any, weights: Sequence[tuple[int, float, float]]) -> float:
     for number, mention, adds in weights:
         mentions = sum(map(len, api.phrase_locations(number)))
         if mentions:
-            relevance = _FLOAT.unpack(_FLOAT.pack(relevance + mentions * mention + adds))[0]
+            relevance = _single(relevance + _single(mentions * mention) + adds)
     return relevance
+
+
+def _single(value: float) -> float:
+    return float(_FLOAT.unpack(_FLOAT.pack(value))[0])
 
 
 class _Alone(threading.local):
@@ -68,6 +72,8 @@ def relevance_of(texts: Sequence[str | None], text: str, rules: str, mode: Mode)
     found = search(text, rules, mode)
     if not found.weights:
         return 0.0
+    if found.any_of is not None:
+        return float(sum([found.any_of.get(word, 0) for word in indexer(rules)(texts).split(" ")]))
     run = _alone.connection.execute
     _alone.weights = by_mentions(found)
     run("INSERT INTO i(rowid, words) VALUES (1, ?)", (indexer(rules)(texts),))

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import re
 import sys
 import unicodedata
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, lru_cache
 from typing import Final
 
@@ -14,7 +15,7 @@ from fauna.sql.collation import character_weights
 
 MARK: Final = "-"
 """Before what only phrases find: stop words, and words too short or too long."""
-STOP_WORDS: Final = frozenset(
+STOP_WORDS: Final = tuple(
     "a about an are as at be by com de en for from how i in is it la of on or that the this to was what when where who will with "
     "und the www".split()
 )
@@ -36,6 +37,7 @@ class Rules:
     shortest, longest   words that are found by themselves
     stops      whether stop words are not
     columns    how many texts a row has
+    own_stops  the stop words as a JSON array; "": InnoDB's
     """
 
     collation: str
@@ -44,17 +46,23 @@ class Rules:
     longest: int = 84
     stops: bool = True
     columns: int = 1
+    own_stops: str = ""
 
     def dump(self) -> str:
         """One text, for the catalog and for SQLite's functions."""
-        return f"{self.collation} {self.ngram} {self.shortest} {self.longest} {int(self.stops)} {self.columns}"
+        text = f"{self.collation} {self.ngram} {self.shortest} {self.longest} {int(self.stops)} {self.columns}"
+        return f"{text} {self.own_stops}" if self.own_stops else text
+
+    def stopping(self, words: Iterable[str]) -> Rules:
+        """With these stop words in the place of InnoDB's."""
+        return replace(self, own_stops=json.dumps(sorted(set(words)), separators=(",", ":")))
 
     @staticmethod
     @lru_cache(maxsize=1024)
     def load(text: str) -> Rules:
-        collation, *numbers = text.split()
-        ngram, shortest, longest, stops, columns = map(int, numbers)
-        return Rules(collation, ngram, shortest, longest, bool(stops), columns)
+        collation, *others = text.split(maxsplit=6)
+        ngram, shortest, longest, stops, columns = map(int, others[:5])
+        return Rules(collation, ngram, shortest, longest, bool(stops), columns, *others[5:])
 
 
 class _Spelling(dict[int, str]):
@@ -117,7 +125,7 @@ def runs(text: str, size: int) -> Iterator[str]:
 def spelled(rules: Rules, words: Iterable[str]) -> list[str]:
     """As the index has them.  Those that are not found by themselves have the mark."""
     spell, _ = _spelling(rules.collation)
-    stops = _stop_words(rules.collation) if rules.stops else frozenset()
+    stops = _stop_words(rules.collation, rules.own_stops) if rules.stops else frozenset()
     if rules.ngram:
         return [MARK + word if _has_stop(word, stops) else word for word in map(spell, words)]
     low, high = rules.shortest, rules.longest
@@ -132,9 +140,9 @@ def _has_stop(run: str, stops: frozenset[str]) -> bool:
 
 
 @lru_cache(maxsize=64)
-def _stop_words(collation: str) -> frozenset[str]:
+def _stop_words(collation: str, own: str) -> frozenset[str]:
     spell, _ = _spelling(collation)
-    return frozenset(map(spell, STOP_WORDS))
+    return frozenset(map(spell, json.loads(own) if own else STOP_WORDS))
 
 
 def is_found(word: str) -> bool:
@@ -168,7 +176,7 @@ def _words_of(rules: Rules) -> Spell:
     if rules.ngram:
         return lambda text: " ".join(spelled(rules, runs(text, rules.ngram)))
     _, plain = _spelling(rules.collation)
-    stops = _stop_words(rules.collation) if rules.stops else frozenset()
+    stops = _stop_words(rules.collation, rules.own_stops) if rules.stops else frozenset()
     low, high = rules.shortest, rules.longest
 
     def words(text: str) -> str:

@@ -92,6 +92,7 @@ _ROWS: Final[dict[str, Callable[[InfoContext], Iterable[Row]]]] = {
     "PLUGINS": server.plugins,
     "ALL_PLUGINS": server.plugins,
     "KEYWORDS": server.keywords,
+    "INNODB_FT_DEFAULT_STOPWORD": server.stop_words,
     "SQL_FUNCTIONS": server.sql_functions,
     "ENABLED_ROLES": privilege_tables.enabled_roles,
     "user_variables": server.user_variables,

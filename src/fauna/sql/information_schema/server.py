@@ -9,6 +9,7 @@ from typing import Final
 from fauna.answer import BYTES, CHARS, DEFAULT_COLLATION, Kind, Row, SqlType, Stored
 from fauna.catalog.charsets import CHARSETS, COLLATIONS, charset_of
 from fauna.sql.convert import Mode, conversion
+from fauna.sql.fulltext.words import STOP_WORDS
 from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.words import KEYWORDS
@@ -99,6 +100,7 @@ def plugins(context: InfoContext) -> Iterator[Row]:
         ("mysql_native_password", "AUTHENTICATION", "Native MySQL authentication"),
         ("caching_sha2_password", "AUTHENTICATION", "Caching SHA2 authentication"),
         ("InnoDB", "STORAGE ENGINE", engine),
+        ("partition", "STORAGE ENGINE", "Partitions of tables"),
     ):
         type_version = "2.2" if kind == "AUTHENTICATION" else "101114.0"
         yield (
@@ -109,6 +111,11 @@ def plugins(context: InfoContext) -> Iterator[Row]:
 
 def keywords(context: InfoContext) -> Iterator[Row]:
     for word in KEYWORDS:
+        yield (word,)
+
+
+def stop_words(context: InfoContext) -> Iterator[Row]:
+    for word in STOP_WORDS:
         yield (word,)
 
 

@@ -99,7 +99,9 @@ class _Compiler:
                 return None
             if isinstance(part, ast.Assignment):
                 return replace(part, value=replaced(part.value, marked))  # type: ignore[arg-type]
-            return part if isinstance(part, (ast.InsertedValue, ast.DefaultValue, ast.Match)) else None
+            if isinstance(part, ast.Match):
+                return replace(part, against=replaced(part.against, marked))  # type: ignore[arg-type]
+            return part if isinstance(part, (ast.InsertedValue, ast.DefaultValue)) else None
 
         return replaced(node, marked), tuple(slots)
 

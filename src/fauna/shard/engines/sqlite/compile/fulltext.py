@@ -16,24 +16,13 @@ def searched(operation: Searched, operands: Sequence[str]) -> str:
         relevance = f"ft_relevance({rules}, '{operation.mode}', {text}, {', '.join(texts)})"
         return f"({relevance} <> 0)" if operation.tests else relevance
     mode = operation.mode
-    if mode == "EXPANSION":
-        mode, text = "NATURAL", _expanded(operation, text, texts)
     matching = f"FROM {index} WHERE {index} MATCH ft_search({rules}, '{mode}', {text})"
     if operation.tests:
-        return f"({rowid} IN (SELECT rowid {matching}))"
+        return f"({rowid} IN (SELECT rowid {matching}) AND {rowid} IS NOT NULL)"  # false of a row that an outer join has not
     rank = f"ft_rank({index}, '{index}', {rules}, '{mode}', {text}, {int(operation.alone)})"
     # All rows are ranked at once, the first time that one is asked for.
     rows = f"WITH m(d, r) AS MATERIALIZED (SELECT rowid, {rank} {matching}) SELECT r FROM m WHERE d = {rowid}"
     return f"coalesce(({rows}), 0.0)"
-
-
-def _expanded(operation: Searched, text: str, texts: Sequence[str]) -> str:
-    """What is looked for, and all words of the rows that have it."""
-    index, rules = operation.index, sqlite_literal(operation.words)
-    table = f"t{index[1:].split('_')[0]}"
-    columns = ", ".join([each.partition(".")[2] or each for each in texts])
-    found = f"SELECT rowid FROM {index} WHERE {index} MATCH ft_search({rules}, 'NATURAL', {text})"
-    return f"(SELECT ft_expanded({text}, {columns}) FROM {table} WHERE rowid IN ({found}))"
 
 
 def near(operation: Near, operands: Sequence[str]) -> str:
