@@ -15,10 +15,11 @@ from datetime import date
 from typing import Final
 
 from fauna.catalog.literals import quote_name, quote_text
-from fauna.catalog.partitioning import MAXVALUE, Partition, Partitioning
+from fauna.catalog.partitioning import MAXVALUE, Partition, Partitioning, Place, Subpartition
 
 _GROWING: Final = re.compile(r"(year|to_days)\((`(?:[^`]|``)+`)\)")
 _DAYS_BEFORE_ORDINALS: Final = 365  # TO_DAYS('0001-01-01') is 366
+_LEAST: Final = -(1 << 63)  # what HASH takes NULL for
 
 
 # ── conditions ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -26,7 +27,22 @@ _DAYS_BEFORE_ORDINALS: Final = 365  # TO_DAYS('0001-01-01') is 366
 
 def condition(by: Partitioning, positions: Iterable[int]) -> str:
     """That a row is in one of these partitions."""
-    return " or ".join([f"({_condition(by, at)})" for at in positions]) or "false"
+    return _any([_condition(by, at) for at in positions])
+
+
+def condition_of_places(by: Partitioning, places: Iterable[Place]) -> str:
+    """The same, where some may be subpartitions."""
+    return _any([
+        _condition(by, at) if sub is None else f"({_condition(by, at)}) and {sub_number(by)} = {sub}" for at, sub in places
+    ])  # fmt: skip
+
+
+def _any(conditions: Sequence[str]) -> str:
+    """By halves: thousands of them are no deeper than a parser goes."""
+    if len(conditions) < 2:
+        return f"({conditions[0]})" if conditions else "false"
+    half = len(conditions) // 2
+    return f"({_any(conditions[:half])} or {_any(conditions[half:])})"
 
 
 def refused(by: Partitioning) -> str:
@@ -39,55 +55,69 @@ def refused(by: Partitioning) -> str:
 def number(by: Partitioning) -> str:
     """The position of a row's partition; NULL for none."""
     if by.method == "RANGE":
-        cases = [f"when {_below(by, at)} then {at}" for at in range(len(by.partitions))]
-    elif by.method == "LIST":
-        cases = [f"when {_condition(by, at)} then {at}" for at in range(len(by.partitions))]
-    else:
-        return _hashed(by)
-    return f"case {' '.join(cases)} end"
+        return _searched(by, 0, len(by.partitions))
+    if by.method == "LIST":
+        return f"case {' '.join([f'when {_condition(by, at)} then {at}' for at in range(len(by.partitions))])} end"
+    return _hashed(by)
+
+
+def _searched(by: Partitioning, first: int, last: int) -> str:
+    """By halves, among these positions; the one behind all partitions is none."""
+    if first == last:
+        return str(first) if first < len(by.partitions) else "null"
+    middle = (first + last) // 2
+    return f"if({_below(by, middle)}, {_searched(by, first, middle)}, {_searched(by, middle + 1, last)})"
+
+
+def sub_number(by: Partitioning) -> str:
+    """The position of a row's subpartition in its partition."""
+    sub = by.subpartitioning
+    if sub is None:
+        return "0"
+    value = sub.subject if sub.method == "HASH" else _key_hash(sub.subject)
+    return _by_hash(value, len(by.subs_of(by.partitions[0])), linear=sub.linear)
 
 
 def _condition(by: Partitioning, at: int) -> str:
     if by.method == "RANGE":
         if not at:
             return _below(by, 0)
-        subject, bounds = _compared(by)
+        subject, bounds = _compared(by, at - 1, at)
         if len(by.columns) == 1 or by.expression:
-            last = bounds[at][0]
-            return f"{subject[0]} >= {bounds[at - 1][0]}" + (f" and {subject[0]} < {last}" if last != MAXVALUE else "")
+            last = bounds[1][0]
+            return f"{subject[0]} >= {bounds[0][0]}" + (f" and {subject[0]} < {last}" if last != MAXVALUE else "")
         return f"({_below(by, at)}) and not ({_below(by, at - 1)})"
     if by.method == "LIST":
         return _listed(by, at)
     return f"{_hashed(by)} = {at}"
 
 
-def _compared(by: Partitioning) -> tuple[Sequence[str], list[tuple[str, ...]]]:
-    """What is compared with the bounds of RANGE, and these."""
-    bounds = [each.values[0] for each in by.partitions]
+def _compared(by: Partitioning, *positions: int) -> tuple[Sequence[str], list[tuple[str, ...]]]:
+    """What is compared with the bounds of these partitions of RANGE, and those."""
+    bounds = [by.partitions[at].values[0] for at in positions]
     if not by.expression:
         return [quote_name(name) for name in by.columns], bounds
     growing = _GROWING.fullmatch(by.expression)
-    dates = [_first_day(growing[1], bound) for bound, in bounds] if growing is not None else [None]
-    if growing is None or None in dates:
+    if growing is None:
         return [by.expression], bounds
-    return [growing[2]], [(each or "",) for each in dates]
+    return [growing[2]], [(_first_day(growing[1], bound),) for bound, in bounds]
 
 
-def _first_day(function: str, bound: str) -> str | None:
-    """The first for which the function gives no less."""
+def _first_day(function: str, bound: str) -> str:
+    """The first for which the function gives no less; days before the calendar's first are less than every bound."""
     if bound == MAXVALUE:
         return bound
     try:
         day = date(int(bound), 1, 1) if function == "year" else date.fromordinal(int(bound) - _DAYS_BEFORE_ORDINALS)
     except (ValueError, OverflowError):
-        return None
+        return f"'{date.min.isoformat()}'" if int(bound) <= _DAYS_BEFORE_ORDINALS else f"'{date.max.isoformat()} 23:59:59.999999'"
     return f"'{day.isoformat()}'"
 
 
 def _below(by: Partitioning, at: int) -> str:
     """That a row is below the bound of that partition.  NULL is less than all."""
-    subject, bounds = _compared(by)
-    return _less(subject, bounds[at])
+    subject, (bound,) = _compared(by, at)
+    return _less(subject, bound)
 
 
 def _less(subject: Sequence[str], bound: Sequence[str]) -> str:
@@ -106,7 +136,7 @@ def _listed(by: Partitioning, at: int) -> str:
     subject = [by.expression] if by.expression else [quote_name(name) for name in by.columns]
     if len(subject) > 1:
         rows = [zip(subject, row, strict=True) for row in partition.values]
-        return " or ".join([f"({' and '.join([f'{each} <=> {value}' for each, value in row])})" for row in rows])
+        return _any([" and ".join([f"{each} <=> {value}" for each, value in row]) for row in rows])
     values = [value for value, in partition.values if value != "NULL"]
     terms = [f"{subject[0]} in ({','.join(values)})"] if values else []
     return " or ".join([*terms, *([f"{subject[0]} is null"] if len(values) < len(partition.values) else [])])
@@ -114,12 +144,16 @@ def _listed(by: Partitioning, at: int) -> str:
 
 def _hashed(by: Partitioning) -> str:
     """MariaDB's for HASH; which partition a row of KEY is in is our own."""
-    count = len(by.partitions)
-    value = f"({by.expression})"
-    if not by.expression:
-        value = f"crc32(concat_ws(',', {', '.join(map(quote_name, by.columns))}))"
-    if not by.linear:
-        return f"coalesce(abs({value} mod {count}), 0)"
+    return _by_hash(by.expression or _key_hash(shown_expression(by)), len(by.partitions), linear=by.linear)
+
+
+def _key_hash(columns: str) -> str:
+    return f"crc32(concat_ws(',', {columns}))"
+
+
+def _by_hash(value: str, count: int, *, linear: bool) -> str:
+    if not linear:
+        return f"coalesce(abs(({value}) mod {count}), {-_LEAST % count})"
     mask = (1 << (count - 1).bit_length()) - 1
     masked = f"(coalesce({value}, 0) & {mask})"
     return f"if({masked} < {count}, {masked}, {masked} & {mask >> 1})"
@@ -151,9 +185,17 @@ def _definition(by: Partitioning, partition: Partition) -> str:
             text += f" VALUES LESS THAN {described if bare else f'({described})'}"
         else:
             text += f" VALUES IN ({described})"
-    if partition.comment:
-        text += f" COMMENT = {quote_text(partition.comment)}"
-    return f"{text} ENGINE = InnoDB"
+    if any(each.subs for each in by.partitions[:1]):
+        return f"{text}\n ({f',{chr(10)}  '.join(map(_sub_definition, by.subs_of(partition)))})"
+    return text + _options(partition.comment)
+
+
+def _sub_definition(sub: Subpartition) -> str:
+    return f"SUBPARTITION {quote_name(sub.name)}{_options(sub.comment)}"
+
+
+def _options(comment: str) -> str:
+    return f" COMMENT = {quote_text(comment)} ENGINE = InnoDB" if comment else " ENGINE = InnoDB"
 
 
 def shown_expression(by: Partitioning) -> str:

@@ -11,7 +11,7 @@ Invariants
     assignment would.  A column that becomes NOT NULL is checked on the way, and the first row with a NULL is named.
 
 Known limits
-  - Partitions by anything but KEY, and another placement for a table that is there are error 1235.
+  - Another placement for a table that is there is error 1235.
   - Generated columns and CHECKs may not call functions that give other values each time, not even VIRTUAL ones: SQLite forbids
     it.
   - Keys on prefixes of CHAR, VARCHAR, BINARY and VARBINARY that are not unique hold whole values.

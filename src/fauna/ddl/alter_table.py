@@ -15,7 +15,17 @@ from fauna.answer import BYTES_MAX, CHARS, TEXTS, Kind, SqlType
 from fauna.catalog.expressions import expression_default_text, names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.schema import Check, Column, IndexPart, Table
-from fauna.ddl import encrypted_columns, foreign_keys, hashed_columns, keys, partitions, policies, rebuild, triggers
+from fauna.ddl import (
+    alter_partitions,
+    encrypted_columns,
+    foreign_keys,
+    hashed_columns,
+    keys,
+    partitions,
+    policies,
+    rebuild,
+    triggers,
+)
 from fauna.ddl.collation_clause import bytes_per_character, resolve
 from fauna.ddl.column_definition import check_column_name, define_column, with_default
 from fauna.ddl.create_table import add_attributes, add_column, add_foreign_key, with_options
@@ -314,7 +324,7 @@ _ACTIONS: Final[dict[type, Callable[[Alteration, Any], None]]] = {
     ast.EnableKeys: _enable_keys,
     ast.RenameTableTo: _rename_to,
 }
-_ACTIONS.update(dict.fromkeys(partitions.ACTIONS, _change_partitions))
+_ACTIONS.update(dict.fromkeys(alter_partitions.ACTIONS, _change_partitions))
 _ORDER: Final = {kind: at for at, kind in enumerate(_ACTIONS)}
 # Columns are changed and added in the order written, so that AFTER finds them.
 _ORDER_SHARED: Final = {ast.RenameColumn: _ORDER[ast.ChangeColumn], ast.AddColumn: _ORDER[ast.ChangeColumn]}
@@ -346,6 +356,8 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     new = finish(alteration.draft, without, work.context, work.notes)
     policies.check_columns(new, work.context)
     partitions.check(new, work.context)
+    if alteration.placement is None and not alteration.partitions:
+        partitions.check_types(old, new, work.context)
     check_shard_key(new.by_name, new.shard_key)
     check_keeps_places(work.catalog, old, new, renamed=alteration.new_name not in (None, (old.schema, old.name)))
     if work.context.foreign_key_checks:
@@ -383,7 +395,7 @@ def _install(work: DdlWork, alteration: Alteration, new: Table, *, ignore: bool)
 def _partitioned(work: DdlWork, alteration: Alteration, new: Table) -> Table:
     """What is said of partitions comes last, of the rows as they are by then."""
     for action in alteration.partitions:
-        new = partitions.altered(work, new, action)
+        new = alter_partitions.altered(work, new, action)
     by = alteration.placement.partition_by if alteration.placement is not None else None
     if isinstance(by, PartitionBy):
         new = partitions.partitioned(new, by, work.context)

@@ -61,17 +61,20 @@ def _make_room(work: DdlWork, statement: ast.CreateTable, schema: str) -> bool:
 
 def _like(work: DdlWork, statement: ast.CreateTable, schema: str) -> Table:
     assert statement.like is not None
-    model = work.must_get_table(statement.like)
-    number = work.new_id(temporary=statement.temporary)
+    made = like(work, work.must_get_table(statement.like), schema, statement.table.name, temporary=statement.temporary)
+    return replace(made, shard_key=(), placement="", retention=FOREVER, partitioning=None) if statement.temporary else made
+
+
+def like(work: DdlWork, model: Table, schema: str, name: str, *, temporary: bool = False) -> Table:
+    """A new table with the columns and keys of another."""
+    number = work.new_id(temporary=temporary)
     indexes = tuple(
         replace(index, physical=f"i{number}_{at}" if index.physical else "") for at, index in enumerate(model.indexes, 1)
     )
-    made = replace(
-        model, schema=schema, name=statement.table.name, id=number, indexes=indexes, foreign_keys=(),
-        temporary=statement.temporary, created=work.context.now_utc[:19], origin=0, row_security=RowSecurity(),
-        triggers=(),
+    return replace(
+        model, schema=schema, name=name, id=number, indexes=indexes, foreign_keys=(), temporary=temporary,
+        created=work.context.now_utc[:19], origin=0, row_security=RowSecurity(), triggers=(),
     )
-    return replace(made, shard_key=(), placement="", retention=FOREVER, partitioning=None) if statement.temporary else made
 
 
 def _defined(work: DdlWork, statement: ast.CreateTable, schema: str) -> tuple[Table, int]:

@@ -1,35 +1,23 @@
-"""Partitions in CREATE TABLE and ALTER TABLE: read into a Table and checked, with MariaDB's errors."""
+"""PARTITION BY and the definitions of partitions: read into a Table and checked, with MariaDB's errors."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
 from fauna.answer import BLOBS, CHARS, INTEGERS, TEXTS, Kind, SqlType
 from fauna.catalog.expressions import find_changing, has_subquery, names_in, rename_columns
 from fauna.catalog.literals import quote_name
-from fauna.catalog.partitioning import MAXVALUE, Partition, Partitioning
-from fauna.catalog.partitions import condition
+from fauna.catalog.partitioning import MAXVALUE, Partition, Partitioning, Subpartition, Subpartitioning
 from fauna.catalog.schema import Column, Table
-from fauna.ddl.ddl_work import DdlWork
-from fauna.ddl.partitions_in_engine import compiled, guard, must_have_partitions
+from fauna.catalog.values import to_python
 from fauna.ddl.placement_clause import PARTITIONS_MAX
 from fauna.ddl.planned import DdlContext
 from fauna.errors import SqlError, error, unsupported
 from fauna.sql import ast
-from fauna.sql.ast.partitions import (
-    AddPartitions,
-    CoalescePartitions,
-    DropPartitions,
-    ExchangePartition,
-    LookAtPartitions,
-    PartitionBy,
-    PartitionDef,
-    RemovePartitioning,
-    ReorganizePartitions,
-    TruncatePartitions,
-)
+from fauna.sql.ast.partitions import Method, PartitionBy, PartitionDef, SubpartitionBy
+from fauna.sql.parse.trees import walk
 
 _TEMPORAL: Final = (Kind.DATE, Kind.DATETIME, Kind.TIME)
 _BIGINT: Final = SqlType(Kind.BIGINT, 20)
@@ -45,31 +33,32 @@ def partitioned(table: Table, by: PartitionBy, context: DdlContext) -> Table:
     expression, columns = _subject(table, by, context)
     if by.method in ("RANGE", "LIST") and not by.definitions:
         raise error("PARTITIONS_MUST_BE_DEFINED", by.method)
-    partitions = _defined(table, by.definitions, by.method, expression, columns, context)
+    partitions = defined(table, by.definitions, by.method, expression, columns, context)
     if not by.definitions:
-        partitions = _numbered(0, by.count or 1)
-    made = Partitioning(by.method, expression, columns, partitions, by.linear, bool(by.definitions), _sub(table, by.sub, context))
+        partitions = numbered(0, by.count or 1)
+    made = Partitioning(by.method, expression, columns, partitions, by.linear, bool(by.definitions))
+    if by.sub is not None or any(each.subs for each in partitions):
+        made = _subparted(table, made, by.sub, context)
     table = replace(table, partitioning=made)
     check(table, context)
     return table
 
 
-def _sub(table: Table, text: str, context: DdlContext) -> str:
-    """SUBPARTITION BY … is kept as SHOW CREATE TABLE prints it."""
-    if not text:
-        return ""
-    head, _, rest = text.partition("(")
-    inside, _, tail = rest.rpartition(")")
-    words = " ".join(head.upper().split())
-    if words.endswith("KEY"):
-        shown = ",".join([quote_name(name.strip().strip("`")) for name in inside.split(",")])
-    else:
-        shown = context.deparse(context.parse_expression(inside))
-    for name in names_in(context.parse_expression(f"concat({shown})")):
-        if table.column(name) is None:
-            raise error("BAD_FIELD", name, "PARTITION BY")
-    count = tail.split()[-1:] if tail.strip() else []
-    return f"{words} ({shown})" + (f"\nSUBPARTITIONS {count[0]}" if count else "")
+def _subparted(table: Table, by: Partitioning, sub: SubpartitionBy | None, context: DdlContext) -> Partitioning:
+    if sub is None or by.method not in ("RANGE", "LIST"):
+        raise error("SUBPARTITION")
+    counts = {len(each.subs) for each in by.partitions}
+    if len(counts) > 1 or counts != {0} and sub.count not in (None, *counts):
+        raise SqlError(1064, "42000", "Wrong number of subpartitions defined, mismatch with previous setting")
+    method: Method = "KEY" if sub.expression is None else "HASH"
+    expression, columns = _subject(table, PartitionBy(method, sub.linear, sub.expression, sub.columns), context)
+    count = sub.count or 0 if counts == {0} else 0
+    return replace(by, sub=Subpartitioning(method, sub.linear, expression or ",".join(map(quote_name, columns)), count).text())
+
+
+def _sub_columns(by: Partitioning, context: DdlContext) -> list[str]:
+    sub = by.subpartitioning
+    return names_in(context.parse_expression(f"concat({sub.subject})")) if sub is not None else []
 
 
 def _subject(table: Table, by: PartitionBy, context: DdlContext) -> tuple[str, tuple[str, ...]]:
@@ -86,14 +75,26 @@ def _subject(table: Table, by: PartitionBy, context: DdlContext) -> tuple[str, t
         raise error("PARSE", context.deparse(by.expression), 1)  # as MariaDB finds it
     if not found or has_subquery(by.expression):
         raise error("WRONG_EXPR_IN_PARTITION_FUNC")
-    expression = context.deparse(by.expression)
-    if any(column.sql_type.kind is Kind.TIMESTAMP for column in found) and not expression.startswith("unix_timestamp("):
-        raise error("WRONG_EXPR_IN_PARTITION_FUNC")
-    if isinstance(by.expression, ast.Name) and found[0].sql_type.kind not in INTEGERS:
-        raise error("FIELD_TYPE_NOT_ALLOWED_AS_PARTITION_FIELD", found[0].name)
     for column in found:
         _check_secret(column)
-    return expression, tuple([column.name for column in found])
+    _check_expression(table, by.expression, context)
+    return context.deparse(by.expression), tuple([column.name for column in found])
+
+
+def _check_expression(table: Table, expression: ast.Expr, context: DdlContext) -> None:
+    """It gives a whole number, which is the same in every time zone."""
+    moments = [name for name in names_in(expression) if _column(table, name).sql_type.kind is Kind.TIMESTAMP]
+    calls = [node for node in walk(expression) if isinstance(node, ast.Call) and node.name == "UNIX_TIMESTAMP"]
+    counted = [call.args[0].parts[-1] for call in calls if isinstance(call.args[0], ast.Name)]
+    if moments != counted or len(calls) > len(counted):
+        raise error("WRONG_EXPR_IN_PARTITION_FUNC")
+    _, result = context.compile_expression(table, expression)
+    if result.kind in INTEGERS or result.kind in (Kind.YEAR, Kind.BIT):
+        return
+    if isinstance(expression, ast.Name):
+        raise error("FIELD_TYPE_NOT_ALLOWED_AS_PARTITION_FIELD", _column(table, expression.parts[-1]).name)
+    if result.kind is not Kind.DECIMAL or result.scale:
+        raise error("PARTITION_FUNCTION_NOT_ALLOWED")
 
 
 def _own_key(table: Table) -> tuple[str, ...]:
@@ -132,37 +133,84 @@ def check(table: Table, context: DdlContext) -> None:
         return
     if table.temporary:
         raise error("FEATURE_NOT_SUPPORTED_WITH_PARTITIONING", "CREATE TEMPORARY TABLE")
-    for name in by.columns:
+    columns = (*by.columns, *_sub_columns(by, context))
+    for name in columns:
         if table.column(name) is None:
-            raise error("BAD_FIELD", name, "partition function")
-    if len(by.partitions) > PARTITIONS_MAX:
-        raise error("TOO_MANY_PARTITIONS")
+            raise error("BAD_FIELD", name, "partition function" if name in by.columns else "PARTITION BY")
+    check_names(by)
     if by.method == "KEY":
         return
     if table.foreign_keys:
         raise error("FEATURE_NOT_SUPPORTED_WITH_PARTITIONING", "FOREIGN KEY")
-    wanted = {name.lower() for name in by.columns}
+    wanted = {name.lower() for name in columns}
     for index in table.indexes:
         if index.unique and not wanted <= {part.column.lower() for part in index.parts}:
             raise error("UNIQUE_KEY_NEED_ALL_FIELDS_IN_PF", "PRIMARY KEY" if index.kind == "PRIMARY" else "UNIQUE INDEX")
 
 
+def check_names(by: Partitioning) -> None:
+    """Partitions and subpartitions are not too many, and each has a name of its own."""
+    sub = by.subpartitioning
+    if len(by.partitions) * max(sub.count if sub is not None else 1, len(by.partitions[0].subs), 1) > PARTITIONS_MAX:
+        raise error("TOO_MANY_PARTITIONS")
+    names: set[str] = set()
+    for name in [name for each in by.partitions for name in (each.name, *[sub.name for sub in by.subs_of(each)])]:
+        if name.lower() in names:
+            raise error("SAME_NAME_PARTITION", name)
+        names.add(name.lower())
+
+
+def check_types(old: Table, new: Table, context: DdlContext) -> None:
+    """Columns that partitions are about, and that have another type, still fit the expression and the values."""
+    by, before = new.partitioning, {column.number: column.sql_type for column in old.columns}
+    if by is None or all(before.get(column.number) == column.sql_type for column in [_column(new, name) for name in by.columns]):
+        return
+    if by.expression:
+        _check_expression(new, context.parse_expression(by.expression), context)
+        return
+    for name in by.columns:
+        _check_column(_column(new, name), by.method)
+    for row in [row for each in by.partitions for row in each.values]:
+        for value, sql_type in zip(row, types_of(new, by.expression, by.columns), strict=True):
+            _shown(None if value == MAXVALUE else context.parse_expression(value), sql_type, context)
+
+
+def renamed(table: Table, names: dict[str, str], context: DdlContext) -> Table:
+    """With columns that have new names."""
+    by = table.partitioning
+    if by is None or not names:
+        return table
+
+    def rewritten(text: str) -> str:
+        return context.deparse(rename_columns(context.parse_expression(text), names))
+
+    sub = by.subpartitioning
+    if sub is not None:
+        subject = rewritten(f"concat({sub.subject})").removeprefix("concat(").removesuffix(")")
+        by = replace(by, sub=sub._replace(subject=subject).text())
+    columns = tuple([names.get(name.lower(), name) for name in by.columns])
+    return replace(table, partitioning=replace(by, expression=by.expression and rewritten(by.expression), columns=columns))
+
+
 # ── definitions ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _numbered(first: int, count: int) -> tuple[Partition, ...]:
+def numbered(first: int, count: int) -> tuple[Partition, ...]:
     return tuple([Partition(f"p{first + at}") for at in range(count)])
 
 
-def _defined(
+def types_of(table: Table, expression: str, columns: Sequence[str]) -> list[SqlType]:
+    """Of the values that partitions have."""
+    return [_BIGINT] if expression else [_column(table, name).sql_type for name in columns]
+
+
+def defined(
     table: Table, definitions: Sequence[PartitionDef], method: str, expression: str, columns: Sequence[str], context: DdlContext
 ) -> tuple[Partition, ...]:
-    types = [_column(table, name).sql_type for name in columns] if not expression else [_BIGINT]
-    partitions: list[Partition] = []
-    for each in definitions:
-        if any(other.name.lower() == each.name.lower() for other in partitions):
-            raise error("SAME_NAME_PARTITION", each.name)
-        partitions.append(_partition(each, method, types, expression, context))
+    types = types_of(table, expression, columns)
+    partitions = [_partition(each, method, types, expression, context) for each in definitions]
+    if partitions:
+        check_names(Partitioning(method, expression, tuple(columns), tuple(partitions)))
     check_values(method, partitions, types, context)
     return tuple(partitions)
 
@@ -185,7 +233,7 @@ def _partition(each: PartitionDef, method: str, types: list[SqlType], expression
             values.sort(key=lambda row: row[0] != "NULL")
     else:
         values = [tuple([_shown(value, of, context) for value, of in zip(row, types, strict=True)]) for row in rows]
-    return Partition(each.name, tuple(values), each.rest, each.comment)
+    return Partition(each.name, tuple(values), each.rest, each.comment, tuple([Subpartition(*sub) for sub in each.subs]))
 
 
 def _whole(each: PartitionDef, expr: ast.Expr | None, context: DdlContext) -> str:
@@ -197,9 +245,9 @@ def _whole(each: PartitionDef, expr: ast.Expr | None, context: DdlContext) -> st
         if each.less_than is not None:
             raise error("NULL_IN_VALUES_LESS_THAN")
         return "NULL"
-    if not isinstance(value, int) or sql_type.kind not in INTEGERS:
+    if sql_type.kind not in INTEGERS:
         raise error("VALUES_IS_NOT_INT_TYPE", each.name)
-    return str(value)
+    return str(to_python(sql_type)(value))
 
 
 def _shown(expr: ast.Expr | None, sql_type: SqlType, context: DdlContext) -> str:
@@ -224,7 +272,7 @@ def check_values(method: str, partitions: Sequence[Partition], types: Sequence[S
     keys = [[_key(row, types, context) for row in each.values] for each in partitions]
     if method == "RANGE":
         for at, (each, following) in enumerate(zip(keys, keys[1:], strict=False)):
-            if all(value == MAXVALUE for value in partitions[at].values[0]):
+            if types[0] is _BIGINT and partitions[at].values[0] == (MAXVALUE,):
                 raise error("PARTITION_MAXVALUE")
             if not each[0] < following[0]:
                 raise error("RANGE_NOT_INCREASING")
@@ -247,174 +295,3 @@ def _key(row: Sequence[str], types: Sequence[SqlType], context: DdlContext) -> t
             folds = isinstance(stored, str) and not sql_type.collation.endswith("_bin")
             found.append((1, str(stored).casefold().rstrip() if folds else stored))
     return tuple(found)
-
-
-# ── ALTER TABLE ──────────────────────────────────────────────────────────────────────────────────────────────────
-
-
-def renamed(table: Table, names: dict[str, str], context: DdlContext) -> Table:
-    """With columns that have new names."""
-    by = table.partitioning
-    if by is None or not names:
-        return table
-    expression = by.expression
-    if expression:
-        expression = context.deparse(rename_columns(context.parse_expression(expression), names))
-    columns = tuple([names.get(name.lower(), name) for name in by.columns])
-    return replace(table, partitioning=replace(by, expression=expression, columns=columns))
-
-
-def altered(work: DdlWork, table: Table, action: ast.PartitionAction) -> Table:
-    """After the table has been changed otherwise: with what is done to its partitions; what is done to rows is in the script."""
-    if table.shard_key and isinstance(action, RemovePartitioning):
-        raise unsupported("ALTER TABLE REMOVE")
-    if table.partitioning is None:
-        raise error("PARTITION_MGMT_ON_NONPARTITIONED")
-    return _ACTIONS[type(action)](work, table, table.partitioning, action)
-
-
-def _positions(by: Partitioning, names: Iterable[str], missing: str = "DROP_PARTITION_NON_EXISTENT") -> list[int]:
-    found = [by.find(name) for name in names]
-    if None in found or len(set(found)) < len(found):
-        raise error(missing)
-    return sorted([at for at in found if at is not None])
-
-
-def _add(work: DdlWork, table: Table, by: Partitioning, action: AddPartitions) -> Table:
-    if by.method in ("RANGE", "LIST"):
-        if not action.definitions:
-            raise error("PARTITIONS_MUST_BE_DEFINED", by.method)
-        given = [each for each in action.definitions if not (action.if_not_exists and by.find(each.name) is not None)]
-        return _with(work, table, by, _new(work, table, by, given), len(by.partitions), len(by.partitions))
-    made = _numbered(len(by.partitions), action.count or 0) or tuple([Partition(each.name) for each in action.definitions])
-    work.count_rows = f"SELECT count(*) FROM {table.physical}"
-    return _with(work, table, by, made, len(by.partitions), len(by.partitions))
-
-
-def _new(work: DdlWork, table: Table, by: Partitioning, definitions: Sequence[PartitionDef]) -> tuple[Partition, ...]:
-    return _defined(table, definitions, by.method, by.expression, by.columns, work.context)
-
-
-def _with(
-    work: DdlWork, table: Table, by: Partitioning, made: Sequence[Partition], first: int, after: int
-) -> Table:
-    """With `made` in the place of the partitions from `first` to `after`."""
-    partitions = (*by.partitions[:first], *made, *by.partitions[after:])
-    names: set[str] = set()
-    for each in partitions:
-        if each.name.lower() in names:
-            raise error("SAME_NAME_PARTITION", each.name)
-        names.add(each.name.lower())
-    types = [_BIGINT] if by.expression else [_column(table, name).sql_type for name in by.columns]
-    check_values(by.method, partitions, types, work.context)
-    return replace(table, partitioning=replace(by, partitions=partitions))
-
-
-def _drop(work: DdlWork, table: Table, by: Partitioning, action: DropPartitions) -> Table:
-    if by.method not in ("RANGE", "LIST"):
-        raise error("ONLY_ON_RANGE_LIST_PARTITION", "DROP")
-    names = [name for name in action.names if not action.if_exists or by.find(name) is not None]
-    if len(names) < len(action.names):
-        work.notes.add("DROP_PARTITION_NON_EXISTENT")
-    gone = _positions(by, names)
-    if len(gone) == len(by.partitions):
-        raise error("DROP_LAST_PARTITION")
-    if gone:
-        _delete(work, table, by, gone)
-    left = tuple([each for at, each in enumerate(by.partitions) if at not in gone])
-    return replace(table, partitioning=replace(by, partitions=left))
-
-
-def _delete(work: DdlWork, table: Table, by: Partitioning, positions: Iterable[int]) -> None:
-    work.late_script.append((f"DELETE FROM {table.physical} WHERE {compiled(table, condition(by, positions), work.context)}", ()))
-
-
-def _truncate(work: DdlWork, table: Table, by: Partitioning, action: TruncatePartitions) -> Table:
-    _delete(work, table, by, _positions(by, action.names) if action.names else range(len(by.partitions)))
-    return replace(table, partitioning=replace(by))
-
-
-def _reorganize(work: DdlWork, table: Table, by: Partitioning, action: ReorganizePartitions) -> Table:
-    if by.method not in ("RANGE", "LIST"):
-        raise error("ONLY_ON_RANGE_LIST_PARTITION", "REORGANIZE")
-    old = _positions(by, action.names)
-    if old != list(range(old[0], old[-1] + 1)) and by.method == "RANGE":
-        raise unsupported("REORGANIZE of partitions that do not follow each other")
-    made = _new(work, table, by, action.definitions)
-    left = [each for at, each in enumerate(by.partitions) if at not in old]
-    new = _with(work, table, replace(by, partitions=(*left[: old[0]], *left[old[0] :])), made, old[0], old[0])
-    if by.method == "RANGE" and old[-1] + 1 < len(by.partitions) and made[-1].values != by.partitions[old[-1]].values:
-        raise error("REORG_OUTSIDE_RANGE")
-    work.count_rows = f"SELECT count(*) FROM {table.physical} WHERE {compiled(table, condition(by, old), work.context)}"
-    work.late_script += must_have_partitions(new, work.context)
-    return new
-
-
-def _coalesce(work: DdlWork, table: Table, by: Partitioning, action: CoalescePartitions) -> Table:
-    if by.method in ("RANGE", "LIST"):
-        raise error("COALESCE_ONLY_ON_HASH_PARTITION")
-    if action.count >= len(by.partitions):
-        raise error("DROP_LAST_PARTITION")
-    work.count_rows = f"SELECT count(*) FROM {table.physical}"
-    return replace(table, partitioning=replace(by, partitions=by.partitions[: len(by.partitions) - action.count]))
-
-
-def _remove(work: DdlWork, table: Table, by: Partitioning, action: RemovePartitioning) -> Table:
-    work.count_rows = f"SELECT count(*) FROM {table.physical}"
-    return replace(table, partitioning=None)
-
-
-def _look(work: DdlWork, table: Table, by: Partitioning, action: LookAtPartitions) -> Table:
-    _positions(by, action.names)
-    return table
-
-
-def _exchange(work: DdlWork, table: Table, by: Partitioning, action: ExchangePartition) -> Table:
-    """The rows of the partition, and those of a table like this one, change places."""
-    other = work.must_get_table(action.table)
-    if other.id == table.id or (other.schema, other.name) == (table.schema, table.name):
-        raise error("NONUNIQ_TABLE", table.name)
-    at = by.find(action.name)
-    if at is None:
-        raise error("UNKNOWN_PARTITION", action.name, table.name)
-    if other.partitioning is not None or not _alike(table, other):
-        raise error("TABLES_DIFFERENT_METADATA")
-    if work.catalog.slots.shards > 1 and table.rowid_column is None:
-        raise unsupported("with several shards, EXCHANGE PARTITION of a table without a primary key of one whole number")
-    inside = compiled(table, condition(by, [at]), work.context)
-    if action.validation:
-        wrong = compiled(other, f"not coalesce({condition(by, [at])}, 0)", work.context)
-        work.late_script += guard(f"x{table.id}", "'partition:row'", f"SELECT 1 FROM {other.physical} WHERE {wrong} LIMIT 1")
-    ours, theirs = [[c.physical for c in each.columns if not c.generated] for each in (table, other)]
-    kept = f"x{table.id}_rows"
-    work.late_script += [
-        (f"CREATE TABLE {kept} AS SELECT {', '.join(ours)} FROM {table.physical} WHERE {inside}", ()),
-        (f"DELETE FROM {table.physical} WHERE {inside}", ()),
-        (f"INSERT INTO {table.physical}({', '.join(ours)}) SELECT {', '.join(theirs)} FROM {other.physical}", ()),
-        (f"DELETE FROM {other.physical}", ()),
-        (f"INSERT INTO {other.physical}({', '.join(theirs)}) SELECT {', '.join(ours)} FROM {kept}", ()),
-        (f"DROP TABLE {kept}", ()),
-    ]
-    work.put(replace(other))  # its rows change
-    return replace(table, partitioning=replace(by))
-
-
-def _alike(table: Table, other: Table) -> bool:
-    def form(each: Table) -> object:
-        columns = [(c.name.lower(), c.sql_type, c.nullable, c.generated, c.secret, c.auto_increment) for c in each.columns]
-        return columns, [(index.name.lower(), index.kind, index.parts) for index in each.indexes], other.foreign_keys
-
-    return form(table) == form(other) and not other.foreign_keys
-
-
-_ACTIONS: Final[dict[type, Callable[[DdlWork, Table, Partitioning, Any], Table]]] = {
-    AddPartitions: _add,
-    DropPartitions: _drop,
-    TruncatePartitions: _truncate,
-    ReorganizePartitions: _reorganize,
-    CoalescePartitions: _coalesce,
-    RemovePartitioning: _remove,
-    LookAtPartitions: _look,
-    ExchangePartition: _exchange,
-}
-ACTIONS: Final = tuple(_ACTIONS)

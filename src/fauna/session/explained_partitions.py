@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.answer import Kind, ResultColumn, Row, SqlType
 from fauna.catalog.expressions import names_in
-from fauna.catalog.partitioning import Partitioning
+from fauna.catalog.partitioning import Partition, Partitioning
 from fauna.catalog.partitions import number
 from fauna.catalog.schema import Table
 from fauna.session.ddl.table_expressions import parse_expression
@@ -46,10 +46,14 @@ def partitions_read(session: State, statement: ast.Statement, table: Table, name
     source, where = getattr(query, "source", None), getattr(query, "where", None)
     chosen = next((ref.partitions for ref in _named(source) if (ref.alias or ref.table.name) == name), ())
     if chosen:
-        found &= {at for at in map(by.find, chosen) if at is not None}
+        found &= {place.at for place in map(by.place, chosen) if place is not None}
     for term in _terms(where):
         found &= _allowed(session, by, table.by_name[by.columns[0].lower()].sql_type.kind, term, name)
-    return ",".join([by.partitions[at].name for at in sorted(found)]) or None
+    return ",".join([name for at in sorted(found) for name in _names(by, by.partitions[at])]) or None
+
+
+def _names(by: Partitioning, partition: Partition) -> list[str]:
+    return [f"{partition.name}_{sub.name}" for sub in by.subs_of(partition)] or [partition.name]
 
 
 def _named(source: object) -> Iterator[ast.NamedTable]:

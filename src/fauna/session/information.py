@@ -16,6 +16,7 @@ from fauna.access.privileges import Need
 from fauna.access.sight import seen_by
 from fauna.answer import MustMove, Row, Stored
 from fauna.catalog.partitions import number as partition_number
+from fauna.catalog.partitions import sub_number
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table
 from fauna.catalog.secret_names import secret_names
@@ -164,16 +165,17 @@ class _Statistics:
         return TableStatistics(size.rows, size.data_bytes, size.index_bytes)
 
 
-def _partition_rows(session: State, table: Table) -> dict[int, int]:
+def _partition_rows(session: State, table: Table) -> dict[tuple[int, int], int]:
     if table.partitioning is None or is_held(session, table):
         return {}
     if session.statement.inline:
         raise MustMove
-    number, _ = compile_expression(session, table, parse_expression(partition_number(table.partitioning)))
-    counted: Counter[int] = Counter()
+    by = table.partitioning
+    number, sub = [compile_expression(session, table, parse_expression(of(by)))[0] for of in (partition_number, sub_number)]
+    counted: Counter[tuple[int, int]] = Counter()
     for read in _readers_of(session, table):
-        for at, rows in read(f"SELECT {number}, count(*) FROM {table.physical} GROUP BY 1", ()):
-            counted[int(at)] += int(rows)
+        for at, sub_at, rows in read(f"SELECT {number}, {sub}, count(*) FROM {table.physical} GROUP BY 1, 2", ()):
+            counted[int(at), int(sub_at)] += int(rows)
     return dict(counted)
 
 

@@ -14,7 +14,7 @@ from fauna.errors import error
 from fauna.session.accounts_named import account_of, lacks
 from fauna.sql import ast
 from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
-from fauna.sql.ast.partitions import DropPartitions, ExchangePartition, TruncatePartitions
+from fauna.sql.ast.partitions import DropPartitions, ExchangePartition, PartitionToTable, TableToPartition, TruncatePartitions
 from fauna.sql.ast.policies import AlterPolicy, CreatePolicy, DropPolicy
 from fauna.sql.ast.routines import AlterRoutine
 from fauna.sql.ast.triggers import CreateTrigger, DropTrigger
@@ -87,7 +87,8 @@ def _parents(session: State, statement: ast.Statement) -> Iterator[Need]:
 
 def alter_table(session: State, statement: ast.AlterTable) -> Iterator[Need]:
     renames = [action.table for action in statement.actions if isinstance(action, ast.RenameTableTo)]
-    exchanged = [action.table for action in statement.actions if isinstance(action, ExchangePartition)]
+    moves = (ExchangePartition, PartitionToTable, TableToPartition)
+    exchanged = [action.table for action in statement.actions if isinstance(action, moves)]
     drops = bool(renames) or any(isinstance(action, (DropPartitions, TruncatePartitions)) for action in statement.actions)
     yield from on_table(session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER")
     for name in renames:
@@ -234,7 +235,9 @@ def flashback_table(session: State, statement: ast.FlashbackTable) -> Iterator[N
 
 def admin_tables(session: State, statement: ast.AdminTables) -> Iterator[Need]:
     for name in statement.tables:
-        if statement.action == "CHECK":
+        if statement.partitions is not None:
+            yield from on_table(session, name, "ALTER")
+        elif statement.action == "CHECK":
             yield from on_table(session, name, "CHECK TABLE", instead=ANY_OF_TABLE)
         elif statement.action == "CHECKSUM":
             yield from on_table(session, name, "SELECT")

@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from fauna.access.roster import Roster
 from fauna.answer import Row
 from fauna.answer.result import Result
+from fauna.catalog.partitioning import Partitioning
+from fauna.catalog.schema import Table
 from fauna.errors import SqlError, error
 from fauna.session.changed_accounts import change
 from fauna.session.show_statement import table_result
@@ -72,8 +74,24 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
             rows.append((label, verb, "Error", problem.message))
             rows.append((label, verb, "status", "Operation failed"))
             continue
-        rows.extend(_admin_rows(session, statement.action, label, verb, getattr(relation, "physical", "")))
+        by = relation.partitioning if isinstance(relation, Table) else None
+        if by is None and statement.partitions is not None:
+            raise error("PARTITION_MGMT_ON_NONPARTITIONED")
+        if by is not None and (found := _of_partitions(by, statement)):
+            rows += [(label, verb, *each) for each in found]
+        else:
+            rows.extend(_admin_rows(session, statement.action, label, verb, getattr(relation, "physical", "")))
     return table_result(("Table", "Op", "Msg_type", "Msg_text"), rows, session)
+
+
+def _of_partitions(by: Partitioning, statement: ast.AdminTables) -> list[tuple[str, str]]:
+    """What is answered otherwise than of a table without; the rows of all partitions are analysed and checked together."""
+    if any(by.place(name) is None for name in statement.partitions or ()):
+        return [("error", error("DROP_PARTITION_NON_EXISTENT").message)]
+    if statement.action == "OPTIMIZE" and statement.partitions is not None:
+        note = "Table does not support optimize on partitions. All partitions will be rebuilt and analyzed."
+        return [("note", note), ("status", "OK")]
+    return [("status", "OK")] if statement.action == "REPAIR" else []
 
 
 def _analyze(shard: Shard, physical: str) -> None:

@@ -58,7 +58,7 @@ def counted(statement: ast.Statement) -> str | None:
     if isinstance(statement, ast.Show):
         return _SHOWN.get(statement.what)
     if isinstance(statement, ast.AdminTables):
-        return f"Com_{statement.action.lower()}"
+        return f"Com_{statement.action.lower()}" if statement.partitions is None else "Com_alter_table"
     if isinstance(statement, ast.Rollback) and statement.savepoint is not None:
         return "Com_rollback_to_savepoint"
     return _COUNTED.get(type(statement))

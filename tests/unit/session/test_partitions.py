@@ -111,3 +111,24 @@ def test_exchange_and_other_alterations(db: Database) -> None:
     refused(db, "INSERT INTO log VALUES (20, 1, 1)", None)
     assert counted(db) == {"m1": 3, "m2": 1}
     assert {row.state for row in db.verify()} == {"ok"}
+
+
+@pytest.mark.parametrize("shards", [1, 3])
+def test_rows_that_go_between_partitions_and_tables_keep_ids_of_their_own(tmp_path: Path, shards: int) -> None:
+    settings = Settings(data=tmp_path / "data", shards=shards)
+    with database.connect(path=tmp_path / "data", database="shop", settings=settings) as db:
+        db.query(
+            "CREATE TABLE t (id INT, m INT, PRIMARY KEY (id, m)) PARTITION BY LIST (m) (PARTITION a VALUES IN (1), PARTITION b VALUES IN (2))"
+        )
+        db.query("INSERT INTO t SELECT seq, 1 + seq % 2 FROM seq_1_to_40")
+        db.query("CREATE TABLE spare (id INT, m INT, PRIMARY KEY (id, m))")
+        db.query("INSERT INTO spare SELECT seq, 1 FROM seq_101_to_107")
+        db.query("ALTER TABLE t EXCHANGE PARTITION a WITH TABLE spare")
+        db.query("INSERT INTO spare SELECT seq, 1 FROM seq_201_to_230")
+        db.query("ALTER TABLE t CONVERT PARTITION b TO TABLE old")
+        db.query("INSERT INTO old SELECT seq, 2 FROM seq_301_to_310")
+        db.query("ALTER TABLE t CONVERT TABLE old TO PARTITION c VALUES IN (2)")
+        db.query("INSERT INTO t SELECT seq, 1 FROM seq_401_to_403")
+        for table, rows in (("t", 40), ("spare", 50)):  # rows that are gathered are told apart by their ids
+            assert len(db.query(f"SELECT id FROM {table} UNION ALL SELECT 0 FROM seq_1_to_1")) == rows + 1
+        assert {row.state for row in db.verify()} == {"ok"}

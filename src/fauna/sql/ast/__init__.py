@@ -1186,11 +1186,14 @@ class UnlockTables(Statement):
 
 @dataclass(frozen=True, slots=True)
 class AdminTables(Statement):
-    """ANALYZE, CHECK, OPTIMIZE, REPAIR, CHECKSUM TABLE: action is the verb."""
+    """ANALYZE, CHECK, OPTIMIZE, REPAIR, CHECKSUM TABLE: action is the verb.
+
+    partitions  of ALTER TABLE … ANALYZE PARTITION and its like; () is ALL"""
 
     action: str
     tables: tuple[TableName, ...]
     options: tuple[str, ...] = ()
+    partitions: tuple[str, ...] | None = None
 
 
 @dataclass(frozen=True, slots=True)

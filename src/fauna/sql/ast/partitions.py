@@ -13,21 +13,32 @@ Method = Literal["RANGE", "LIST", "HASH", "KEY"]
 @dataclass(frozen=True, slots=True)
 class PartitionDef:
     """less_than, among   VALUES LESS THAN (…), VALUES IN (…), by columns; in `less_than` None is MAXVALUE
-    rest                  DEFAULT"""
+    rest                  DEFAULT
+    subs                  name and comment of each SUBPARTITION"""
 
     name: str
     less_than: tuple[Expr | None, ...] | None = None
     among: tuple[tuple[Expr, ...], ...] | None = None
     rest: bool = False
     comment: str = ""
+    subs: tuple[tuple[str, str], ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class SubpartitionBy:
+    """expression: of HASH; None: KEY, by `columns`; count: SUBPARTITIONS n."""
+
+    linear: bool = False
+    expression: Expr | None = None
+    columns: tuple[str, ...] = ()
+    count: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class PartitionBy(Partitioned):
     """expression   of RANGE, LIST and HASH; None: by `columns`
     count        PARTITIONS n
-    definitions  as they are written, if they are
-    sub          SUBPARTITION BY …, as text"""
+    definitions  as they are written, if they are"""
 
     method: Method
     linear: bool = False
@@ -35,7 +46,7 @@ class PartitionBy(Partitioned):
     columns: tuple[str, ...] = ()
     count: int | None = None
     definitions: tuple[PartitionDef, ...] = ()
-    sub: str = ""
+    sub: SubpartitionBy | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,8 +88,25 @@ class ExchangePartition(PartitionAction):
 
 
 @dataclass(frozen=True, slots=True)
-class LookAtPartitions(PartitionAction):
-    """ANALYZE, CHECK, OPTIMIZE, REBUILD, REPAIR PARTITION: there is nothing to do."""
+class PartitionToTable(PartitionAction):
+    """CONVERT PARTITION … TO TABLE"""
+
+    name: str
+    table: TableName
+
+
+@dataclass(frozen=True, slots=True)
+class TableToPartition(PartitionAction):
+    """CONVERT TABLE … TO PARTITION"""
+
+    table: TableName
+    definition: PartitionDef
+    validation: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class RebuildPartitions(PartitionAction):
+    """names: () is ALL."""
 
     names: tuple[str, ...]
 

@@ -77,6 +77,7 @@ from fauna.sql.bind.coerce import (
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, in_bytes
 from fauna.sql.bind.merge import AS_BINARY, OWN_LETTERS, aggregate_collation, coercibility, display_length, operand_length
+from fauna.sql.bind.names import as_stored
 from fauna.sql.bind.operators import arithmetic, collation_beside, comparable, compare, integer_of
 from fauna.sql.bind.stored_functions import bind_stored
 from fauna.sql.bind.unify import unified
@@ -171,6 +172,8 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
         result = result.with_(collation=_result_collation(context, entry, args, collation))
     if entry.own_bytes:
         args = [a if a.type.kind not in CHARACTERS or is_utf8(a.type) else to_bytes(a) for a in args]
+    if entry.name == "UNIX_TIMESTAMP" and args and (stored := as_stored(args[0])) is not None:
+        return Op(result, True, entry.name, (stored,), Native(entry.name))  # the same in every session, so a table may compute it
     if entry.native_for is not None:
         native = entry.native_for([a.type for a in args])
         if native is not None:
@@ -226,8 +229,10 @@ def _may_be_null(entry: Function, args: list[Typed]) -> bool:
 def _library_op(entry: Function, bound: list[Typed], result: SqlType, collation: str, letters: str) -> Typed:
     nullable = _may_be_null(entry, bound)
     all_args: list[Typed] = list(bound)
-    for name in entry.session:
-        all_args.append(SessionValue(_SESSION_TYPES.get(name, varchar(64)), True, name))
+    if entry.name == "EXTRACT" and bound[-1].type.kind in (Kind.DATE, Kind.DATETIME):
+        all_args.append(Const(varchar(64), False, ""))  # today is the date of a TIME alone, so a table may compute this
+    else:
+        all_args += [SessionValue(_SESSION_TYPES.get(name, varchar(64)), True, name) for name in entry.session]
     constants: list[str | int] = []
     if entry.pass_scale:
         constants.append(result.scale)

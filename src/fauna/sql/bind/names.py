@@ -31,6 +31,14 @@ def loaded(context: BindContext, node: Typed) -> Typed:
     return exposed(node)
 
 
+def as_stored(node: Typed) -> Typed | None:
+    """The TIMESTAMP in UTC that was `loaded`; None for all else."""
+    if isinstance(node, Op) and isinstance(node.operation, Ours) and node.operation.name == "tsl":
+        node = node.args[0]
+    is_plain = isinstance(node, ColumnRef) and node.table is not None and node.column is not None and not node.column.secret
+    return node if is_plain and node.type.kind is Kind.TIMESTAMP else None
+
+
 def inserted_value(binder: Binder, node: ast.InsertedValue) -> Typed:
     if binder.inserted is None:
         return Const(NULL_TYPE, True, None)

@@ -180,6 +180,18 @@ def checked_sets(
     return [(column, refusing(asked, value, source.table)), *sets[1:]]
 
 
+def staying_in(
+    context: BindContext, source: TableSource, partitions: Sequence[str], sets: list[tuple[Column, Typed]]
+) -> list[tuple[Column, Typed]]:
+    """What UPDATE … PARTITION (…) sets, the first of it with error 1748 for a row that would leave them."""
+    if not partitions or not all(_is_fixed(value, variables=not context.users.assignments) for _, value in sets):
+        return sets
+    given = [(column, _repeated(context, column, value)) for column, value in with_new_values(source, sets)]
+    asked = in_partitions(context, source.table, source.name, columns_of(context, source.table, given), partitions)
+    column, value = sets[0]
+    return [(column, refusing(asked, value, source.table, PARTITION)), *sets[1:]]
+
+
 def checked_changes(context: BindContext, source: TableSource, sets: list[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
     """What ON DUPLICATE KEY UPDATE sets, likewise; it is an error when the row that is there may not be changed."""
     table = source.table

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import NoReturn
 
 from fauna.answer import DEFAULT_COLLATION
-from fauna.catalog.partitions import condition
+from fauna.catalog.partitions import condition_of_places
 from fauna.catalog.schema import Table
 from fauna.errors import error
 from fauna.shard.typed import Typed
@@ -26,13 +26,13 @@ def in_partitions(
     by = table.partitioning
     if by is None:
         raise error("PARTITION_CLAUSE_ON_NONPARTITIONED")
-    positions = []
+    places = set()
     for each in partitions:
-        at = by.find(each)
-        if at is None:
+        place = by.place(each)
+        if place is None:
             raise error("UNKNOWN_PARTITION", each, name)
-        positions.append(at)
-    query = context.parse_view(f"SELECT {condition(by, sorted(set(positions)))}")
+        places.add(place)
+    query = context.parse_view(f"SELECT {condition_of_places(by, sorted(places, key=lambda place: (place.at, place.sub or 0)))}")
     assert isinstance(query, ast.Select)
     settings = replace(context.scope, collation=DEFAULT_COLLATION, sql_mode=frozenset())
     inner = replace(context, scope=settings, slots=SlotTypes(), notes=[], needed=Needed())

@@ -22,7 +22,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder, default_value
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
-from fauna.sql.bind.new_rows import checked_sets
+from fauna.sql.bind.new_rows import checked_sets, staying_in
 from fauna.sql.bind.other_shards import may_move, set_keys, set_references, sets_shard_key
 from fauna.sql.bind.place import row_move, spread_of
 from fauna.sql.bind.point import point_update
@@ -79,6 +79,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
         check_written(context, BoundSelect(outputs, source), [column for column, _ in each])
     sets = {alias: with_assigned(tables[alias], with_on_update(context, tables[alias].table, s)) for alias, s in sets.items()}
     sets = {alias: checked_sets(context, tables[alias], s, seen=reads) for alias, s in sets.items()}
+    if isinstance(statement.source, ast.NamedTable):
+        sets = {alias: staying_in(context, tables[alias], statement.source.partitions, s) for alias, s in sets.items()}
     single = isinstance(source, TableSource) and not statement.order_by and statement.limit is None
     # What sets a user variable is computed once a row, in the order of the rows.
     single = single and not context.users.assignments

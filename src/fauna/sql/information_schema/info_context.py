@@ -65,7 +65,7 @@ def _no_statistics(table: Table) -> TableStatistics:
     return TableStatistics()
 
 
-def _no_rows(table: Table) -> Mapping[int, int]:
+def _no_rows(table: Table) -> Mapping[tuple[int, int], int]:
     return {}
 
 
@@ -94,7 +94,7 @@ class InfoContext:
     is_hidden         whether there is a database of this name that is not in `catalog`
     last_executed     when an event ran last, since the server's start
     transactions      those that are open
-    partition_rows    how many rows each partition of a table has
+    partition_rows    how many rows a table has, by the positions of partition and subpartition
     """
 
     catalog: Catalog
@@ -117,7 +117,7 @@ class InfoContext:
     last_executed: Callable[[Event], str | None] = lambda event: None
     user_variables: Callable[[], Iterable[tuple[str, SqlType, Stored]]] = lambda: ()
     transactions: Callable[[], Iterable[OpenTransaction]] = lambda: ()
-    partition_rows: Callable[[Table], Mapping[int, int]] = _no_rows
+    partition_rows: Callable[[Table], Mapping[tuple[int, int], int]] = _no_rows
 
     @property
     def sees_accounts(self) -> bool:

@@ -319,17 +319,21 @@ def views(context: InfoContext) -> Iterator[Row]:
             )
 
 
-def _partitions_of(table: Table, by: Partitioning, found: TableStatistics, rows: Mapping[int, int]) -> Iterator[Row]:
+def _partitions_of(table: Table, by: Partitioning, found: TableStatistics, rows: Mapping[tuple[int, int], int]) -> Iterator[Row]:
     columns = " COLUMNS" if not by.expression and by.method != "KEY" else ""
     method = f"{'LINEAR ' if by.linear else ''}{by.method}{columns}"
+    sub = by.subpartitioning
+    sub_method, sub_subject = (f"{'LINEAR ' if sub.linear else ''}{sub.method}", sub.subject) if sub else (None, None)
     average = found.data_bytes // found.rows if found.rows else 0
     for at, each in enumerate(by.partitions):
-        count = rows.get(at, 0)
-        yield (
-            CATALOG, table.schema, table.name, each.name, None, at + 1, None, method, None, shown_expression(by), None,
-            description(by, each), count, average if count else 0, max(count * average, 16384), None, 0, 0,
-            table.created or None, None, None, None, each.comment, "default", None,
-        )
+        subs: tuple[tuple[str | None, str], ...] = by.subs_of(each) or ((None, each.comment),)
+        for sub_at, (sub_name, comment) in enumerate(subs):
+            count = rows.get((at, sub_at), 0)
+            yield (
+                CATALOG, table.schema, table.name, each.name, sub_name, at + 1, sub_at + 1 if sub else None, method, sub_method,
+                shown_expression(by), sub_subject, description(by, each), count, average if count else 0,
+                max(count * average, 16384), None, 0, 0, table.created or None, None, None, None, comment, "default", None,
+            )
 
 
 def partitions(context: InfoContext) -> Iterator[Row]:

@@ -582,7 +582,8 @@ def _table_name(table: TableName) -> str:
 def _table(source: TableRef) -> str:
     if isinstance(source, NamedTable):
         alias = f" {quote_name(source.alias)}" if source.alias is not None else ""
-        return _table_name(source.table) + _system_time(source.system_time) + alias
+        partitions = f" PARTITION ({','.join(map(quote_name, source.partitions))})" if source.partitions else ""
+        return _table_name(source.table) + partitions + _system_time(source.system_time) + alias
     if isinstance(source, DerivedTable):
         lateral = "lateral " if source.lateral else ""
         query = f"{lateral}({deparse_query(source.query)}){_system_time(source.system_time)}"

@@ -5,18 +5,21 @@ from __future__ import annotations
 from typing import Final
 
 from fauna.errors import error, unsupported
-from fauna.sql.ast import AlterAction, Expr
+from fauna.sql.ast import AdminTables, AlterAction, Expr, TableName
 from fauna.sql.ast.partitions import (
     AddPartitions,
     CoalescePartitions,
     DropPartitions,
     ExchangePartition,
-    LookAtPartitions,
     Method,
     PartitionBy,
     PartitionDef,
+    PartitionToTable,
+    RebuildPartitions,
     RemovePartitioning,
     ReorganizePartitions,
+    SubpartitionBy,
+    TableToPartition,
     TruncatePartitions,
 )
 from fauna.sql.parse.core import Stream
@@ -24,6 +27,11 @@ from fauna.sql.parse.names import identifier, identifiers, table_name
 
 _METHODS: Final[dict[str, Method]] = {"RANGE": "RANGE", "LIST": "LIST", "HASH": "HASH", "KEY": "KEY"}
 _IGNORED: Final = frozenset({"ENGINE", "MAX_ROWS", "MIN_ROWS", "TABLESPACE", "NODEGROUP"})
+# What is done to partitions as to tables, and the words that may follow.
+MAINTENANCE: Final = {
+    "ANALYZE": (), "OPTIMIZE": (), "REPAIR": ("QUICK", "EXTENDED", "USE_FRM"),
+    "CHECK": ("FOR", "UPGRADE", "QUICK", "FAST", "MEDIUM", "EXTENDED", "CHANGED"),
+}  # fmt: skip
 
 
 def partition_by(p: Stream) -> PartitionBy:
@@ -50,7 +58,8 @@ def partition_by(p: Stream) -> PartitionBy:
     if count == 0:
         raise error("NO_PARTS", "partitions")
     sub = _subpartitions(p)
-    definitions = _definitions(p, method) if p.at_words("(", "PARTITION") else ()
+    listed = p.at("(") and p.peek().key not in ("SELECT", "WITH", "(")
+    definitions = _definitions(p, method) if listed else ()
     if definitions and count not in (None, len(definitions)):
         p.fail()
     return PartitionBy(method, linear, expression, columns, count, definitions, sub)
@@ -64,21 +73,22 @@ def _columns(p: Stream) -> tuple[str, ...]:
     return ()
 
 
-def _subpartitions(p: Stream) -> str:
-    """SUBPARTITION BY [LINEAR] HASH (…) | KEY (…) [SUBPARTITIONS n], as text."""
-    if not p.at("SUBPARTITION"):
-        return ""
-    start = p.token.start
-    p.advance()
+def _subpartitions(p: Stream) -> SubpartitionBy | None:
+    """SUBPARTITION BY [LINEAR] HASH (…) | KEY (…) [SUBPARTITIONS n]"""
+    if not p.accept("SUBPARTITION"):
+        return None
     p.expect("BY")
-    p.accept("LINEAR")
-    if p.expect_any("HASH", "KEY") == "KEY":
-        identifiers(p)
-    else:
-        p.parenthesised(p.expression)
-    if p.accept("SUBPARTITIONS"):
+    linear = bool(p.accept("LINEAR"))
+    by_key = p.expect_any("HASH", "KEY") == "KEY"
+    if by_key and p.accept("ALGORITHM"):
+        p.accept("=")
         p.integer()
-    return p.source(start).strip()
+    columns = identifiers(p) if by_key else ()
+    expression = None if by_key else p.parenthesised(p.expression)[0]
+    count = p.integer() if p.accept("SUBPARTITIONS") else None
+    if count == 0:
+        raise error("NO_PARTS", "subpartitions")
+    return SubpartitionBy(linear, expression, columns, count)
 
 
 def _definitions(p: Stream, method: str) -> tuple[PartitionDef, ...]:
@@ -86,7 +96,7 @@ def _definitions(p: Stream, method: str) -> tuple[PartitionDef, ...]:
 
 
 def _definition(p: Stream, method: str) -> PartitionDef:
-    p.expect("PARTITION")
+    p.accept("PARTITION")
     name = identifier(p)
     less_than = among = None
     rest = False
@@ -100,13 +110,19 @@ def _definition(p: Stream, method: str) -> PartitionDef:
             p.expect("IN")
             if method not in ("LIST", ""):
                 raise error("PARTITION_WRONG_VALUES", "LIST", "IN")
-            among = p.parenthesised(lambda: _member(p))
+            rest = p.at_words("(", "DEFAULT") and bool(p.parenthesised(p.advance))
+            among = None if rest else p.parenthesised(lambda: _member(p))
     elif p.accept("DEFAULT"):
         rest = True
     comment = _options(p)
-    if p.at_words("(", "SUBPARTITION"):
-        raise unsupported("subpartitions with names")
-    return PartitionDef(name, less_than, among, rest, comment)
+    subs = p.parenthesised(lambda: _subpartition(p, comment)) if p.at_words("(", "SUBPARTITION") else ()
+    return PartitionDef(name, less_than, among, rest, comment, subs)
+
+
+def _subpartition(p: Stream, comment: str) -> tuple[str, str]:
+    """comment: of its partition, which is its own unless it has one."""
+    p.expect("SUBPARTITION")
+    return identifier(p), _options(p) or comment
 
 
 def _bound(p: Stream) -> Expr | None:
@@ -143,6 +159,7 @@ def _options(p: Stream) -> str:
 def add_partitions(p: Stream) -> list[AlterAction]:
     """What follows ADD PARTITION."""
     if_not_exists = p.if_not_exists()
+    p.accept_any("NO_WRITE_TO_BINLOG", "LOCAL")
     if p.accept("PARTITIONS"):
         return [AddPartitions(count=p.integer(), if_not_exists=if_not_exists)]
     return [AddPartitions(_definitions(p, ""), if_not_exists=if_not_exists)]
@@ -161,18 +178,50 @@ def change_partitions(p: Stream) -> list[AlterAction]:
         p.expect("PARTITIONING")
         return [RemovePartitioning()]
     p.expect("PARTITION")
-    if word == "COALESCE":
-        return [CoalescePartitions(p.integer())]
     if word == "EXCHANGE":
         name = identifier(p)
         p.expect_words("WITH", "TABLE")
-        table = table_name(p)
-        validation = not p.accept("WITHOUT")
-        if not validation or p.accept("WITH"):
-            p.expect("VALIDATION")
-        return [ExchangePartition(name, table, validation)]
-    names = () if p.accept("ALL") else p.list_of(lambda: identifier(p))
+        return [ExchangePartition(name, table_name(p), _validation(p))]
+    p.accept_any("NO_WRITE_TO_BINLOG", "LOCAL")
+    if word == "COALESCE":
+        return [CoalescePartitions(p.integer())]
+    names = _names(p)
     if word == "REORGANIZE":
         p.expect("INTO")
         return [ReorganizePartitions(names, _definitions(p, ""))]
-    return [TruncatePartitions(names) if word == "TRUNCATE" else LookAtPartitions(names)]
+    return [TruncatePartitions(names) if word == "TRUNCATE" else RebuildPartitions(names)]
+
+
+def convert_partition(p: Stream) -> list[AlterAction]:
+    """What follows CONVERT: PARTITION … TO TABLE …, or TABLE … TO PARTITION …."""
+    if p.accept("PARTITION"):
+        name = identifier(p)
+        p.expect_words("TO", "TABLE")
+        return [PartitionToTable(name, table_name(p))]
+    p.expect("TABLE")
+    table = table_name(p)
+    p.expect("TO")
+    return [TableToPartition(table, _definition(p, ""), _validation(p))]
+
+
+def maintain_partitions(p: Stream, table: TableName) -> AdminTables:
+    """ANALYZE, CHECK, OPTIMIZE or REPAIR PARTITION, which answer as those of a table do."""
+    action = p.advance().key
+    p.expect("PARTITION")
+    p.accept_any("NO_WRITE_TO_BINLOG", "LOCAL")
+    names = _names(p)
+    options = []
+    while word := p.accept_any(*MAINTENANCE[action]):
+        options.append(word)
+    return AdminTables(action, (table,), tuple(options), names)
+
+
+def _names(p: Stream) -> tuple[str, ...]:
+    return () if p.accept("ALL") else p.list_of(lambda: identifier(p))
+
+
+def _validation(p: Stream) -> bool:
+    word = p.accept_any("WITH", "WITHOUT")
+    if word:
+        p.expect("VALIDATION")
+    return word != "WITHOUT"

@@ -12,6 +12,7 @@ from fauna.sql.ast import (
     AddColumn,
     AddForeignKey,
     AddKey,
+    AdminTables,
     AlterAction,
     AlterColumnDefault,
     AlterTable,
@@ -55,7 +56,15 @@ from fauna.sql.parse.core import Stream
 from fauna.sql.parse.lexer import DECIMAL, INTEGER, QUOTED, STRING, WORD
 from fauna.sql.parse.names import any_word, at_identifier, identifier, table_name
 from fauna.sql.parse.parentheses import at_query
-from fauna.sql.parse.partitions import add_partitions, change_partitions, drop_partitions, partition_by
+from fauna.sql.parse.partitions import (
+    MAINTENANCE,
+    add_partitions,
+    change_partitions,
+    convert_partition,
+    drop_partitions,
+    maintain_partitions,
+    partition_by,
+)
 from fauna.sql.parse.policies import policy_option, row_security
 from fauna.sql.parse.query import query
 from fauna.sql.parse.types import accept_charset_keyword, charset_name
@@ -268,7 +277,7 @@ _OPTIONS: Final[dict[str, Callable[[Stream, dict[str, Any]], bool]]] = {
 # ── ALTER TABLE ──
 
 
-def alter_table(p: Stream, ignore: bool) -> AlterTable:
+def alter_table(p: Stream, ignore: bool) -> AlterTable | AdminTables:
     """What follows ALTER [ONLINE] [IGNORE] TABLE."""
     if_exists = p.if_exists()
     table = table_name(p)
@@ -276,6 +285,8 @@ def alter_table(p: Stream, ignore: bool) -> AlterTable:
         p.integer()
     else:
         p.accept("NOWAIT")
+    if p.token.key in MAINTENANCE:
+        return maintain_partitions(p, table)
     actions: list[AlterAction] = []
     while not p.at_end():
         actions.extend(_alter_item(p))
@@ -436,7 +447,7 @@ def _rename(p: Stream) -> list[AlterAction]:
 def _convert(p: Stream) -> list[AlterAction]:
     p.advance()
     if p.at("PARTITION") or p.at("TABLE"):
-        raise unsupported("ALTER TABLE CONVERT PARTITION")
+        return convert_partition(p)
     p.expect("TO")
     if not accept_charset_keyword(p):
         p.fail()
@@ -490,12 +501,7 @@ _ACTIONS: Final[dict[str, Callable[[Stream], list[AlterAction]]]] = {
     "FORCE": _force,
     "WITHOUT": _validation,
     **dict.fromkeys(("DISCARD", "IMPORT"), _no_tablespace),
-    **dict.fromkeys(
-        (
-            "TRUNCATE", "COALESCE", "REORGANIZE", "EXCHANGE", "REMOVE", "ANALYZE", "CHECK", "OPTIMIZE", "REBUILD", "REPAIR",
-        ),
-        change_partitions,
-    ),
+    **dict.fromkeys(("TRUNCATE", "COALESCE", "REORGANIZE", "EXCHANGE", "REMOVE", "REBUILD"), change_partitions),
 }
 
 

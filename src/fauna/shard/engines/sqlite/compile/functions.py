@@ -30,6 +30,8 @@ NATIVE: Final[dict[str, str]] = {
     "HOUR": "CAST(substr({0},12,2) AS INTEGER)",
     "MINUTE": "CAST(substr({0},15,2) AS INTEGER)",
     "SECOND": "CAST(substr({0},18,2) AS INTEGER)",
+    # Of a TIMESTAMP as it is stored, in UTC; the digits of its fraction follow those of the seconds.
+    "UNIX_TIMESTAMP": "iif(substr({0},1,4)='0000', 0, CAST(unixepoch(substr({0},1,19))||substr({0},21) AS INTEGER))",
 }
 # A TIME is microseconds.
 OF_TIME: Final[dict[str, str]] = {
