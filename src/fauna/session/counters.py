@@ -5,8 +5,21 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Final
 
 from fauna.errors import error
+
+NEVER: Final = tuple(
+    """Key_blocks_not_flushed Key_blocks_unused Key_blocks_used Key_read_requests Key_reads Key_write_requests Key_writes
+    Aria_pagecache_read_requests Aria_pagecache_reads Aria_pagecache_write_requests Aria_pagecache_writes
+    Qcache_free_blocks Qcache_free_memory Qcache_hits Qcache_inserts Qcache_lowmem_prunes Qcache_not_cached
+    Qcache_queries_in_cache Qcache_total_blocks
+    Binlog_cache_disk_use Binlog_cache_use Binlog_stmt_cache_disk_use Binlog_stmt_cache_use Slave_open_temp_tables
+    Delayed_errors Delayed_insert_threads Delayed_writes Not_flushed_delayed_rows
+    Open_tables Opened_tables Slow_launch_threads""".split()
+)
+"""Counters that monitors compute with, of what there is not: key, query and table caches, a binary log, delayed rows, a thread
+for each client.  They stay 0, as in a MariaDB that has these switched off."""
 
 
 @dataclass(slots=True)

@@ -1,7 +1,7 @@
 """EXPLAIN: SQLite's plan in MySQL's columns, with the names that the statement gives its tables.
 
 SQLite tells a tree of steps: `SEARCH a1 USING INDEX i7_2 (c2=?)`, `CO-ROUTINE a3`, `USE TEMP B-TREE FOR ORDER BY`. What it
-does not tell (key_len, ref, rows) is NULL.
+does not tell (ref, and rows of a part of a table) is NULL.
 """
 
 from __future__ import annotations
@@ -48,9 +48,10 @@ EXPLAIN_COLUMNS: Final = (
 )
 _SHARE: Final = SqlType(Kind.DOUBLE, 4, 2)
 ANALYZE_COLUMNS: Final = (
-    *EXPLAIN_COLUMNS[:9], ResultColumn("r_rows", SqlType(Kind.DOUBLE, 10, 2)), ResultColumn("filtered", _SHARE),
+    *EXPLAIN_COLUMNS[:9], ResultColumn("r_rows", varchar(10)), ResultColumn("filtered", _SHARE),
     ResultColumn("r_filtered", _SHARE), EXPLAIN_COLUMNS[9],
 )  # fmt: skip
+_FILTERED: Final = ANALYZE_COLUMNS[10]
 _ACCESS: Final = re.compile(r"(?P<verb>SCAN|SEARCH) (?P<source>\S+)(?: USING (?P<how>.*))?")
 _INDEX: Final = re.compile(r"(?P<covering>COVERING )?INDEX (?P<name>\S+)(?: \((?P<tests>.*)\))?")
 # Start of a step -> select_type of what is below it.
@@ -65,6 +66,8 @@ _SELECTS: Final = {
     "INTERSECT": "INTERSECT",
 }
 _TEMPORARY: Final = {"ORDER": "Using filesort", "GROUP": "Using temporary", "DISTINCT": "Using temporary"}
+_RANKED: Final = "ranked"  # where the relevance of rows is looked up
+_UNNAMED: Final = "(subquery-"  # what is around a member of a UNION, for the engine's grammar alone
 Tables = Mapping[str, tuple[Table, str]]  # SQL alias -> table, its name in the statement
 
 
@@ -75,9 +78,9 @@ class Step:
     detail: str
 
 
-def explained(steps: Sequence[Step], tables: Tables) -> list[Row]:
+def explained(steps: Sequence[Step], tables: Tables, size: explain_json.Rows) -> list[Row]:
     """The rows of EXPLAIN."""
-    return [row for select in selects_of(steps, tables) for row in _rows(select)]
+    return [row for select in selects_of(steps, tables) for row in _rows(select, size)]
 
 
 def selects_of(steps: Sequence[Step], tables: Tables) -> list[Select]:
@@ -87,7 +90,11 @@ def selects_of(steps: Sequence[Step], tables: Tables) -> list[Select]:
     for step in steps:
         select = under.get(step.parent, selects[0])
         words = step.detail.split()
-        if words[0] in _SELECTS:
+        if words[1:2] == [_RANKED] and words[0] in ("SCAN", "SEARCH"):
+            selects = [each for each in selects if each is not select]  # no query of the statement's own
+        elif len(words) == 2 and words[1].startswith(_UNNAMED):
+            pass
+        elif words[0] in _SELECTS:
             select = Select(len(selects) + 1, _SELECTS[words[0]])
             selects.append(select)
             derived[words[-1]] = select.number
@@ -156,18 +163,28 @@ def analyzed(step: ReadStep, fetched: Sequence[Fetched], rows: int, started: flo
     return "\n".join(lines)
 
 
-def _rows(select: Select) -> list[Row]:
+def _rows(select: Select, size: explain_json.Rows) -> list[Row]:
     rows = select.rows or [Access(None, None, None, "No tables used")]
     extras = [each.extra for each in rows]
     if select.extra:
         extras[0] = "; ".join([note for note in (extras[0], *dict.fromkeys(select.extra)) if note])
     return [
         (
-            select.number, select.kind, row.name, row.access, None if row.access == "index" else row.key, row.key, None, None,
-            None, extra,
+            select.number, select.kind, row.name, row.access, None if row.access == "index" else row.key, row.key,
+            explain_json.key_length(row), "const" if row.access == "const" else None, _shown(explain_json.estimate(row, size)),
+            extra,
         )
         for row, extra in zip(rows, extras, strict=True)
     ]  # fmt: skip
+
+
+def _shown(number: float | None, form: str = "") -> str | None:
+    return None if number is None else format(number, form)
+
+
+def _sizes(session: State) -> explain_json.Rows:
+    sizes = info_context(session).statistics
+    return lambda table: sizes(table).rows
 
 
 def _access(access: re.Match[str], tables: Tables, derived: Mapping[str, int], *, joined: bool) -> Access:
@@ -236,7 +253,7 @@ def explain(session: State, statement: ast.Explain) -> Result:
         ]
         rows.append(merge_row(step))
     else:
-        rows = explained(_steps(session, source, step.shard), context.tables)
+        rows = explained(_steps(session, source, step.shard), context.tables, _sizes(session))
         if distribution is not None and shards > 1:
             rows = noted(rows, _where((step.shard,)))
         elif isinstance(plan, (UpdatePlan, DeletePlan)) and plan.spread:
@@ -245,11 +262,13 @@ def explain(session: State, statement: ast.Explain) -> Result:
 
 
 def _told(session: State, statement: ast.Explain, rows: Sequence[Row], tables: Tables) -> Result:
+    columns: tuple[ResultColumn, ...] = EXPLAIN_COLUMNS
+    if statement.extended:  # the engine does not say how much a condition will leave
+        columns, rows = (*columns[:-1], _FILTERED, columns[-1]), [(*row[:-1], None, row[-1]) for row in rows]
     if statement.partitions:
         rows = with_partitions(session, statement.statement, rows, tables.values())
-        columns = (*EXPLAIN_COLUMNS[:3], PARTITIONS, *EXPLAIN_COLUMNS[3:])
-        return Result(columns, iter(rows), status=session.status, ready=True)
-    return Result(EXPLAIN_COLUMNS, iter(rows), status=session.status, ready=True)
+        columns = (*columns[:3], PARTITIONS, *columns[3:])
+    return Result(columns, iter(rows), status=session.status, ready=True)
 
 
 def _in_detail(
@@ -265,17 +284,17 @@ def _in_detail(
     selects = [select for text, shard in gathers for select in selects_of(_steps(session, text, shard), tables)]
     for number, select in enumerate(selects, 1):
         select.number = number
-    sizes = info_context(session).statistics
+    sizes = _sizes(session)
     verb = "update" if isinstance(plan, (UpdatePlan, RowwiseUpdatePlan)) else "delete"
     changes = verb if isinstance(plan, (UpdatePlan, RowwiseUpdatePlan, DeletePlan, RowwiseDeletePlan)) else ""
     if in_json:
-        text = explain_json.document(selects, lambda table: sizes(table).rows, times, changes)
+        text = explain_json.document(selects, sizes, times, changes)
         return _text(session, text, analyzed=times is not None)
     assert times is not None
     rows = [
-        (*row[:8], str(read.estimate), read.read, 100.0, read.left, row[9])
+        (*row[:9], _shown(read.read, ".2f"), 100.0, read.left, row[9])
         for select in selects
-        for row, read in zip(_rows(select), explain_json.rows_read(select, lambda table: sizes(table).rows, times), strict=True)
+        for row, read in zip(_rows(select, sizes), explain_json.rows_read(select, sizes, times), strict=True)
     ]
     return Result(ANALYZE_COLUMNS, iter(rows), status=session.status, ready=True)
 
@@ -295,7 +314,7 @@ def _steps(session: State, source: ShardStatement | None, shard: int) -> list[St
 
 def _explained_gather(session: State, placed: GatherFrom, tables: Tables) -> list[Row]:
     gather, shards = placed.gather, placed.shards
-    rows = explained(_steps(session, gather.statement, shards[0]), tables)
+    rows = explained(_steps(session, gather.statement, shards[0]), tables, _sizes(session))
     return noted(rows, _where(shards) + (f"; pushed: {gather.shows}" if gather.shows else ""))
 
 

@@ -6,7 +6,7 @@ What the engine does not tell is left out: how much of a table a condition is ex
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fauna.answer import BYTES, CHARS, FLOATS, INT_BYTES, Kind
@@ -39,8 +39,10 @@ class RowsRead(NamedTuple):
 
 def document(selects: Sequence[Select], rows: Rows, times: Measured | None, changes: str) -> str:
     """changes: 'update' or 'delete', for a statement that does so."""
-    if changes:
+    if changes and len(selects[0].rows) < 2:
         found = _changed(selects[0], rows, times, changes)
+        if len(selects) > 1:
+            found["subqueries"] = [{"query_block": _block(select, rows, times, {})} for select in selects[1:]]
     else:
         found = _queries(selects, rows, times)
     return json.dumps({"query_block": found}, indent=2)
@@ -58,18 +60,18 @@ def rows_read(select: Select, rows: Rows, times: Measured | None) -> list[RowsRe
     found, loops = [], 1
     accesses: list[Access | None] = [*select.rows] or [None]
     for access in accesses:
-        estimate = _estimate(access, rows)
+        expected = estimate(access, rows)
         if times is None or access is None or (READ, access.alias) not in times.counted:
             changed = times.changed if times is not None else None
-            found.append(RowsRead(estimate) if changed is None else RowsRead(estimate, None, float(changed), 100.0))
+            found.append(RowsRead(expected) if changed is None else RowsRead(expected, None, float(changed), 100.0))
             continue
         read, left = times.counted[READ, access.alias], times.counted.get((LEFT, access.alias), 0)
-        found.append(RowsRead(estimate, loops, read / loops if loops else 0.0, left * 100 / read if read else 100.0))
+        found.append(RowsRead(expected, loops, read / loops if loops else 0.0, left * 100 / read if read else 100.0))
         loops = left
     return found
 
 
-def _estimate(access: Access | None, rows: Rows) -> int | None:
+def estimate(access: Access | None, rows: Rows) -> int | None:
     if access is None or access.table is None:
         return None
     return 1 if access.access in _ONE_ROW else rows(access.table) if access.access in _WHOLE else None
@@ -80,16 +82,15 @@ def _estimate(access: Access | None, rows: Rows) -> int | None:
 
 def _queries(selects: Sequence[Select], rows: Rows, times: Measured | None) -> dict[str, Any]:
     members = [select for select in selects if select.kind in _MEMBERS]
-    blocks = {select.number: _block(select, rows, times) for select in selects}
-    below = {f"<derived{select.number}>": blocks[select.number] for select in selects if select.kind == "DERIVED"}
-    for select in selects:
-        for place in blocks[select.number].get("nested_loop", ()):
-            derived = below.get(place["table"]["table_name"])
-            if derived is not None:
-                place["table"]["materialized"] = {"query_block": derived}
+    blocks: dict[int, dict[str, Any]] = {}
+    below: dict[str, dict[str, Any]] = {}
+    for select in reversed(selects):  # a derived table comes after the SELECT that reads it
+        blocks[select.number] = _block(select, rows, times, below)
+        if select.kind == "DERIVED":
+            below[f"<derived{select.number}>"] = blocks[select.number]
     first = blocks[selects[0].number]
     if members:
-        told = [blocks[each.number] | {"operation": each.kind} for each in members]
+        told = [{"select_id": each.number, "operation": each.kind} | blocks[each.number] for each in members]
         own = [first] if selects[0].rows else []
         names = ",".join(str(block["select_id"]) for block in [*own, *told])
         specified = [{"query_block": block} for block in [*own, *told]]
@@ -107,15 +108,22 @@ def _timed(block: dict[str, Any], times: Measured) -> dict[str, Any]:
     return {"select_id": number, "r_loops": 1, "r_total_time_ms": times.total_ms, **block}
 
 
-def _block(select: Select, rows: Rows, times: Measured | None) -> dict[str, Any]:
+def _block(select: Select, rows: Rows, times: Measured | None, below: Mapping[str, Any]) -> dict[str, Any]:
+    """below: the blocks of derived tables, by their names.  What is sorted or kept is inside of what does so."""
     block: dict[str, Any] = {"select_id": select.number}
     if not select.rows or select.rows[0].name is None:
         return block | {"table": {"message": "No tables used"}}
-    read = rows_read(select, rows, times)
-    block["nested_loop"] = [{"table": _table(access, each)} for access, each in zip(select.rows, read, strict=True)]
-    for extra in dict.fromkeys(select.extra):
-        block["filesort" if extra == "Using filesort" else "temporary_table"] = {"select_id": select.number}
-    return block
+    loop: list[dict[str, Any]] = []
+    for access, read in zip(select.rows, rows_read(select, rows, times), strict=True):
+        made = {"materialized": {"query_block": below[access.name]}} if access.name in below else {}
+        loop.append({"table": _table(access, read) | made})
+    sorts = "Using filesort" in select.extra
+    if "Using temporary" in select.extra:
+        kept = {"temporary_table": {"nested_loop": loop}}
+        return block | ({"filesort": kept} if sorts else kept)
+    if sorts:
+        loop[0] = {"read_sorted_file": {"filesort": loop[0]}}
+    return block | {"nested_loop": loop}
 
 
 def _changed(select: Select, rows: Rows, times: Measured | None, changes: str) -> dict[str, Any]:
@@ -133,7 +141,7 @@ def _table(access: Access, read: RowsRead) -> dict[str, Any]:
         "access_type": access.access,
         "possible_keys": [key] if key is not None and access.access != "index" else None,
         "key": key,
-        "key_length": str(_key_length(access)) if access.used else None,
+        "key_length": key_length(access),
         "used_key_parts": list(access.used) or None,
         "r_loops": read.loops,
         "rows": read.estimate,
@@ -144,11 +152,13 @@ def _table(access: Access, read: RowsRead) -> dict[str, Any]:
     return {name: value for name, value in told.items() if value is not None}
 
 
-def _key_length(access: Access) -> int:
+def key_length(access: Access) -> str | None:
     """Bytes that MySQL says of the parts of a key."""
-    if access.table is None:
-        return 0
-    return sum([_part_length(column) for name in access.used if (column := access.table.column(name)) is not None])
+    if access.table is None or not access.used:
+        return None
+    if access.access == "fulltext":
+        return "0"
+    return str(sum([_part_length(column) for name in access.used if (column := access.table.column(name)) is not None]))
 
 
 def _part_length(column: Column) -> int:

@@ -26,6 +26,7 @@ from fauna.execute.table_sizes import Read, size_of
 from fauna.follow import status as follower_status
 from fauna.session import show_policies
 from fauna.session.accounts_named import lacks
+from fauna.session.counters import NEVER
 from fauna.session.ddl.table_expressions import compile_expression, parse_expression
 from fauna.session.node import Node
 from fauna.session.open_transactions import open_transactions, with_waits
@@ -214,6 +215,7 @@ def _status(session: State, scope: str) -> list[tuple[str, str]]:
     tallies = [session.tally] if scope == "SESSION" else sessions.tallies()
     return [
         *shown(tallies),
+        *[(name, "0") for name in NEVER],
         ("Aborted_clients", str(counters.aborted_clients)),
         ("Aborted_connects", str(counters.aborted_connects)),
         ("Bytes_received", str(received)),
@@ -231,5 +233,6 @@ def _status(session: State, scope: str) -> list[tuple[str, str]]:
         ("Threads_connected", str(len(sessions))),
         ("Threads_running", str(sessions.running)),
         ("Uptime", str(int(time.monotonic() - node.sessions.started))),
+        ("Uptime_since_flush_status", str(int(time.monotonic() - sessions.flushed))),
         *(follower_status.variables(node.follower.status()) if node.follower is not None else ()),
     ]

@@ -54,7 +54,7 @@ class Sessions:
         self.prepared_count = PreparedCount()
         self._gone = Tally()  # what sessions have done that are over
         self.temporaries_left: list[Table] = []  # of sessions that are over
-        self.started = time.monotonic()
+        self.started = self.flushed = time.monotonic()
         self._changing = threading.Lock()
         self._by_id: dict[int, Connected] = {}
 
@@ -81,6 +81,7 @@ class Sessions:
         with self._changing:
             self._gone.add(tally)
             tally.clear()
+            self.flushed = time.monotonic()
 
     def tallies(self) -> list[Tally]:
         """Of all sessions since the start."""

@@ -18,7 +18,9 @@ from fauna.execute.run import Counts
 from fauna.plan.writing import InsertPlan
 from fauna.sql import ast
 from fauna.sql.ast import accounts as account_ast
+from fauna.sql.ast import events as event_ast
 from fauna.sql.ast import routines as routine_ast
+from fauna.sql.ast import triggers as trigger_ast
 
 
 class Tally(defaultdict[str, int]):
@@ -61,7 +63,14 @@ def counted(statement: ast.Statement) -> str | None:
         return f"Com_{statement.action.lower()}" if statement.partitions is None else "Com_alter_table"
     if isinstance(statement, ast.Rollback) and statement.savepoint is not None:
         return "Com_rollback_to_savepoint"
-    return _COUNTED.get(type(statement))
+    name = _COUNTED.get(type(statement))
+    return _OF_FUNCTIONS[name] if name in _OF_FUNCTIONS and _is_of_function(statement) else name
+
+
+def _is_of_function(statement: ast.Statement) -> bool:
+    if isinstance(statement, ast.CreateProcedure):
+        return statement.returns is not None
+    return isinstance(statement, (ast.DropProcedure, routine_ast.AlterRoutine)) and statement.kind == "FUNCTION"
 
 
 _COUNTED: Final[dict[type[ast.Statement], str]] = {
@@ -70,7 +79,9 @@ _COUNTED: Final[dict[type[ast.Statement], str]] = {
     ast.DropView: "Com_drop_view", ast.CreateDatabase: "Com_create_db", ast.AlterDatabase: "Com_alter_db",
     ast.DropDatabase: "Com_drop_db", ast.CreateSequence: "Com_create_sequence", ast.DropSequence: "Com_drop_sequence",
     ast.CreateProcedure: "Com_create_procedure", ast.DropProcedure: "Com_drop_procedure",
-    routine_ast.AlterRoutine: "Com_alter_procedure",
+    routine_ast.AlterRoutine: "Com_alter_procedure", trigger_ast.CreateTrigger: "Com_create_trigger",
+    trigger_ast.DropTrigger: "Com_drop_trigger", event_ast.CreateEvent: "Com_create_event",
+    event_ast.AlterEvent: "Com_alter_event", event_ast.DropEvent: "Com_drop_event",
     ast.StartTransaction: "Com_begin", ast.Commit: "Com_commit", ast.Rollback: "Com_rollback", ast.Savepoint: "Com_savepoint",
     ast.ReleaseSavepoint: "Com_release_savepoint", ast.SetTransaction: "Com_set_option", ast.LockTables: "Com_lock_tables",
     ast.UnlockTables: "Com_unlock_tables", ast.XaStart: "Com_xa_start", ast.XaEnd: "Com_xa_end", ast.XaPrepare: "Com_xa_prepare",
@@ -84,6 +95,7 @@ _COUNTED: Final[dict[type[ast.Statement], str]] = {
     account_ast.DropRole: "Com_drop_role", account_ast.Grant: "Com_grant", account_ast.Revoke: "Com_revoke",
     account_ast.RevokeAll: "Com_revoke_all", account_ast.GrantRole: "Com_grant_role", account_ast.RevokeRole: "Com_revoke_role",
 }  # fmt: skip
+_OF_FUNCTIONS: Final = {f"Com_{verb}_procedure": f"Com_{verb}_function" for verb in ("create", "alter", "drop")}
 _SHOWN: Final = {
     "CHARACTER SET": "Com_show_charsets", "COLLATION": "Com_show_collations", "CREATE DATABASE": "Com_show_create_db",
     "CREATE TABLE": "Com_show_create_table", "CREATE VIEW": "Com_show_create_table", "CREATE PROCEDURE": "Com_show_create_proc",
@@ -107,7 +119,7 @@ _OF_ROWS: Final = {
 }
 """Each is also what MariaDB asks its engines for."""
 _NAMES: Final = frozenset(
-    {*_OF_PLANS, *_OF_TABLES, *_OF_ROWS, *_COUNTED.values(), *_SHOWN.values(), "Slow_queries"}
+    {*_OF_PLANS, *_OF_TABLES, *_OF_ROWS, *_COUNTED.values(), *_OF_FUNCTIONS.values(), *_SHOWN.values(), "Slow_queries"}
 )
 
 

@@ -111,9 +111,32 @@ def test_a_change_is_made(filled: Session) -> None:
 
 def test_analyze_as_rows(filled: Session) -> None:
     [found] = rows(filled, "ANALYZE SELECT * FROM o WHERE t = 5")
-    assert (found[2], found[3], found[8], found[9], found[11]) == ("o", "ALL", "5", 5.0, 60.0)
+    assert (found[2], found[3], found[8], found[9], found[11]) == ("o", "ALL", "5", "5.00", 60.0)
 
 
 def test_set_operations_in_json(shop: Session) -> None:
     [(told,)] = rows(shop, "EXPLAIN FORMAT=JSON SELECT id FROM c UNION SELECT id FROM o")
     assert len(json.loads(str(told))["query_block"]["union_result"]["query_specifications"]) == 2
+
+
+def test_what_is_known_of_keys_and_rows_is_told(filled: Session) -> None:
+    assert rows(filled, "EXPLAIN SELECT * FROM o WHERE t = 5")[0][6:9] == (None, None, "5")
+    assert rows(filled, "EXPLAIN SELECT * FROM o WHERE id = 5")[0][6:9] == ("4", "const", "1")
+    assert rows(filled, "ANALYZE SELECT * FROM o WHERE c_id = 1")[0][6:10] == ("5", None, None, "3.00")
+
+
+def test_the_engine_s_own_queries_are_not_told(shop: Session) -> None:
+    run_on(shop, "CREATE FULLTEXT INDEX words ON c (name)")
+    found = rows(shop, "EXPLAIN SELECT * FROM c WHERE MATCH (name) AGAINST ('lamp')")
+    assert [row[:4] for row in found] == [(1, "SIMPLE", "c", "fulltext")]
+    found = rows(shop, "EXPLAIN SELECT id FROM c WHERE id = 1 UNION SELECT id FROM o")
+    assert [row[:3] for row in found] == [(1, "PRIMARY", "c"), (2, "UNION", "o")]
+
+
+def test_joins_that_are_changed_and_sorted_in_json(shop: Session) -> None:
+    def block(statement: str) -> Any:
+        return json.loads(str(rows(shop, f"EXPLAIN FORMAT=JSON {statement}")[0][0]))["query_block"]
+
+    joined = block("UPDATE c JOIN o ON o.c_id = c.id SET n = 1 WHERE o.id = 4")["nested_loop"]
+    assert [each["table"]["table_name"] for each in joined] == ["o", "c"]
+    assert block("SELECT * FROM o ORDER BY t")["nested_loop"][0]["read_sorted_file"]["filesort"]["table"]["table_name"] == "o"

@@ -9,6 +9,7 @@ from fauna.answer import CHARS, Kind
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Table
 from fauna.shard.typed import AggregateOp, ColumnRef, Op, OutputColumn, QueryOp, Typed, WindowOp
+from fauna.sql import declared
 from fauna.sql.declared import TEXTUAL
 from fauna.sql.functions.results import JSON_RESULTS
 from fauna.sql.functions.shapes import GEOMETRIES
@@ -55,9 +56,14 @@ def _form_of(node: Typed) -> str:
     if node.name in _CHOOSERS:
         forms = {form_of(each) for each in node.args if each.type.kind == node.type.kind}
         if len(forms) > 1 and node.name in _UNIFIERS:
-            forms &= TEXTUAL  # the others have been made such values
+            forms = _one_geometry(forms) or forms & TEXTUAL  # the others have been made such values
         return forms.pop() if len(forms) == 1 else ""
     return HASHED if _is_shown(node) else _MADE_BY.get(node.name, "")
+
+
+def _one_geometry(forms: set[str]) -> set[str]:
+    """Geometries of several kinds are geometries."""
+    return {"geometry"} if len(forms) > 1 and all(form.upper() in declared.GEOMETRIES for form in forms) else set()
 
 
 LONG: Final = "long"
@@ -84,6 +90,7 @@ def common_form(outputs: Iterable[OutputColumn]) -> str:
     forms = {output_form(each) for each in outputs}
     if not forms.isdisjoint((HASHED, HASH)):
         return HASH
+    forms = _one_geometry(forms) or forms
     return forms.pop() if len(forms) == 1 and LONG not in forms else ""
 
 

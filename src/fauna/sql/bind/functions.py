@@ -124,6 +124,8 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         args.append(Const(varchar(len(arg.name)), False, arg.name) if isinstance(arg, ast.UnitArg) else binder.scalar(arg))
     if entry.of_shapes:
         _must_be_shapes(entry, args)
+        if entry.null_aware and any(arg.type.kind is Kind.NULL for arg in args):  # of a geometry that is made of others
+            raise error("ILLEGAL_VALUE_FOR_TYPE", "non geometric", "NULL")
     if node.name == "HEX":
         args = [in_bytes(a) for a in args]
     if node.name == "CHAR" or node.name == "FIELD" and any(a.type.kind in NUMERIC for a in args):

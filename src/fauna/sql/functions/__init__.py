@@ -37,7 +37,9 @@ _MODULES = (
     "information",
     "misc",
     "aggregates",
+    "geojson",
     "geometry",
+    "measures",
     "shapes",
 )
 

@@ -11,8 +11,10 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fauna.answer import BYTES_MAX, Kind, SqlType
+from fauna.catalog.values import format_double
 from fauna.errors import error
-from fauna.plan.context import current
+from fauna.sql.functions.figures import DEPTH_MAX, POINT, figure_of
+from fauna.sql.functions.measures import box_of
 from fauna.sql.functions.registry import Arg, Function
 from fauna.sql.functions.registry import register_of_shapes as register
 from fauna.sql.functions.results import BLOB_WIDTH, fixed, text_of
@@ -22,9 +24,9 @@ _TYPES: Final = {
     "POINT": 1, "LINESTRING": 2, "POLYGON": 3, "MULTIPOINT": 4, "MULTILINESTRING": 5, "MULTIPOLYGON": 6, "GEOMETRYCOLLECTION": 7,
 }  # fmt: skip
 _NAMES: Final = {number: name for name, number in _TYPES.items()}
-_TOKEN: Final = re.compile(r"\s*(?:([A-Za-z]+)|([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)|([(),]))")
+_TOKEN: Final = re.compile(r"\s*(?:([A-Za-z]+)|([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)|(\(\)|[(),]))")
 _GEOMETRY: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB])
-_DEPTH_MAX: Final = 32
+_BOUNDS: Final = ("x0", "y0", "x1", "y1")
 # ST_PointFromText and its like: in MariaDB they take any geometry.
 _SAME_FROM_TEXT: Final = tuple(
     [
@@ -90,7 +92,7 @@ class _Text:
 
     def geometry(self, depth: int = 0) -> bytes:
         kind = _TYPES.get(self.take())
-        if kind is None or depth > _DEPTH_MAX:
+        if kind is None or depth > DEPTH_MAX:
             raise _Malformed
         return self.body(kind, depth)
 
@@ -102,13 +104,13 @@ class _Text:
             self.expect(")")
             return head + point
         if kind == 2:
-            return head + self.listed(self.coordinate, 2)
+            return head + self.listed(self.coordinate)
         if kind == 3:
             return head + self.listed(self._ring)
         if kind == 4:
             return head + self.listed(self._bare_point)
         if kind == 7:
-            if self.next == "EMPTY":
+            if self.next in ("EMPTY", "()"):
                 self.take()
                 return head + struct.pack("<I", 0)
             return head + self.listed(lambda: self.geometry(depth + 1))
@@ -174,7 +176,7 @@ class _Binary:
 
     def text(self, depth: int = 0) -> str:
         kind = self.head()
-        if kind not in _NAMES or depth > _DEPTH_MAX:
+        if kind not in _NAMES or depth > DEPTH_MAX:
             raise _Malformed
         return _NAMES[kind] + self._body(kind, depth)
 
@@ -195,23 +197,8 @@ class _Binary:
         return self.coordinate() if kind == 1 else self._body(kind, depth + 1)
 
 
-class _Corners(_Binary):
-    """Reads on for the coordinates alone."""
-
-    def __init__(self, data: bytes, position: int) -> None:
-        super().__init__(data, position)
-        self.x: list[float] = []
-        self.y: list[float] = []
-
-    def coordinate(self) -> str:
-        x, y = self._unpack("dd")
-        self.x.append(x)
-        self.y.append(y)
-        return ""
-
-
 def _number(value: float) -> str:
-    return str(int(value)) if value.is_integer() and abs(value) < 1e15 else repr(value)
+    return format_double(value + 0.0)  # without the sign of -0
 
 
 def _as_text(data: bytes) -> str | None:
@@ -225,15 +212,8 @@ def _as_text(data: bytes) -> str | None:
 
 def bound(which: str, data: bytes | None) -> float | None:
     """x0, x1, y0 or y1 of the rectangle around a shape; None around nothing."""
-    if data is None:
-        return None
-    reader = _Corners(data, 4)
-    try:
-        reader.text()
-    except _Malformed:
-        return None
-    values = reader.x if which[0] == "x" else reader.y
-    return (min(values) if which[1] == "0" else max(values)) if values else None
+    box = None if data is None else box_of(data)
+    return None if box is None else box[_BOUNDS.index(which)]
 
 
 def is_geometry(data: bytes, word: str) -> bool:
@@ -244,7 +224,9 @@ def is_geometry(data: bytes, word: str) -> bool:
 
 def _from_binary(data: bytes, srid: int = 0) -> bytes | None:
     made = struct.pack("<I", srid & 0xFFFFFFFF) + data
-    return made if _as_text(made) is not None else None
+    if figure_of(made) is not None:
+        return made
+    return made[:4] + data[4:] if figure_of(data) is not None else None  # a geometry is taken for its well-known binary
 
 
 def _geometry_type(data: bytes) -> str | None:
@@ -256,12 +238,9 @@ def _srid(data: bytes) -> int | None:
     return int.from_bytes(data[:4], "little") if _as_text(data) is not None else None
 
 
-def _point_at(data: bytes, offset: int) -> float | None:
-    if _geometry_type(data) != "POINT":
-        current().warn("WRONG_PARAMETERS_TO_NATIVE_FCT", "st_x" if offset == 9 else "st_y")
-        return None
-    value: float = struct.unpack_from("<d" if data[4] else ">d", data, offset)[0]
-    return value
+def _coordinate(data: bytes, place: int) -> float | None:
+    figure = figure_of(data)
+    return float(figure.parts[place]) if figure is not None and figure.kind == POINT else None
 
 
 # ── made of others ──
@@ -272,7 +251,7 @@ def _gathered(kind: int, *parts: int) -> Callable[..., bytes | None]:
 
     def make(*shapes: bytes | None) -> bytes | None:
         if any(shape is None for shape in shapes):
-            raise error("ILLEGAL_VALUE_FOR_TYPE", "non geometric", "NULL")
+            return None
         given = [shape for shape in shapes if shape is not None]
         if any(_as_text(shape) is None for shape in given):
             raise error("ILLEGAL_VALUE_FOR_TYPE", "non geometric", "")
@@ -326,8 +305,8 @@ register(
 )  # fmt: skip
 register(Function("ST_GEOMETRYTYPE", _BLOB, 1, 1, text_of(20), _geometry_type), "GEOMETRYTYPE")
 register(Function("ST_SRID", _BLOB, 1, 1, fixed(SqlType(Kind.INT, 10)), _srid), "SRID")
-register(Function("ST_X", _BLOB, 1, 1, _DOUBLE, lambda data: _point_at(data, 9)), "X")
-register(Function("ST_Y", _BLOB, 1, 1, _DOUBLE, lambda data: _point_at(data, 17)), "Y")
+register(Function("ST_X", _BLOB, 1, 1, _DOUBLE, lambda data: _coordinate(data, 0)), "X")
+register(Function("ST_Y", _BLOB, 1, 1, _DOUBLE, lambda data: _coordinate(data, 1)), "Y")
 register(
     Function("POINT", (Arg.REAL,), 2, 2, fixed(_GEOMETRY), lambda x, y: struct.pack("<IBIdd", 0, 1, 1, x, y)),
 )

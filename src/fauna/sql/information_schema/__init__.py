@@ -63,6 +63,7 @@ _ROWS: Final[dict[str, Callable[[InfoContext], Iterable[Row]]]] = {
     "STATISTICS": objects.statistics,
     "VIEWS": objects.views,
     "PARTITIONS": objects.partitions,
+    "GEOMETRY_COLUMNS": objects.geometry_columns,
     "ROUTINES": routines.routines,
     "PARAMETERS": routines.parameters,
     "TRIGGERS": triggers.triggers,

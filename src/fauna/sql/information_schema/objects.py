@@ -15,6 +15,7 @@ from fauna.catalog.schema import Column, Database, Index, Relation, Sequence, Ta
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.catalog.values import column_type_text
 from fauna.sql import fauna_schema
+from fauna.sql.declared import GEOMETRIES
 from fauna.sql.information_schema import mysql_tables
 from fauna.sql.information_schema.definitions import COLLATION, SCHEMA
 from fauna.sql.information_schema.info_context import ALL_ON_COLUMN, InfoContext, TableStatistics
@@ -317,6 +318,15 @@ def views(context: InfoContext) -> Iterator[Row]:
                 relation.check_option or "NONE", "YES" if relation.updatable else "NO", relation.definer, relation.security,
                 *made_under(relation), relation.algorithm,
             )
+
+
+def geometry_columns(context: InfoContext) -> Iterator[Row]:
+    """Kinds are numbered as in well-known binary."""
+    for table in _base_tables(context):
+        for column in table.columns:
+            if column.declared.upper() in GEOMETRIES and context.on_column(table.schema, table.name, column.name):
+                names, kind = (CATALOG, table.schema, table.name), GEOMETRIES.index(column.declared.upper())
+                yield (*names, "", *names, column.name, 1, kind, 2, 0, 0)
 
 
 def _partitions_of(table: Table, by: Partitioning, found: TableStatistics, rows: Mapping[tuple[int, int], int]) -> Iterator[Row]:

@@ -67,6 +67,14 @@ def unknown_option(p: Stream) -> NoReturn:
     raise error("UNKNOWN_OPTION", name)
 
 
+def _reference_system(p: Stream, fields: dict[str, Any]) -> bool:
+    """Of a geometry column: MariaDB neither checks values by it nor dumps it."""
+    p.advance()
+    p.expect("=")
+    p.integer()
+    return True
+
+
 def _null(p: Stream, fields: dict[str, Any]) -> bool:
     p.advance()
     fields["nullable"] = True
@@ -266,6 +274,7 @@ _ATTRIBUTES: Final = {
     "VISIBLE": _invisible,
     "HASHED": _secret,
     "ENCRYPTED": _secret,
+    "REF_SYSTEM_ID": _reference_system,
     "COLUMN_FORMAT": _ignored_option,
     "STORAGE": _ignored_option,
     "COMPRESSED": _compressed,

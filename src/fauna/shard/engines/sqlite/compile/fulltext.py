@@ -21,7 +21,7 @@ def searched(operation: Searched, operands: Sequence[str]) -> str:
         return f"({rowid} IN (SELECT rowid {matching}) AND {rowid} IS NOT NULL)"  # false of a row that an outer join has not
     rank = f"ft_rank({index}, '{index}', {rules}, '{mode}', {text}, {int(operation.alone)})"
     # All rows are ranked at once, the first time that one is asked for.
-    rows = f"WITH m(d, r) AS MATERIALIZED (SELECT rowid, {rank} {matching}) SELECT r FROM m WHERE d = {rowid}"
+    rows = f"WITH ranked(d, r) AS MATERIALIZED (SELECT rowid, {rank} {matching}) SELECT r FROM ranked WHERE d = {rowid}"
     return f"coalesce(({rows}), 0.0)"
 
 
