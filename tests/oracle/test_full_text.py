@@ -43,7 +43,8 @@ def test_random_searches(mariadb_server: Server, faunadb_server: Server, times: 
     seed = random.randrange(1 << 30)
     print(f"seed {seed}")
     dice = random.Random(seed)
-    rows = [(number, text(dice), dice.choice((None, text(dice), text(dice)))) for number in range(60)]
+    # No tenth of 61: such a word after < has the relevance 0, which InnoDB takes for no match.
+    rows = [(number, text(dice), dice.choice((None, text(dice), text(dice)))) for number in range(61)]
     with contextlib.ExitStack() as stack:
         cursors = []
         for server in (mariadb_server, faunadb_server):

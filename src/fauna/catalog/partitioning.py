@@ -17,15 +17,15 @@ class Subpartition(NamedTuple):
 
 
 class Subpartitioning(NamedTuple):
-    """method: HASH or KEY; subject: its expression or columns, as SHOW CREATE TABLE prints them; count: 0 if not said."""
+    """method: HASH or KEY; subject: its expression or columns, as SHOW CREATE TABLE prints them; each: SUBPARTITIONS n, or 0."""
 
     method: str
     linear: bool
     subject: str
-    count: int
+    each: int
 
     def text(self) -> str:
-        count = f"\nSUBPARTITIONS {self.count}" if self.count else ""
+        count = f"\nSUBPARTITIONS {self.each}" if self.each else ""
         return f"SUBPARTITION BY {'LINEAR ' if self.linear else ''}{self.method} ({self.subject}){count}"
 
 
@@ -85,7 +85,7 @@ class Partitioning:
         sub = self.subpartitioning
         if sub is None or partition.subs:
             return partition.subs
-        count = sub.count or len(self.partitions[0].subs) or 1
+        count = sub.each or len(self.partitions[0].subs) or 1
         return tuple([Subpartition(f"{partition.name}sp{at}", partition.comment) for at in range(count)])
 
     @property

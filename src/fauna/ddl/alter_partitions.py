@@ -88,7 +88,7 @@ def _with(work: DdlWork, table: Table, by: Partitioning, made: Sequence[Partitio
     sub = by.subpartitioning
     if sub is not None and any(each.subs for each in made):
         named = tuple([replace(each, subs=by.subs_of(each)) for each in by.partitions])
-        by = replace(by, partitions=named, sub=sub._replace(count=0).text())
+        by = replace(by, partitions=named, sub=sub._replace(each=0).text())
     check_names(by)
     check_values(by.method, by.partitions, types_of(table, by.expression, by.columns), work.context)
     return replace(table, partitioning=by)

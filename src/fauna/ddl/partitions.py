@@ -151,7 +151,7 @@ def check(table: Table, context: DdlContext) -> None:
 def check_names(by: Partitioning) -> None:
     """Partitions and subpartitions are not too many, and each has a name of its own."""
     sub = by.subpartitioning
-    if len(by.partitions) * max(sub.count if sub is not None else 1, len(by.partitions[0].subs), 1) > PARTITIONS_MAX:
+    if len(by.partitions) * max(sub.each if sub is not None else 1, len(by.partitions[0].subs), 1) > PARTITIONS_MAX:
         raise error("TOO_MANY_PARTITIONS")
     names: set[str] = set()
     for name in [name for each in by.partitions for name in (each.name, *[sub.name for sub in by.subs_of(each)])]:

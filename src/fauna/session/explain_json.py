@@ -83,7 +83,7 @@ def estimate(access: Access | None, rows: Rows) -> int | None:
 def _queries(selects: Sequence[Select], rows: Rows, times: Measured | None) -> dict[str, Any]:
     members = [select for select in selects if select.kind in _MEMBERS]
     blocks: dict[int, dict[str, Any]] = {}
-    below: dict[str, dict[str, Any]] = {}
+    below: dict[str | None, dict[str, Any]] = {}
     for select in reversed(selects):  # a derived table comes after the SELECT that reads it
         blocks[select.number] = _block(select, rows, times, below)
         if select.kind == "DERIVED":
@@ -108,7 +108,7 @@ def _timed(block: dict[str, Any], times: Measured) -> dict[str, Any]:
     return {"select_id": number, "r_loops": 1, "r_total_time_ms": times.total_ms, **block}
 
 
-def _block(select: Select, rows: Rows, times: Measured | None, below: Mapping[str, Any]) -> dict[str, Any]:
+def _block(select: Select, rows: Rows, times: Measured | None, below: Mapping[str | None, Any]) -> dict[str, Any]:
     """below: the blocks of derived tables, by their names.  What is sorted or kept is inside of what does so."""
     block: dict[str, Any] = {"select_id": select.number}
     if not select.rows or select.rows[0].name is None:

@@ -362,6 +362,15 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("datadir", "", "global", read_only=True),
     Variable("basedir", "", "global", read_only=True),
     Variable("require_secure_transport", False, "global", read_only=True),
+    # What monitors read and set; they change nothing here.
+    Variable("innodb_buffer_pool_size", 134217728, "global", read_only=True),
+    Variable("innodb_log_file_size", 100663296, "global", read_only=True),
+    Variable("key_buffer_size", 0, "global", read_only=True),
+    Variable("log_slow_filter", "", check=_text),
+    Variable("read_rnd_buffer_size", 262144, check=_integer(1, _BIG)),
+    Variable("slow_query_log", False, read_only=True),
+    Variable("thread_stack", 299008, "global", read_only=True),
+    Variable("userstat", False, "global", read_only=True),
     Variable("net_buffer_size", 16384, check=_integer(1024, 1048576)),
 )
 VARIABLES: Final[Mapping[str, Variable]] = {v.name: v for v in _ROWS}

@@ -83,3 +83,16 @@ def test_more_shards(tmp_path: Path) -> None:
         agrees(db)
         assert len(found(db, "lamp")) == 300
         assert {row.state for row in db.verify()} == {"ok"}
+
+
+def test_stop_words_stay_with_their_key(tmp_path: Path) -> None:
+    with database.connect(path=tmp_path / "data", database="shop") as db:
+        db.execute("CREATE TABLE stop (value VARCHAR(30))")
+        db.execute("INSERT INTO stop VALUES ('lamp')")
+        db.execute("SET GLOBAL innodb_ft_server_stopword_table = 'shop/stop'")
+        db.execute("CREATE TABLE t (id INT PRIMARY KEY, a TEXT, b TEXT, FULLTEXT (a, b))")
+        db.execute("DROP TABLE stop")
+    with database.connect(path=tmp_path / "data", database="shop") as db:
+        db.execute("INSERT INTO t VALUES (1, 'the lamp', NULL)")
+        assert (found(db, "lamp"), found(db, "the")) == ([], [1])
+        assert {row.state for row in db.verify()} == {"ok"}

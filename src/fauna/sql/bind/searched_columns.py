@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from fauna.answer import BIGINT_TYPE
 from fauna.catalog.schema import Table
-from fauna.shard.typed import BoundQuery, BoundSelect, ColumnRef, OutputColumn, Typed
+from fauna.shard.typed import BoundQuery, BoundSelect, ColumnRef, JoinSource, OutputColumn, Source, TableSource, Typed
 
 _ROWID: Final = "_rowid_"
 
@@ -48,7 +48,7 @@ class SearchedColumns:
             return query
         numbers: dict[str, OutputColumn] = {}
         for output in query.outputs:
-            if (found := self._searched(output.expr)) is not None:
+            if (found := self._searched(output.expr)) is not None and self._has_numbers(query.source, found[0]):
                 source, origin = found
                 self.numbered.add(source)
                 alias = _handed_on(source, origin)
@@ -61,6 +61,14 @@ class SearchedColumns:
             found = self._searched(output.expr)
             if found is not None and found[0] in self.numbered:
                 self.origins[alias, output.alias] = found[1]._replace(number=_handed_on(*found))
+
+    def _has_numbers(self, source: Source | None, alias: str) -> bool:
+        """Not the rows of a query that binding has put inside of another: their columns still name their table."""
+        if isinstance(source, JoinSource):
+            return self._has_numbers(source.left, alias) or self._has_numbers(source.right, alias)
+        return source is not None and source.alias == alias and (
+            isinstance(source, TableSource) or any(noted == alias for noted, _ in self.origins)
+        )
 
     def _searched(self, node: Typed) -> tuple[str, Origin] | None:
         """The row source and the origin of a column that a FULLTEXT key has."""

@@ -9,6 +9,7 @@ ft_relevance(rules, mode, text, column, …)     that of a row that is in no ind
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -17,6 +18,8 @@ import apsw
 from fauna.sql.fulltext.matching import NOTHING, search
 from fauna.sql.fulltext.relevance import by_mentions, rank, relevance_of, weighed
 from fauna.sql.fulltext.words import Rules, cut, indexer, is_found, runs, spelled
+
+_PHRASE: Final = re.compile(r'"[^"\n]*"')
 
 
 def register_fulltext(connection: apsw.Connection) -> None:
@@ -58,7 +61,7 @@ class _Expanded:
         rules = Rules.load(dumped)
         if not self._texts:
             self._texts.append(_text(text))
-            self._new_words(rules, _text(text))
+            self._new_words(rules, _PHRASE.sub(" ", _text(text)))  # a word of a phrase may be found by itself now
         for column in filter(None, columns):
             self._texts += self._new_words(rules, column)
 
