@@ -45,3 +45,9 @@ def test_a_parameter_is_looked_up(places: Session) -> None:
     assert rows(places, "EXECUTE near USING @box") == expected
     run_on(places, "SET @box = NULL")
     assert rows(places, "EXECUTE near USING @box") == [(0,)]
+
+
+def test_what_is_no_json_is_no_geometry(session: Session) -> None:
+    """In no golden script: what MariaDB answers differs from run to run."""
+    assert rows(session, "SELECT ST_GeomFromGeoJSON('no json')") == [(None,)]
+    assert [row[1] for row in rows(session, "SHOW WARNINGS")] == [4038]
