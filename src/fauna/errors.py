@@ -547,6 +547,15 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "COMMIT_NOT_ALLOWED_IN_SF_OR_TRG": (
         1422, "HY000", "Explicit or implicit commit is not allowed in stored function or trigger",
     ),
+    "SF_OUT_INOUT_ARG_NOT_ALLOWED": (4187, "HY000", "OUT or INOUT argument {} for function {} is not allowed here"),
+    "SP_CANT_SET_AUTOCOMMIT": (1445, "HY000", "Not allowed to set autocommit from a stored function or trigger"),
+    "NOT_AGGREGATE_FUNCTION": (4105, "HY000", "Aggregate specific instruction (FETCH GROUP NEXT ROW) used in a wrong context"),
+    "INVALID_AGGREGATE_FUNCTION": (
+        4106, "HY000", "Aggregate specific instruction(FETCH GROUP NEXT ROW) missing from the aggregate function",
+    ),
+    "FEATURE_DISABLED": (1289, "HY000", "The '{}' feature is disabled; you need MariaDB built with '{}' to have it working"),
+    "COND_ITEM_TOO_LONG": (1648, "HY000", "Data too long for condition item '{}'"),
+    "NATIVE_FCT_NAME_COLLISION": (1585, "HY000", "This function '{}' has the same name as a native function"),
     "SP_NO_RECURSION": (1424, "HY000", "Recursive stored functions and triggers are not allowed"),
     "CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG": (
         1442, "HY000",

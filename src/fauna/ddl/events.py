@@ -12,8 +12,7 @@ from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
 from fauna.sql import ast
 from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent, Times
-from fauna.sql.routines.allowed import Place
-from fauna.sql.routines.code import Run
+from fauna.sql.routines.allowed import Place, must_be_definable
 from fauna.sql.routines.compiling import compile_body
 from fauna.sql.sql_modes import in_order
 
@@ -85,9 +84,8 @@ def drop_event(work: DdlWork, statement: DropEvent) -> None:
 
 
 def _must_be_runnable(body: ast.Statement, name: str) -> None:
-    for each in compile_body(body, Place("EVENT", name)).instructions:
-        if isinstance(each, Run) and isinstance(each.statement, (CreateEvent, AlterEvent, DropEvent)):
-            raise error("EVENT_RECURSION_FORBIDDEN")
+    must_be_definable(body)
+    compile_body(body, Place("EVENT", name))
 
 
 def _checked(name: str) -> str:

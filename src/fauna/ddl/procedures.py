@@ -12,7 +12,7 @@ from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
 from fauna.sql import ast
 from fauna.sql.ast.routines import AlterRoutine
-from fauna.sql.routines.allowed import Place
+from fauna.sql.routines.allowed import Place, must_be_definable
 from fauna.sql.routines.compiling import compile_body
 from fauna.sql.sql_modes import in_order
 
@@ -31,7 +31,11 @@ def create_routine(work: DdlWork, statement: ast.CreateProcedure) -> None:
             raise error("SP_DUP_PARAM", parameter.name)
         seen.add(parameter.name.lower())
     names = [parameter.name for parameter in statement.parameters]
-    compile_body(statement.body, Place(kind, f"{database.name}.{name}"), names, must_be_setting=work.context.must_be_setting)
+    must_be_definable(statement.body)
+    place = Place(kind, f"{database.name}.{name}")
+    code = compile_body(statement.body, place, names, must_be_setting=work.context.must_be_setting)
+    if code.is_aggregate != statement.aggregate:
+        raise error("INVALID_AGGREGATE_FUNCTION" if statement.aggregate else "NOT_AGGREGATE_FUNCTION")
     if name.lower() in existing and not statement.or_replace:
         if not statement.if_not_exists:
             raise error("SP_ALREADY_EXISTS", kind, name)

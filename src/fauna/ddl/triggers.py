@@ -14,6 +14,7 @@ from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
 from fauna.sql import ast
 from fauna.sql.ast.triggers import CreateTrigger, DropTrigger
+from fauna.sql.routines.allowed import must_be_definable
 from fauna.sql.routines.triggers import check_columns, compiled
 from fauna.sql.sql_modes import in_order
 
@@ -33,6 +34,7 @@ def create_trigger(work: DdlWork, statement: CreateTrigger) -> None:
         return
     if existing is not None and existing[0].name != table.name:
         raise error("TRG_ALREADY_EXISTS", f"{table.schema}.{name}")
+    must_be_definable(statement.body)
     check_columns(table, compiled(name, statement.time, statement.event, statement.body))
     others = tuple([each for each in table.triggers if each.name != name])
     if len(others) >= TRIGGERS_MAX:

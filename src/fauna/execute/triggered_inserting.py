@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from fauna.answer import Stored
+from fauna.answer import Row, Stored
 from fauna.execute import inserting
 from fauna.execute.engine import COMPILER
 from fauna.execute.inserting import Inserter, number_of
 from fauna.execute.references import hold_parents
 from fauna.execute.run import Args, Counts, Run, whole_row
-from fauna.execute.triggers import has_any, settle_nulls
+from fauna.execute.triggers import has_after, has_any, settle_nulls
 from fauna.execute.writing import delete_row, update_row
 from fauna.plan.writing import InsertPlan, Replacement, TargetDelete, Upsert, UpsertByRow
 from fauna.shard.row_statements import DeleteRow
@@ -46,7 +46,7 @@ class TriggeredInserter(Inserter):
     def _is_written(self, shard: int, rowid: int) -> None:
         super()._is_written(shard, rowid)
         run, table = self.run, self.plan.table
-        if has_any(table, "INSERT"):
+        if has_after(table, "INSERT"):
             run.fire(table, "AFTER", "INSERT", None, whole_row(run.transaction.writer(shard), table, rowid))
 
     # ── REPLACE ──
@@ -85,12 +85,21 @@ class TriggeredInserter(Inserter):
         params = [*given, rowid, *by_row.values.params.build(self.tail, self._supply)]
         (values,) = run.transaction.writer(shards[0]).query(by_row.values.sql, params, (), inline=False)
         changed = update_row(run, by_row.target, shards, (rowid, *values), ignore=plan.ignore)
+        if by_row.returned:
+            counts.rows.extend(self._returned(by_row, shards[0], rowid, values))
         counts.duplicates += 1
         self.numbering.left()
         counts.affected += 2 if changed else 1 if run.found_rows else 0
         if changed and plan.selected is None and plan.auto >= 0:
             counts.insert_id = self.numbering.own_id = self._number_now(by_row, shards[0], rowid, values)
             self.numbering.seen()
+
+    def _returned(self, by_row: UpsertByRow, shard: int, rowid: Stored, values: Sequence[Stored]) -> list[Row]:
+        """Of a row that has been updated, perhaps in its number too."""
+        number, changed = self.plan.table.rowid_column, by_row.target.columns
+        if number is not None and number.name.lower() in changed:
+            rowid = values[changed.index(number.name.lower())]
+        return list(self.run.transaction.writer(shard).query(by_row.returned, (rowid,), (), inline=False))
 
     def _number_now(self, by_row: UpsertByRow, shard: int, rowid: Stored, values: Sequence[Stored]) -> int:
         """The AUTO_INCREMENT column's, of a row that has been changed."""

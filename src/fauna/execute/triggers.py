@@ -34,6 +34,11 @@ def has_any(table: Table, *events: RowEvent) -> bool:
     return any(trigger.event in events for trigger in table.triggers)
 
 
+def has_after(table: Table, event: RowEvent) -> bool:
+    """Whether a row has to be read again when it is written."""
+    return any(trigger.event == event and trigger.time == "AFTER" for trigger in table.triggers)
+
+
 def settle_nulls(
     context: StatementContext, table: Table, row: RowValues, names: Collection[str], undefaulted: Collection[str] = ()
 ) -> None:

@@ -15,7 +15,7 @@ from fauna.execute.references import hold_parents, parents_changed, parents_went
 from fauna.execute.row_moves import move_row
 from fauna.execute.rows_kept import RowsKept
 from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, whole_row
-from fauna.execute.triggers import settle_nulls
+from fauna.execute.triggers import has_after, settle_nulls
 from fauna.execute.unique_keys import claim
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.placement import RowPlace
@@ -217,7 +217,7 @@ def update_row(run: Run, target: TargetUpdate, shards: Sequence[int], values: Ro
     settle_nulls(run.context, table, new, target.columns)
     values = (values[0], *[new[name] for name in target.columns])
     changed = [_update_row(run, target, shard, values, ignore=ignore) for shard in shards]
-    if changed[0]:
+    if changed[0] and has_after(table, "UPDATE"):
         number = table.rowid_column
         rowid = new[number.name.lower()] if number is not None else values[0]
         new = whole_row(run.transaction.writer(_shard_now(target, new, shards[0])), table, rowid)

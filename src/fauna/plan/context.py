@@ -65,7 +65,8 @@ class SessionCalls:
     may_wait     asked before a function waits: whether the statement may hold up its thread
     sequences    None where no statement can have sequences
     hashes       for HASHED columns; None where no statement can have them
-    function     runs a stored function: its database and name, the call's text, its arguments' types (`type_key`), and these
+    function     runs a stored function: its database and name, the call's text and signature, and its arguments
+    variable     what the variable in this slot of the running body holds
     may_decrypt  whether the values of a HASHED or ENCRYPTED column are shown, given its database, table and name"""
 
     now: Callable[[], str] = lambda: ""
@@ -75,6 +76,7 @@ class SessionCalls:
     hashes: Hashes | None = None
     may_decrypt: Callable[[str, str, str], bool] = lambda database, table, column: True
     function: Callable[[str, str, str, str, tuple[Any, ...]], Any] | None = None
+    variable: Callable[[int], Any] = lambda slot: None
 
 
 READ: Final = "rows_read"

@@ -72,11 +72,13 @@ class UpsertByRow:
     finds    of each unique key, in the order in which they count: its columns, and what gives the rows that have its value
     values   what is set: given the new row's values, and the number of the row that is there
     target   how that one is then updated
+    returned what RETURNING gives of it, by its number; "": there is no RETURNING
     """
 
     finds: tuple[tuple[tuple[str, ...], str], ...]
     values: ShardStatement
     target: TargetUpdate
+    returned: str
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,6 +12,7 @@ from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading
 from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls
+from fauna.session.locking_subqueries import with_locked_values
 from fauna.sql import ast
 from fauna.sql.parse.raw_text import of_statement
 
@@ -41,6 +42,8 @@ def evaluated_text(session: State, expr: ast.Expr) -> str:
 
 
 def _evaluated(session: State, expr: ast.Expr) -> tuple[SqlType, Stored]:
+    if not isinstance(expr, ast.Literal):
+        expr = with_locked_values(session, expr, session.statement.params)
     query = ast.Select((ast.SelectItem(expr, "v", ""),), limit=_ONE)  # one of its own: sql_select_limit is not for this
     types, rows = queried(session, query)
     if len(rows) > 1:
@@ -51,7 +54,8 @@ def _evaluated(session: State, expr: ast.Expr) -> tuple[SqlType, Stored]:
 def queried(session: State, query: ast.Query) -> tuple[list[SqlType], list[Row]]:
     """The types of the columns, and all rows, of a query that is a part of the running statement."""
     args = [value for _, value in session.statement.params]
-    plan = bind(session, ast.QueryStatement(query), tuple([sql_type for sql_type, _ in session.statement.params]), args)
+    types = tuple([sql_type for sql_type, _ in session.statement.params])
+    plan = bind(session, ast.QueryStatement(query, is_value=True), types, args)
     assert isinstance(plan, QueryPlan)
     if plan.sequences:
         session.sequences_ready(plan.sequences)

@@ -19,6 +19,7 @@ from fauna.catalog.events import Event
 from fauna.errors import FaunaError, SqlError
 from fauna.session.client_info import ClientInfo
 from fauna.session.node import Node
+from fauna.session.routines.frame import Frame
 from fauna.session.routines.linked import Linked, Surroundings
 from fauna.session.routines.running import Running
 from fauna.session.session import Session
@@ -156,7 +157,7 @@ class EventScheduler:
     def _carry_out(self, session: Session, event: Event) -> None:
         try:
             session.statement = Statement(event.body, (), False, self._node.storage.clock.now_us() / 1_000_000)
-            running = Running(session, _linked(self._node, event), [])
+            running = Running(session, Frame(_linked(self._node, event), []))
             while True:
                 if self._closing:
                     raise _Stopped

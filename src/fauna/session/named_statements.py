@@ -40,7 +40,7 @@ def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmedia
         arguments = _arguments(session, prepared, statement.using)
     session.calls.using = statement.using
     try:
-        return session.run_prepared(prepared, arguments, inline=session.statement.inline)
+        return session.run_named(prepared, arguments)
     finally:
         session.calls.using = None
 

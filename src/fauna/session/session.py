@@ -245,8 +245,8 @@ class Session(State):
         types = tuple([sql_type for sql_type, _ in params])
         return self.guarded(lambda: run_plans.run(self, bind(self, statement, types, args), args))
 
-    def stored_function(self, schema: str, name: str, text: str, types: str, values: tuple[Any, ...]) -> Stored:
-        return functions.value_of(self, schema, name, text, types, values)
+    def stored_function(self, schema: str, name: str, text: str, signature: str, values: tuple[Any, ...]) -> Stored:
+        return functions.value_of(self, schema, name, text, signature, values)
 
     def guarded(self, attempt: Callable[[], Found]) -> Found:
         """Plan and run; anew when the schema moved under it, a DECIMAL did not fit 64 bits, or a sequence ran short."""
@@ -349,6 +349,17 @@ class Session(State):
     def run_prepared(self, statement: PreparedStatement, params: Params, *, inline: bool) -> Result | LocalInfile:
         """Execute with bound parameters."""
         self._begin(statement.text, params, inline)
+        return self._run_begun(statement, params, inline)
+
+    def run_named(self, statement: PreparedStatement, params: Params) -> Result | LocalInfile:
+        """The watch is that of the statement around it: a KILL is not forgotten, and its time goes on."""
+        inline = self.statement.inline
+        if self.security.held_back:
+            must_go_on(self, statement.text, again=True)
+        self.statement = Statement(statement.text, params, inline, self.storage.clock.now_us() / 1_000_000)
+        return self._run_begun(statement, params, inline)
+
+    def _run_begun(self, statement: PreparedStatement, params: Params, inline: bool) -> Result | LocalInfile:
         try:
             home = self.current_scope().home
             if statement.home is not None and statement.home != home:

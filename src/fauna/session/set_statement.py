@@ -137,7 +137,8 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
             _set_variable(session, item)
         session.scope_changed()
         session.current_scope()
-        session.watch.clear(max_statement_time_s=session.variables.values["max_statement_time"])
+        if session.bodies.frame is None:  # in a body the time is that of the client's statement
+            session.watch.clear(max_statement_time_s=session.variables.values["max_statement_time"])
         yield
     finally:
         session.variables.values, session.variables.names_set = before, told

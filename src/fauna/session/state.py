@@ -275,7 +275,7 @@ class State:
             limits=SizeLimits(values["group_concat_max_len"], values["max_allowed_packet"]),
             session=SessionCalls(
                 self.now, self.watch.stop_reason, lambda: not self.statement.inline, self.sequences, self.hashes,
-                self.security.may_decrypt, self.stored_function,
+                self.security.may_decrypt, self.stored_function, self.bodies.variable,
             ),  # fmt: skip
         )
         context.in_one_thread = self.statement.calls or self.transactions.within > 0
@@ -343,7 +343,7 @@ class State:
 
     # ── what a statement may ask of the session that it runs in ──
 
-    def stored_function(self, schema: str, name: str, text: str, types: str, values: tuple[Any, ...]) -> Stored:
+    def stored_function(self, schema: str, name: str, text: str, signature: str, values: tuple[Any, ...]) -> Stored:
         """What a stored function gives: see `SessionCalls`."""
         raise NotImplementedError
 
@@ -363,8 +363,8 @@ class State:
         """Likewise of one whose plans are kept with it."""
         raise NotImplementedError
 
-    def run_prepared(self, statement: PreparedStatement, params: Params, *, inline: bool) -> Result | LocalInfile:
-        """Execute with bound parameters."""
+    def run_named(self, statement: PreparedStatement, params: Params) -> Result | LocalInfile:
+        """What EXECUTE names, with bound parameters."""
         raise NotImplementedError
 
     def plan_prepared(

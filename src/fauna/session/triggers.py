@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from fauna.access import refusals
 from fauna.access.privileges import Need
 from fauna.access.refusals import Who
 from fauna.access.roster import Name
-from fauna.answer import NULL_TYPE, Kind, Stored
+from fauna.answer import BYTES_MAX, NULL_TYPE, Kind, SqlType, Stored
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.triggers import Trigger, of
@@ -18,16 +18,18 @@ from fauna.errors import SqlError
 from fauna.execute.triggers import RowValues
 from fauna.session.ddl.table_expressions import compile_expression, parse_expression
 from fauna.session.definers import must_exist
-from fauna.session.routines.frame import Value
+from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked, Surroundings
 from fauna.session.routines.within import run_within
 from fauna.sql.ast.triggers import RowEvent, Time
 from fauna.sql.convert import StoreLabel
 from fauna.sql.convert.timestamp import store_timestamp, timestamp_from_utc
-from fauna.sql.routines.triggers import Body, body_of, check_columns
+from fauna.sql.routines.triggers import Body, body_of, check_columns, columns_set
 
 if TYPE_CHECKING:
     from fauna.session.state import State
+
+_JSON: Final = SqlType(Kind.JSON, BYTES_MAX[Kind.LONGTEXT], collation="utf8mb4_bin")
 
 
 class Firing:
@@ -43,7 +45,7 @@ class Firing:
         if found is None:
             found = self._linked[key] = [_linked(self._session, table, trigger) for trigger in of(table.triggers, time, event)]
         for body, linked in found:
-            over, _ = run_within(self._session, linked, self._given(table, body, old or {}, new or {}), "trigger")
+            over, _ = run_within(self._session, Frame(linked, self._given(table, body, old or {}, new or {})), "trigger")
             for name, slot in body.sets:
                 column = table.by_name[name]
                 if new is not None and not column.generated:
@@ -55,7 +57,7 @@ class Firing:
         for row, name, slot in body.given:
             column, known = table.by_name[name], new if row == "NEW" else old
             value = known[name] if name in known else self._computed(table, column, known)
-            values[slot] = column.sql_type, _shown(column, value, self._zone)
+            values[slot] = _JSON if column.declared_json else column.sql_type, _shown(column, value, self._zone)
         return values
 
     @property
@@ -90,6 +92,7 @@ def _kept(column: Column, value: Stored, zone: str) -> Stored:
 def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linked]:
     """With what it names found in the table as it is now."""
     body = body_of(trigger)
+    body = body._replace(sets=columns_set(session.catalog, table, body))
     check_columns(table, body)
     _definer_must_hold(session, table, trigger, body)
 

@@ -254,6 +254,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("local_infile", True, "global", _boolean),
     Variable("lock_wait_timeout", 86400, check=_integer(0, 31536000)),
     Variable("log_bin", False, "global", read_only=True),
+    Variable("log_bin_trust_function_creators", False, "global", _boolean),
     Variable("binlog_format", "ROW", check=_one_of("MIXED", "STATEMENT", "ROW")),
     Variable("gtid_mode", "OFF", "global", read_only=True),
     Variable("log_warnings", 2, check=_integer(0, 9)),

@@ -108,6 +108,14 @@ class ReadRow:
 
 
 @dataclass(frozen=True, slots=True)
+class ReadReturned:
+    """What RETURNING gives of a row, by its number."""
+
+    table: Table
+    returning: tuple[Typed, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class ReadRows:
     """The rows whose numbers are in an array, as JSON."""
 
@@ -152,7 +160,7 @@ class ReadOther:
 
 RowStatement = (
     Insert | DeleteDuplicates | SelectDuplicates | UpdateRow | SetValues | SetReferences | DeleteRow | DeleteRows
-    | AddRow | ReadRow | ReadRows | ReadTable | ReadKey | ReadEqual | ReadOther
+    | AddRow | ReadRow | ReadReturned | ReadRows | ReadTable | ReadKey | ReadEqual | ReadOther
 )  # fmt: skip
 
 

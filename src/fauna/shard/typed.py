@@ -41,13 +41,15 @@ class Unchanged:
 @dataclass(frozen=True, slots=True)
 class Slot(Typed):
     """Argument number `index` of the statement (a lifted literal or a marker), passed through `convert` in order.
-    conditional: it is part of an expression that may not be wanted, see `ConstantRefused`."""
+    conditional: it is part of an expression that may not be wanted, see `ConstantRefused`.
+    declared: it is a routine's variable, whose collation counts as a column's does."""
 
     index: int
     convert: tuple[Convert, ...] = ()
     literal: bool = True
     conditional: bool = False
     unchanged: Unchanged | None = None
+    declared: bool = False
 
 
 @dataclass(frozen=True, slots=True)

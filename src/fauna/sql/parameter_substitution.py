@@ -22,10 +22,17 @@ _TEMPORAL: Final = {
 
 
 def filled(tree: _Tree, params: Mapping[int, tuple[SqlType, Stored]]) -> _Tree:
-    """`tree` with literals for the markers that `params` has."""
+    """`tree` with literals for the markers that `params` has.  In a query a routine's variable keeps its type."""
+
+    def in_query(node: object) -> Any:
+        if isinstance(node, ast.Variable) and node.index in params:
+            return ast.Known(*params[node.index])
+        return None if isinstance(node, ast.Query) else fill(node)
 
     def fill(node: object) -> Any:
-        if isinstance(node, ast.SelectItem) and isinstance(node.expr, ast.Marker) and node.alias is None:
+        if isinstance(node, ast.Query):
+            return replaced(node, in_query)
+        if isinstance(node, ast.SelectItem) and type(node.expr) is ast.Marker and node.alias is None:
             return replace(node, expr=fill(node.expr) or node.expr, alias="?")  # the column's name
         return literal(*params[node.index]) if isinstance(node, ast.Marker) and node.index in params else None
 
@@ -52,13 +59,18 @@ def literal(sql_type: SqlType, value: Stored) -> ast.Expr:
 
 
 def deciding(tree: object) -> frozenset[int]:
-    """The markers whose values a plan depends on: an integer alone in ORDER BY or GROUP BY is the position of a column, the
-    digits that ROUND leaves are a part of its type, and RETURNING has no parameters."""
+    """The markers whose values a plan depends on: an integer alone in ORDER BY or GROUP BY is the position of a column, unless
+    a variable holds it; the digits that ROUND leaves and the format of STR_TO_DATE are a part of their types; the LIMIT of an
+    aggregate and RETURNING have no parameters."""
     found: set[int] = set()
 
     def look(node: object) -> None:
-        if isinstance(node, ast.OrderItem):
+        if isinstance(node, ast.OrderItem) and not isinstance(node.expr, ast.Variable):
             found.update(_alone(node.expr))
+        elif isinstance(node, ast.AggregateCall):
+            found.update(_below(node.limit))
+        elif isinstance(node, ast.Call) and node.name == "STR_TO_DATE":
+            found.update(arg.index for arg in node.args[1:] if isinstance(arg, ast.Variable))
         elif isinstance(node, ast.Call) and node.name.upper() in _ROUNDING:
             found.update(index for arg in node.args[1:] for index in _alone(arg))
         elif isinstance(node, (ast.Insert, ast.Delete)) and node.returning:

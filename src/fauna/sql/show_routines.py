@@ -7,6 +7,7 @@ from fauna.catalog.charsets import charset_of
 from fauna.catalog.literals import quote_name, quote_text
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.catalog.values import type_text
+from fauna.sql.routines.stored import is_aggregate
 from fauna.sql.show_create import ansi_quoted
 
 
@@ -16,7 +17,8 @@ def show_create_routine(procedure: Procedure, name: str) -> str:
     quote = ansi_quoted if "ANSI_QUOTES" in procedure.sql_mode.split(",") else quote_name
     returns = f" RETURNS {returns_text(procedure.returns)}" if procedure.returns is not None else ""
     parameters = parameters_text(procedure)
-    lines = [f"CREATE DEFINER={quote(user)}@{quote(host)} {procedure.kind} {quote(name)}({parameters}){returns}"]
+    kind = "AGGREGATE FUNCTION" if is_aggregate(procedure) else procedure.kind
+    lines = [f"CREATE DEFINER={quote(user)}@{quote(host)} {kind} {quote(name)}({parameters}){returns}"]
     lines += [f"    {procedure.data_access}"] if procedure.data_access != "CONTAINS SQL" else []
     lines += ["    DETERMINISTIC"] if procedure.deterministic else []
     lines += ["    SQL SECURITY INVOKER"] if procedure.security == "INVOKER" else []

@@ -10,7 +10,8 @@ onerow(count, value)        a scalar subquery's value; error 1242 when there is 
 row_key(…)                  one blob of several values
 tsl(text, zone, digits)     TIMESTAMP as stored (UTC) to the session's zone; ts_utc(text, zone, schema, table, column) back
 seq_next(id), seq_last(id), seq_set(id, value, used), seq_read(id, which)   sequences
-routine_(schema, name, text, types, …)   a stored function's value
+routine_(schema, name, text, signature, …)   a stored function's value; a_group_rows(…) what one that aggregates is given
+variable_(slot)             what a variable of the running body holds now
 refuse_row(schema, table, what), refuse_auto(schema, table), refuse_changing(column)   errors of row policies
 json_(value, name, schema, table)   the value of an encrypted column, which must be JSON
 json_number, json_integer, json_real(text)  what JSON_EXTRACT has found, as a number
@@ -42,6 +43,7 @@ from fauna.sql.declared import bytes_of, checked, compared
 from fauna.sql.functions.geometry import bound
 from fauna.sql.functions.json_scalars import integer_of, number_text, real_of
 from fauna.sql.functions.json_text import is_json
+from fauna.sql.group_rows import GroupRows
 from fauna.sql.parse.raw_text import raw
 from fauna.sql.user_variables import kept
 
@@ -79,11 +81,15 @@ def _uv_set(name: str, value: Any, key: str) -> Any:
     return variable[1]
 
 
-def _routine(schema: str, name: str, text: str, types: str, *values: Any) -> Any:
+def _routine(schema: str, name: str, text: str, signature: str, *values: Any) -> Any:
     function = current().session.function
     if function is None:
         raise unsupported("a stored function here")
-    return function(schema, name, text, types, values)
+    return function(schema, name, text, signature, values)
+
+
+def _variable(slot: int) -> Any:
+    return current().session.variable(slot)
 
 
 def _uv_get(name: str, key: str) -> Any:
@@ -414,6 +420,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("recode_", _recode_from, 3, True),
     ("d_arg", _d_arg, 2, True),
     ("routine_", _routine, -1, False),
+    ("variable_", _variable, 1, False),
     ("r_round", _r_round, 2, True),
     ("r_truncate", _r_truncate, 2, True),
     ("i_round", _i_round, 2, True),
@@ -432,3 +439,4 @@ def register_statement_callbacks(connection: apsw.Connection) -> None:
     for name, factory, arguments in _AGGREGATES:
         connection.create_window_function(name, factory, arguments)
     connection.create_aggregate_function("first_", _First, 1)
+    connection.create_aggregate_function("a_group_rows", GroupRows, -1)

@@ -14,16 +14,17 @@ from fauna.answer.result import OUT_PARAMETERS, Result
 from fauna.session.call import system_procedures
 from fauna.session.evaluation import evaluate
 from fauna.session.failures import failed
+from fauna.session.routines.frame import Frame
 from fauna.session.routines.linked import Linked, Surroundings
 from fauna.session.routines.procedures import Called, called
 from fauna.session.routines.running import Running
+from fauna.session.routines.values import give_back
 from fauna.session.statement import Params
 from fauna.sql import ast
 from fauna.sql.ast.routines import Compound
 from fauna.sql.routines.allowed import Place
-from fauna.sql.routines.code import Target
+from fauna.sql.routines.code import Diagnose, Target
 from fauna.sql.routines.compiling import compile_body
-from fauna.sql.user_variables import kept
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -45,7 +46,7 @@ def call(session: State, statement: ast.CallProcedure) -> Result:
         values = [_value(session, arg, params) for arg in statement.args]
         using = session.calls.using
         found = called(session, statement.name, values, [_target(arg, using) for arg in statement.args])
-        pending = ProcedureCall(session, Running(session, found.linked, found.given), params, found)
+        pending = ProcedureCall(session, Running(session, Frame(found.linked, found.given)), params, found)
     return pending.step(inline=False)
 
 
@@ -57,9 +58,11 @@ def run_compound(session: State, statement: Compound) -> Result:
     pending = _pending(session, params)
     if pending is None:
         code = compile_body(statement.body, Place("PROCEDURE"))
+        if not any(isinstance(each, Diagnose) for each in code.instructions):
+            session.new_context(storing=False)
         collation = str(session.variables.values["collation_database"])
         linked = Linked(code, Surroundings(session.database, collation=collation), "")
-        pending = ProcedureCall(session, Running(session, linked, []), params)
+        pending = ProcedureCall(session, Running(session, Frame(linked, [])), params)
     return pending.step(inline=False)
 
 
@@ -80,6 +83,8 @@ def _target(arg: ast.Expr, using: Sequence[ast.Expr] | None) -> Target | None:
         if using is None:
             return _IN_A_ROW
         arg = using[arg.index]
+    if isinstance(arg, ast.Variable):
+        return arg.target
     return "@" + arg.name if isinstance(arg, ast.UserVariable) else None
 
 
@@ -92,6 +97,7 @@ class ProcedureCall:
         self._running = running
         self._given = given
         self._called = found
+        self._caller = session.bodies.frame
         self._text = session.statement.text
         self._waiting: Ticket | None = None
 
@@ -131,7 +137,7 @@ class ProcedureCall:
                 if target == _IN_A_ROW:
                     row.append((ResultColumn(name, sql_type), value))
                 else:
-                    session.variables.user_defined[str(target)[1:].lower()] = kept(sql_type, value)
+                    give_back(session, self._caller, [(target, name, (sql_type, value))])
             session.scope_changed()
         return row
 

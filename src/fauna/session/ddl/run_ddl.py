@@ -32,6 +32,7 @@ from fauna.sql import ast
 from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.sql.ast.triggers import CreateTrigger
 from fauna.sql.bind.context import SlotTypes
+from fauna.sql.bind.functions import is_native
 from fauna.sql.bind.place import is_spread
 from fauna.sql.parse.privilege_words import DECRYPT
 
@@ -69,8 +70,10 @@ def run(session: State, statement: ast.Statement) -> Result:
         columns_of = partial(view_columns, session)
         planning = replace(planning, user=definer_of(session, statement.definer), select_columns=columns_of)
     plan = plan_ddl(statement, session.storage.catalog, planning)
-    if isinstance(statement, (CreateTrigger, CreateEvent)) and statement.definer is not None:
+    if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent)) and statement.definer is not None:
         note_missing(session, "@".join(planning.user))
+    if isinstance(statement, ast.CreateProcedure) and statement.returns and is_native(statement.procedure.name.upper()):
+        context.warn("NATIVE_FCT_NAME_COLLISION", statement.procedure.name, level="Note")
     context.warnings.extend(plan.warnings)
     context.warnings_count += len(plan.warnings)
     shards = range(len(session.storage.shards)) if plan.commits else (SINGLE_SHARD,)

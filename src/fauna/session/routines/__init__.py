@@ -5,11 +5,11 @@ For      a body that the catalog keeps as text is compiled once (`sql.routines`)
              code = compile_body(parse_body(text, flags), Place("TRIGGER", name), rows={"new": Row("NEW"), "old": Row("OLD")})
              linked = session.bodies.of(trigger, lambda: Linked(code, Surroundings(schema, settings, definer, collation), name))
 
-         In the middle of a statement (functions, triggers) `run_within(session, linked, given)` runs it to its end; `given` are
-         its first variables, (type, value) each, in the order of `Code.names`, and those of the frame that it answers are what
+         In the middle of a statement (functions, triggers) `run_within(session, Frame(linked, given), …)` runs it to its
+         end; `given` are its first variables, (type, value) each, in the order of `Code.names`, and the frame has what
          became of them.  A variable with fields has a slot for each field that the body names, and for no other:
          `code.rows["new"].fields` says which, by lower-case name; SET NEW.x writes to its slot, unless `Row.refusal` is given.
-         By itself (procedures, events) `Running(session, linked, given).run()` runs up to the next result that has rows, and
+         By itself (procedures, events) `Running(session, frame).run()` runs up to the next result that has rows, and
          answers None when it is over; what it raises, MustWait among it, is as of any statement: call it again to go on.
 
 Invariants

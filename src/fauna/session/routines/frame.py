@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from fauna.answer import NULL_TYPE, SqlType, Stored
+from fauna.answer.result import Result
 from fauna.sql.routines.code import Code, Row
 
 if TYPE_CHECKING:
@@ -22,9 +24,15 @@ class Frame:
     handled   the conditions whose handlers are running, with where each goes on
     fields    of variables that have those of a table: their names, in its order
     leaves    what the caller does when it is over
+    caller    the frame that has begun it, by CALL or in the middle of a statement
+    group     of an aggregate function: the parameters of the rows that are left
+    inner     a CALL that the present instruction has begun by EXECUTE: what gives its next result
+    waiting   that CALL, when it waits before its first result
     """
 
-    __slots__ = ("at", "code", "cursors", "fields", "handled", "leaves", "linked", "values")
+    __slots__ = (
+        "at", "caller", "code", "cursors", "fields", "group", "handled", "inner", "leaves", "linked", "values", "waiting",
+    )  # fmt: skip
 
     def __init__(self, linked: Linked, given: list[Value]) -> None:
         """given: the first variables."""
@@ -37,6 +45,10 @@ class Frame:
         self.handled: list[tuple[int, Caught]] = []
         self.fields: dict[Row, tuple[str, ...]] = {}
         self.leaves: Any = None
+        self.caller: Frame | None = None
+        self.group: Iterator[list[Value]] | None = None
+        self.inner: Callable[..., Result] | None = None
+        self.waiting: Any = None
 
     def close(self) -> None:
         for cursor in self.cursors:

@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+import json
+from collections.abc import Iterator, Sequence
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any
+from itertools import chain
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from fauna.answer import SqlType, Stored
+from fauna.answer import Row, SqlType, Stored
+from fauna.catalog.schema import Procedure
 from fauna.errors import error
+from fauna.session.definers import must_exist
 from fauna.session.routines import program
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked
-from fauna.session.routines.procedures import linked, parameter_value
-from fauna.session.routines.values import FITS, SLOWLY, quickly
+from fauna.session.routines.procedures import Called, linked, parameter_value
+from fauna.session.routines.values import FITS, SLOWLY, give_back, quickly
 from fauna.session.routines.within import run_within
-from fauna.sql.routines.code import Return
+from fauna.sql.group_rows import rows_in
+from fauna.sql.routines.code import Return, Target
 from fauna.sql.statement_callbacks import type_of_key
 
 if TYPE_CHECKING:
@@ -30,27 +36,59 @@ def _at_once(found: Linked, given: list[Value]) -> Any:
     return value if value is None or value is not SLOWLY and abs(value) < FITS[returns.kind] else SLOWLY
 
 
+class _Signature(NamedTuple):
+    """Of a call: its arguments' types, and where each parameter's value goes afterwards; none: no parameter has one."""
+
+    types: tuple[SqlType, ...]
+    targets: tuple[Target | None, ...]
+
+
 @lru_cache(maxsize=1024)
-def _types(keys: str) -> tuple[SqlType, ...]:
-    return tuple([type_of_key(key) for key in keys.split(";")]) if keys else ()
+def _signature(text: str) -> _Signature:
+    keys, targets = json.loads(text)
+    gives_back = any(target is not None for target in targets)
+    return _Signature(tuple([type_of_key(key) for key in keys]), tuple(targets) if gives_back else ())
 
 
-def value_of(session: State, schema: str, name: str, label: str, types: str, values: tuple[Any, ...]) -> Stored:
+def value_of(session: State, schema: str, name: str, label: str, signature: str, values: tuple[Any, ...]) -> Stored:
     """Run it.  Errors and waits are the whole statement's."""
-    given = zip(_types(types), values, strict=True)
+    types, targets = _signature(signature)
     if not schema:
-        return program.value_of(session.node.functions.by_name[name.upper()], list(given))
+        return program.value_of(session.node.functions.by_name[name.upper()], list(zip(types, values, strict=True)))
     function = session.catalog.routine("FUNCTION", schema, name)
     if function is None:
         raise error("SP_DOES_NOT_EXIST", "FUNCTION", f"{schema}.{name}")
     found = linked(session, function)
-    first: list[Value] = [
-        parameter_value(found, parameter, value) for parameter, value in zip(function.parameters, given, strict=True)
-    ]
-    if len(found.code.instructions) == 1:
+    if found.code.is_aggregate:
+        return _of_group(session, function, types, rows_in(values[0]), label)
+    first = _parameters(found, function, types, values)
+    if len(found.code.instructions) == 1 and not targets:
         value = _at_once(found, first)
         if value is not SLOWLY:
+            if found.surroundings.definer:
+                must_exist(session.node.accounts.roster, found.surroundings.definer)
             return value  # type: ignore[no-any-return]
-    _, returned = run_within(session, found, first, "function", label)
+    over, returned = run_within(session, Frame(found, first), "function", label)
+    if targets:
+        give_back(session, session.bodies.frame, Called(found, first, function.parameters, targets).given_back(over))
+    assert returned is not None
+    return returned[1]
+
+
+def _parameters(found: Linked, function: Procedure, types: Sequence[SqlType], values: Sequence[Stored]) -> list[Value]:
+    return [
+        parameter_value(found, parameter, (sql_type, None if parameter.mode == "OUT" else value))
+        for parameter, sql_type, value in zip(function.parameters, types, values, strict=True)
+    ]
+
+
+def _of_group(session: State, function: Procedure, types: Sequence[SqlType], rows: Iterator[Row], label: str) -> Stored:
+    """An aggregate function: it has the parameters of the first row from its beginning.  Of no rows it is NULL."""
+    found, first = linked(session, function), next(rows, None)
+    if first is None:
+        return None
+    frame = Frame(found, _parameters(found, function, types, first))
+    frame.group = (_parameters(found, function, types, row) for row in chain([first], rows))
+    _, returned = run_within(session, frame, "function", label)
     assert returned is not None
     return returned[1]

@@ -6,6 +6,9 @@ from collections import OrderedDict
 from collections.abc import Callable
 from typing import Any, Final, TypeVar
 
+from fauna.answer import Stored
+from fauna.session.routines.frame import Frame
+
 KEPT_MAX: Final = 128
 Linked = TypeVar("Linked")
 
@@ -14,14 +17,22 @@ class KeptBodies:
     """By what the catalog has, which never changes: a routine that is made anew is another one.
 
     running: those in the middle of the present statement, the innermost last
+    frame: of the body whose instruction is being carried out, if any is
+    nested: how many interpreters run inside one another
     hops: of `surroundings.exchange`"""
 
-    __slots__ = ("_kept", "hops", "running")
+    __slots__ = ("_kept", "frame", "hops", "nested", "running")
 
     def __init__(self) -> None:
         self.running: list[object] = []
+        self.frame: Frame | None = None
+        self.nested = 0
         self.hops: dict[object, object] = {}
         self._kept: OrderedDict[int, tuple[object, Any]] = OrderedDict()
+
+    def variable(self, slot: int) -> Stored:
+        assert self.frame is not None
+        return self.frame.values[slot][1]
 
     def of(self, defined: object, link: Callable[[], Linked]) -> Linked:
         """Of a routine, a trigger or an event of the catalog; link: makes it."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from functools import lru_cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from fauna.access.privileges import Need
@@ -16,20 +15,12 @@ from fauna.session.routines.linked import Linked, Surroundings
 from fauna.sql import ast
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.information_schema import routines
-from fauna.sql.parse import parse_body, parse_flags_of
 from fauna.sql.routines import code
-from fauna.sql.routines.allowed import Place
-from fauna.sql.routines.code import Code, Target
-from fauna.sql.routines.compiling import compile_body
+from fauna.sql.routines.code import Target
+from fauna.sql.routines.stored import code_of
 
 if TYPE_CHECKING:
     from fauna.session.state import State
-
-
-@lru_cache(maxsize=512)
-def code_of(body: str, flags: int, place: Place, variables: tuple[str, ...]) -> Code:
-    """Of a body that the catalog keeps; flags: the parser's, under the sql_mode that it was made with."""
-    return compile_body(parse_body(body, flags), place, variables)
 
 
 def linked(session: State, routine: Procedure) -> Linked:
@@ -38,11 +29,8 @@ def linked(session: State, routine: Procedure) -> Linked:
 
 
 def _linked(session: State, routine: Procedure) -> Linked:
-    names = tuple([parameter.name for parameter in routine.parameters])
-    place = Place(routine.kind, routine.name)
-    found = code_of(routine.body, parse_flags_of(routine.sql_mode), place, names)
     returns = variable_type(routine.returns.sql_type) if routine.returns is not None else None
-    return Linked(found, surroundings_of(session, routine), routine.name, returns)
+    return Linked(code_of(routine), surroundings_of(session, routine), routine.name, returns)
 
 
 def statements_of(session: State, routine: Procedure) -> Iterator[ast.Statement]:
@@ -101,12 +89,23 @@ def called(
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", full_name, len(procedure.parameters), len(values))
     given = []
     found = linked(session, procedure)
+    _must_not_be_too_deep(session, found)
     for number, (parameter, target, value) in enumerate(zip(procedure.parameters, targets, values, strict=True), 1):
         if parameter.mode != "IN" and target is None:
             raise error("SP_NOT_VAR_ARG", number, full_name)
         own = variable_type(parameter.sql_type)
         given.append((own, None) if parameter.mode == "OUT" else parameter_value(found, parameter, value))
     return Called(found, given, procedure.parameters, targets)
+
+
+def _must_not_be_too_deep(session: State, called: Linked) -> None:
+    """Error 1456 for a procedure that is under way too often already."""
+    depth, frame, most = 0, session.bodies.frame, session.variables.values["max_sp_recursion_depth"]
+    while frame is not None:
+        depth += frame.linked is called
+        frame = frame.caller
+    if depth > most:
+        raise error("SP_RECURSION_LIMIT", most, called.name)
 
 
 def parameter_value(found: Linked, parameter: Parameter, value: Value) -> Value:

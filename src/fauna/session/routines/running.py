@@ -9,12 +9,12 @@ from fauna.answer import MustMove, MustWait, ResultColumn, Row, SqlType, Ticket
 from fauna.answer.result import LocalInfile, Result
 from fauna.catalog.schema import Table, View
 from fauna.errors import SqlError, error, unsupported
+from fauna.plan.context import StatementContext
 from fauna.session.failures import failed
 from fauna.session.routines import signals
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
 from fauna.session.routines.cursors import OpenCursor
 from fauna.session.routines.frame import Frame, Value
-from fauna.session.routines.linked import Linked
 from fauna.session.routines.surroundings import Inside, exchange, inside
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, evaluated, is_true, quickly
 from fauna.session.statement import Statement
@@ -22,12 +22,14 @@ from fauna.sql import ast
 from fauna.sql.ast.routines import TypeOf
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.routines import code
+from fauna.sql.routines.allowed import must_fit_within
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
 _LOOK_INSTRUCTIONS: Final = 0x3F  # how many run between two looks whether to stop
 FRAMES_MAX: Final = 256
+NESTED_MAX: Final = 32  # by functions, triggers and EXECUTE; each takes some of the thread's stack
 CACHED: Final = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
 
 
@@ -40,11 +42,11 @@ class Running:
     returned  what a function has returned
     last      the first body's frame, once it is over
     is_quiet  the client is not told of warnings, for the last instruction only reads them
+    answered  the context whose conditions have had their handler
     durable   not None: what it has committed is on disk when this is done
     """
 
-    def __init__(self, session: State, linked: Linked, given: list[Value], *, within: str = "", label: str = "") -> None:
-        """given: the first variables."""
+    def __init__(self, session: State, first: Frame, *, within: str = "", label: str = "") -> None:
         self.session = session
         self.within = within
         self.label = label
@@ -56,18 +58,18 @@ class Running:
         self._frames: list[Frame] = []
         self._outside: list[Inside] = []  # of each frame: where its caller is
         self._paused: Inside | None = None  # where it was when the client was answered, or a wait began
+        self.answered: StatementContext | None = None
         self._looks = 0
-        self._first = linked, given
+        self._first = first
 
     # ── frames ──
 
-    def enter(self, linked: Linked, given: list[Value], leaves: Callable[[Frame], None] | None = None) -> None:
-        """Begin a body; leaves: called with its frame when it is over."""
+    def enter(self, frame: Frame) -> None:
+        """Begin a body."""
         if len(self._frames) >= FRAMES_MAX:
             raise error("STACK_OVERRUN_NEED_MORE", FRAMES_MAX)
-        frame = Frame(linked, given)
-        frame.leaves = leaves
-        self._outside.append(exchange(self.session, inside(self.session, linked.surroundings)))
+        self._outside.append(exchange(self.session, inside(self.session, frame.linked.surroundings)))
+        frame.caller = self.session.bodies.frame
         self._frames.append(frame)
 
     def leave(self) -> Frame:
@@ -77,20 +79,19 @@ class Running:
         exchange(self.session, self._outside.pop())
         return frame
 
-    def depth_of(self, linked: Linked) -> int:
-        """How often a routine is under way."""
-        return sum(frame.linked is linked for frame in self._frames)
-
     # ── running ──
 
     def run(self) -> Result | None:
         """Up to the next result that has rows; None: it is over.  MustWait: call again to go on."""
-        session, running = self.session, self.session.statement
+        session, running, around = self.session, self.session.statement, self.session.bodies.frame
+        if session.bodies.nested >= NESTED_MAX:
+            raise error("STACK_OVERRUN_NEED_MORE", NESTED_MAX)
         if self._paused is not None:
             callers = exchange(session, self._paused)
             self._outside[0], self._paused = callers, None
         elif not self._frames:
-            self.enter(*self._first)
+            self.enter(self._first)
+        session.bodies.nested += 1
         try:
             result = self._instructions()
         except (MustWait, MustMove):
@@ -100,8 +101,9 @@ class Running:
             self.give_up()
             raise
         finally:
+            session.bodies.nested -= 1
             running.note = session.statement.note
-            session.statement = running
+            session.statement, session.bodies.frame = running, around
         if result is not None:
             self._pause()
         return result
@@ -117,8 +119,9 @@ class Running:
             self.leave()
 
     def _instructions(self) -> Result | None:
-        frame = self._frames[-1]
+        frame, bodies = self._frames[-1], self.session.bodies
         while True:
+            bodies.frame = frame
             instructions = frame.code.instructions
             self._looks += 1
             if not self._looks & _LOOK_INSTRUCTIONS:
@@ -130,7 +133,8 @@ class Running:
                     if self._over(frame):
                         return None
                     frame = self._frames[-1]
-                    frame.at += 1
+                    if not self.warned(frame):
+                        frame.at += 1
                     continue
                 instruction = instructions[frame.at]
                 self.is_quiet = False
@@ -189,13 +193,16 @@ class Running:
         goes_on = (instruction.after_error or frame.at + 1) if handler.goes_on else handler.block_end
         frame.handled.append((goes_on, caught))
         frame.at = handler.entry
+        self.answered = self.session.diagnostics.context
+        self.session.diagnostics.reusable = None
         return True
 
     def warned(self, frame: Frame) -> bool:
         """After a statement that went well: go to the handler that there is for one of its warnings."""
-        if frame.code.instructions[frame.at].handlers is None:
+        context = self.session.diagnostics.context
+        if frame.code.instructions[frame.at].handlers is None or context is self.answered:
             return False
-        for warning in reversed(self.session.diagnostics.context.warnings):
+        for warning in reversed(context.warnings):
             if self._catch(frame, of_warning(warning)):
                 return True
         return False
@@ -296,6 +303,20 @@ def _assigned(run: Running, frame: Frame, slot: code.Target, name: str, value: c
     return frame.at if run.warned(frame) else None
 
 
+def _assign_user(run: Running, frame: Frame, it: code.AssignUser) -> int | None:
+    session, diagnostics = run.session, run.session.diagnostics
+    before = diagnostics.context
+    context = session.new_context(storing=False)
+    assign(session, frame, it.name, it.name, evaluated(session, frame, it.value))
+    diagnostics.row_count = 0
+    if context.insert_id is not None:
+        diagnostics.last_insert_id = context.insert_id
+    if context.warnings_count:
+        return frame.at if run.warned(frame) else None
+    diagnostics.context = before
+    return None
+
+
 def _keep(run: Running, frame: Frame, it: code.Keep) -> None:
     frame.values[it.slot] = evaluated(run.session, frame, it.value)
 
@@ -313,19 +334,14 @@ def _fail(run: Running, frame: Frame, it: code.Fail) -> None:
 
 
 def _return(run: Running, frame: Frame, it: code.Return) -> int:
-    """What it returns is of the function's type."""
+    """What it returns is of the function's type.  Its warnings are all that the function leaves."""
     session, linked = run.session, frame.linked
-    before = session.diagnostics.context
     context = session.new_context(storing=True)
     context.row = 0
     sql_type, value = evaluated(session, frame, it.value)
     assert linked.returns is not None
     run.returned = linked.returns, linked.stored(sql_type, linked.returns, run.label, value)
     context.is_of_value = context.warnings_count > 0
-    if not context.warnings_count:
-        session.diagnostics.context = before
-    for _, caught in frame.handled:
-        signals.forget(session, caught)
     return len(frame.code.instructions)
 
 
@@ -333,19 +349,40 @@ def _return(run: Running, frame: Frame, it: code.Return) -> int:
 
 
 def _run(run: Running, frame: Frame, it: code.Run) -> int | Result | None:
-    result = _result_of(run, frame, it.statement, it.slots)
-    session = run.session
+    diagnostics = run.session.diagnostics
+    before = diagnostics.context
+    if run.within:
+        must_fit_within(it.statement)
+    result = _next_result(run, frame, it)
     if it.into is not None:
         _into(run, frame, it.into, result)
     elif result.columns is not None:
         if run.within:
             result.close()
             raise error("SP_NO_RETSET", run.within)
-        frame.at += 1
-        return result
-    if session.diagnostics.context.warnings_count and run.warned(frame):
-        return frame.at
-    return None
+        frame.inner = result.then
+    if not diagnostics.context.warnings_count:
+        if it.keeps_warnings:
+            diagnostics.context = before
+    elif frame.inner is None and run.warned(frame):
+        return result if it.into is None and result.columns is not None else frame.at
+    if it.into is not None or result.columns is None:
+        return None
+    frame.at += frame.inner is None
+    return result
+
+
+def _next_result(run: Running, frame: Frame, it: code.Run) -> Result:
+    """A CALL that EXECUTE has begun goes on where it has answered, or waited."""
+    calls, inner = run.session.calls, frame.inner
+    if frame.waiting is not None:
+        calls.procedure, frame.waiting = frame.waiting, None
+    try:
+        frame.inner = None
+        return _result_of(run, frame, it.statement, it.slots) if inner is None else _counted(run, inner(inline=False))
+    except MustWait:
+        frame.inner, frame.waiting = inner, calls.procedure
+        raise
 
 
 def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tuple[code.Target, ...]) -> Result:
@@ -363,6 +400,12 @@ def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tupl
         result = session.run_statement(statement, given, False)
     if isinstance(result, LocalInfile):
         raise unsupported("LOAD DATA LOCAL in a procedure")
+    return _counted(run, result)
+
+
+def _counted(run: Running, result: Result) -> Result:
+    """One statement is over, but for the reading of its rows."""
+    session = run.session
     if result.columns is None:
         if result.durable is not None and session.storage.gate is not None:
             result.durable.wait()  # over several shards the next statement sees it only then
@@ -381,8 +424,6 @@ def _into(run: Running, frame: Frame, into: tuple[code.Target, ...] | code.Row, 
         raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
     row, another = next(result.rows, None), next(result.rows, None)
     result.close()
-    if another is not None:
-        raise error("TOO_MANY_ROWS")
     if row is None:
         session.diagnostics.context.warn("SP_FETCH_NO_DATA")
         return
@@ -392,6 +433,8 @@ def _into(run: Running, frame: Frame, into: tuple[code.Target, ...] | code.Row, 
     else:
         for target, column, value in zip(into, result.columns, row, strict=True):
             assign(session, frame, target, _name(frame, target), (column.sql_type, value))
+    if another is not None:
+        raise error("TOO_MANY_ROWS")
     session.diagnostics.row_count = 1
     run.affected += 1
 
@@ -410,10 +453,9 @@ def _call(run: Running, frame: Frame, it: code.CallRoutine) -> Result:
         for target, name, value in called.given_back(over):
             assign(run.session, frame, target, name, value)
 
-    most = run.session.variables.values["max_sp_recursion_depth"]
-    if run.depth_of(called.linked) > most:
-        raise error("SP_RECURSION_LIMIT", most, called.linked.name)
-    run.enter(called.linked, called.given, leaves)
+    entered = Frame(called.linked, called.given)
+    entered.leaves = leaves
+    run.enter(entered)
     return _CALLED
 
 
@@ -456,6 +498,15 @@ def _fetch(run: Running, frame: Frame, it: code.Fetch) -> int | None:
     return None
 
 
+def _fetch_group(run: Running, frame: Frame, it: code.FetchGroup) -> None:
+    assert frame.group is not None
+    run.session.new_context(storing=True).row = 0
+    parameters = next(frame.group, None)
+    if parameters is None:
+        raise error("SP_FETCH_NO_DATA")
+    frame.values[: len(parameters)] = parameters
+
+
 def _close(run: Running, frame: Frame, it: code.Close) -> None:
     cursor = frame.cursors[it.cursor]
     if cursor is None:
@@ -476,6 +527,7 @@ def _end_handler(run: Running, frame: Frame, it: code.EndHandler) -> int:
 def _signal(run: Running, frame: Frame, it: code.Signal) -> int | None:
     values = {name: evaluated(run.session, frame, value) for name, value in it.items}
     signals.signal(run.session, frame, it, values)
+    run.answered = None
     return frame.at if run.warned(frame) else None
 
 
@@ -495,6 +547,7 @@ _ACTIONS: Final[dict[type[code.Instruction], Callable[[Running, Frame, Any], int
     code.Declare: _declare,
     code.DeclareRow: _declare_row,
     code.Assign: _assign,
+    code.AssignUser: _assign_user,
     code.Keep: _keep,
     code.Jump: _jump,
     code.JumpUnless: _jump_unless,
@@ -504,6 +557,7 @@ _ACTIONS: Final[dict[type[code.Instruction], Callable[[Running, Frame, Any], int
     code.ClosedCursor: _closed_cursor,
     code.Open: _open,
     code.Fetch: _fetch,
+    code.FetchGroup: _fetch_group,
     code.Close: _close,
     code.Fail: _fail,
     code.EndHandler: _end_handler,

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.answer import UBIGINT_TYPE, SqlType, Stored, varchar
+from fauna.answer import BIGINT_TYPE, UBIGINT_TYPE, SqlType, Stored, varchar
+from fauna.catalog.values import text_of
 from fauna.errors import SqlError, error
 from fauna.plan.context import Warning_
 from fauna.session.routines.conditions import Caught, of_warning
@@ -39,7 +40,7 @@ def signal(session: State, frame: Frame, it: Signal, values: Mapping[str, Value]
     else:
         assert handled is not None
         caught = handled
-    caught = _said(caught, values)
+    caught = _said(session, caught, values)
     if caught.level != "Error":
         context = session.diagnostics.context if it.again else session.new_context(storing=False)
         context.warnings.append(Warning_(caught.level, caught.errno, caught.message, caught.sqlstate))
@@ -54,24 +55,34 @@ def signal(session: State, frame: Frame, it: Signal, values: Mapping[str, Value]
     raise problem
 
 
-def _said(caught: Caught, values: Mapping[str, Value]) -> Caught:
+def _said(session: State, caught: Caught, values: Mapping[str, Value]) -> Caught:
     items = dict(caught.items)
-    for name, (_, value) in values.items():
+    for name, (sql_type, value) in values.items():
         if value is None:
             raise error("WRONG_VALUE_FOR_VAR", name, "NULL")
+        text = _text(sql_type, value)
         if name == "MYSQL_ERRNO":
-            if not isinstance(value, int) or not 0 < value < _ERRNO_MAX:
-                raise error("WRONG_VALUE_FOR_VAR", name, value)
-            caught = caught._replace(errno=value)
+            number = text.partition(".")[0].strip()
+            if not number.isdecimal() or len(number) > 5 or not 0 < int(number) < _ERRNO_MAX:
+                raise error("WRONG_VALUE_FOR_VAR", name, text)
+            caught = caught._replace(errno=int(number))
         elif name == "MESSAGE_TEXT":
-            caught = caught._replace(message=_text(value))
+            caught = caught._replace(message=_fitted(session, name, text, _MESSAGE.length))
         else:
-            items[name] = _text(value)
+            items[name] = _fitted(session, name, text, _TEXT.length)
     return caught._replace(items=tuple(items.items()))
 
 
-def _text(value: Stored) -> str:
-    return value.decode("utf-8", "replace") if isinstance(value, bytes) else str(value)
+def _text(sql_type: SqlType, value: Stored) -> str:
+    text = text_of(sql_type)(value)
+    return text if isinstance(text, str) else text.decode("utf-8", "replace")
+
+
+def _fitted(session: State, name: str, text: str, length: int) -> str:
+    """Cut to what the item holds; in strict mode that is error 1648."""
+    if len(text) > length and session.current_scope().strict:
+        raise error("COND_ITEM_TOO_LONG", name)
+    return text[:length]
 
 
 def forget(session: State, caught: Caught | None) -> None:
@@ -87,7 +98,7 @@ def diagnosed(session: State, frame: Frame, number: Stored, it: Diagnose) -> Ite
     warnings = session.diagnostics.context.warnings
     if it.number is None:
         found: dict[str, tuple[SqlType, Any]] = {
-            "NUMBER": (UBIGINT_TYPE, len(warnings)), "ROW_COUNT": (UBIGINT_TYPE, session.diagnostics.row_count),
+            "NUMBER": (UBIGINT_TYPE, len(warnings)), "ROW_COUNT": (BIGINT_TYPE, session.diagnostics.row_count),
         }  # fmt: skip
     elif not isinstance(number, int) or not 0 < number <= len(warnings):
         raise error("DA_INVALID_CONDITION_NUMBER")

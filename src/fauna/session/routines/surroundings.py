@@ -15,7 +15,8 @@ if TYPE_CHECKING:
 _HOPS_MAX: Final = 64
 
 # What a routine has of its own, as MySQL has it: the caller's are as they were when it is over.
-OWN: Final = ("sql_mode", "character_set_client", "character_set_connection", "collation_connection")
+OWN: Final = ("sql_mode", "character_set_client", "character_set_connection", "collation_connection", "sql_select_limit")
+_ALL_ROWS: Final = (1 << 64) - 1  # a client's sql_select_limit does not cut what a body reads
 
 
 class Inside(NamedTuple):
@@ -29,8 +30,8 @@ class Inside(NamedTuple):
 def inside(session: State, surroundings: Surroundings) -> Inside:
     """Of a body that begins now."""
     values = session.variables.values
-    settings = surroundings.settings or tuple([values[name] for name in OWN])
-    return Inside(surroundings.database, settings, surroundings.definer or session.security.definer)
+    settings = surroundings.settings or tuple([values[name] for name in OWN[:-1]])
+    return Inside(surroundings.database, (*settings, _ALL_ROWS), surroundings.definer or session.security.definer)
 
 
 class Hop(NamedTuple):

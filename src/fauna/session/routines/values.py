@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from fauna.answer import BIGINT_TYPE, INTEGERS, NULL_TYPE, Row, SqlType, Stored, integer_range
@@ -10,9 +10,10 @@ from fauna.errors import SqlError, error
 from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading
 from fauna.session.function_calls import begin_calls, end_calls
+from fauna.session.locking_subqueries import with_locked_values
 from fauna.session.rights import must_hold_all
 from fauna.session.routines.frame import Frame, Value
-from fauna.session.routines.linked import types_of
+from fauna.session.routines.linked import of_expression, types_of
 from fauna.session.routines.quick import OutOfRange, quick
 from fauna.sql.bind.expression_text import with_names
 from fauna.sql.routines.code import Expression, Target
@@ -68,7 +69,10 @@ def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
     if value is not SLOWLY:
         return BIGINT_TYPE, value
     given = arguments(session, frame, expression.slots)
-    prepared = frame.linked.expression(expression)
+    if expression.locks:
+        prepared = of_expression(with_locked_values(session, expression.node, given), len(given))
+    else:
+        prepared = frame.linked.expression(expression)
     types, args = types_of(given), [value for _, value in given]
 
     def attempt() -> Value:
@@ -127,6 +131,16 @@ def truth(session: State, frame: Frame, sql_type: SqlType, value: Stored) -> boo
 
     function = conversion(sql_type, DOUBLE_TYPE, Mode.IMPLICIT)
     return bool(function(value) if function is not None else value)
+
+
+def give_back(session: State, caller: Frame | None, values: Iterable[tuple[Target, str, Value]]) -> None:
+    """What OUT parameters hold, to variables of the body that has called, if any has, or to user variables."""
+    for target, name, value in values:
+        if isinstance(target, str):
+            session.variables.user_defined[target[1:].lower()] = kept(*value)
+        else:
+            assert caller is not None
+            assign(session, caller, target, name, value)
 
 
 def assign(session: State, frame: Frame, target: Target, name: str, given: Value) -> None:

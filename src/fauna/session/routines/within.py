@@ -11,7 +11,6 @@ from fauna.answer import MustMove
 from fauna.errors import error
 from fauna.plan.context import WARNINGS_MAX, StatementContext, current, this_thread
 from fauna.session.routines.frame import Frame, Value
-from fauna.session.routines.linked import Linked
 from fauna.session.routines.running import Running
 
 if TYPE_CHECKING:
@@ -21,18 +20,19 @@ WITHIN_MAX: Final = 24  # bodies inside one another; each takes some of the thre
 
 
 def run_within(
-    session: State, linked: Linked, given: list[Value], kind: OneOf["function", "trigger"], label: str = ""
+    session: State, frame: Frame, kind: OneOf["function", "trigger"], label: str = ""
 ) -> tuple[Frame, Value | None]:
-    """Run a body to its end; given: its first variables.  Its frame has what became of them; a function has a value, too, of
+    """Run a body to its end.  Its frame has what became of its variables; a function has a value, too, of
     which errors speak as `label`.
 
     It is a part of the running statement: of its transaction, undone with it, and what that told of the last statement stays.
     MustWait and MustMove: the whole statement is to be undone, and run again."""
     if session.statement.inline:
         raise MustMove
+    linked = frame.linked
     if linked in session.bodies.running:
         raise error("SP_NO_RECURSION")
-    running = Running(session, linked, given, within=kind, label=label)
+    running = Running(session, frame, within=kind, label=label)
     session.bodies.running.append(linked)
     try:
         with _part_of_statement(session, tells=kind == "function"):

@@ -13,6 +13,8 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Literal as OneOf
 
+from fauna.answer import SqlType, Stored
+
 # ── expressions ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
@@ -51,6 +53,22 @@ class Marker(Expr):
     """`?` of a prepared statement; index counts markers from 0."""
 
     index: int
+
+
+@dataclass(frozen=True, slots=True)
+class Variable(Marker):
+    """A variable in a routine's body, whose value is given as a marker's is.  target: its slot, or a user variable's `@name`."""
+
+    name: str
+    target: int | str
+
+
+@dataclass(frozen=True, slots=True)
+class Known(Expr):
+    """A value with its type, in the place of a variable or a subquery: unlike a literal it says nothing by being what it is."""
+
+    sql_type: SqlType
+    value: Stored
 
 
 @dataclass(frozen=True, slots=True)
@@ -456,7 +474,10 @@ class Statement:
 
 @dataclass(frozen=True, slots=True)
 class QueryStatement(Statement):
+    """is_value: it stands for one expression outside of any query, as of SET or IF."""
+
     query: Query
+    is_value: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -925,6 +946,7 @@ class CreateProcedure(Statement):
     characteristics: Characteristics = field(default_factory=lambda: Characteristics())
     definer: tuple[str, str] | None = None  # as `ast.accounts.AccountName`
     returns: ProcedureParameter | None = None
+    aggregate: bool = False
 
     @property
     def kind(self) -> OneOf["PROCEDURE", "FUNCTION"]:

@@ -170,6 +170,11 @@ class FetchCursor(Statement):
 
 
 @dataclass(frozen=True, slots=True)
+class FetchGroup(Statement):
+    """FETCH GROUP NEXT ROW, of an aggregate function."""
+
+
+@dataclass(frozen=True, slots=True)
 class CloseCursor(Statement):
     name: str
 

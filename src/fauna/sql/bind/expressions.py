@@ -10,7 +10,7 @@ from fauna.answer import Kind, Stored
 from fauna.catalog.schema import Column, Table
 from fauna.errors import error, unsupported
 from fauna.shard.typed import ColumnRef, Const, Typed
-from fauna.sql import ast
+from fauna.sql import ast, parameter_substitution
 from fauna.sql.bind import functions as core
 from fauna.sql.bind.assignment import stored
 from fauna.sql.bind.binder import Binder, BindQuery
@@ -18,7 +18,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expression_text import told_apart
 from fauna.sql.bind.fulltext import match
 from fauna.sql.bind.hashed import check_call, hidden, must_not_have
-from fauna.sql.bind.literals import literal, marker
+from fauna.sql.bind.literals import known, literal, marker
 from fauna.sql.bind.names import inserted_value, name
 from fauna.sql.bind.operator_nodes import between_node, binary, case, is_node, like_node, unary
 from fauna.sql.bind.row_values import in_list_node
@@ -26,7 +26,7 @@ from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.select_names import SelectNames
 from fauna.sql.bind.sequences import next_value, set_value
 from fauna.sql.bind.subqueries import exists, in_query, quantified, subquery
-from fauna.sql.bind.variables import assign_variable, system_variable, user_variable
+from fauna.sql.bind.variables import assign_variable, body_variable, system_variable, user_variable
 from fauna.sql.bind.windows import aggregate, window
 
 
@@ -78,6 +78,8 @@ class ExpressionBinder:
             if node.kind is ast.LiteralKind.FALSE:
                 return 0
             return node.value
+        if isinstance(node, ast.Known):
+            return self.constant(parameter_substitution.literal(node.sql_type, node.value))
         return None
 
     def pin(self, node: ast.Literal) -> None:
@@ -144,6 +146,8 @@ def _refused(binder: Binder, node: ast.Expr) -> Typed:
 SYNTAX: Final[dict[type[ast.Expr], Callable[[Any, Any], Typed]]] = {
     ast.Literal: literal,
     ast.Marker: marker,
+    ast.Variable: body_variable,
+    ast.Known: known,
     ast.Name: name,
     ast.UserVariable: user_variable,
     ast.AssignVariable: assign_variable,

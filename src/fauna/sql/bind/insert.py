@@ -14,7 +14,7 @@ from fauna.plan.query import accesses
 from fauna.plan.writing import InsertPlan, Replacement, RowProgram, SelectedRows, TargetUpdate, Upsert, UpsertByRow
 from fauna.shard import statements
 from fauna.shard.operations import Ours
-from fauna.shard.row_statements import DeleteDuplicates, Insert, ReadKey, SelectDuplicates, UpdateRow
+from fauna.shard.row_statements import DeleteDuplicates, Insert, ReadKey, ReadReturned, SelectDuplicates, UpdateRow
 from fauna.shard.typed import (
     BoundQuery,
     BoundSelect,
@@ -47,6 +47,7 @@ from fauna.sql.bind.references import children_of, parents_of
 from fauna.sql.bind.returning import returned_columns
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secret_values import check_written
+from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.bind.target_table import target_table
 from fauna.sql.bind.triggers import as_given, meets_triggers, with_assigned
@@ -352,27 +353,28 @@ class InsertBinder:
             returned.append(rowid_of(""))
         written = self.context.compiler.statement(statements.Upsert(replace(insert, returning=tuple(returned)), tuple(sets)))
         order = keys_in_order(self.context.compiler, self.context.catalog, table)
+        # One statement computes a new value twice: to count the row as changed, and to store it.
+        self._triggered = self._triggered or calls_have_effects(self.context) and not _has_computed_key(table)
         return Upsert(written.sql, written.params, keys, parents, order, self._by_row(insert, sets) if self._triggered else None)
 
     def _by_row(self, insert: Insert, sets: list[tuple[Column, Typed]]) -> UpsertByRow:
         table, context = self.table, self.context
         unique = sorted([index for index in table.indexes if index.unique], key=lambda index: index.kind != "PRIMARY")
-        if any(table.by_name[part.column.lower()].generated for index in unique for part in index.parts):
+        if _has_computed_key(table):
             raise unsupported("ON DUPLICATE KEY UPDATE of a table with triggers and a unique key on a generated column")
-        if insert.returning:
-            raise unsupported("RETURNING with ON DUPLICATE KEY UPDATE of a table with triggers")
         finds = tuple([
             (tuple([part.column.lower() for part in index.parts]), context.compiler.row_statement(ReadKey(table, index)))
             for index in unique
         ])  # fmt: skip
-        sets = with_assigned(TableSource(table, "a0", table.name), sets)
+        sets = with_assigned(context, TableSource(table, "a0", table.name), sets)
         values = context.compiler.statement(statements.UpsertValues(insert, tuple(sets)))
         target = TargetUpdate(
             table, context.compiler.row_statement(UpdateRow(table, tuple(sets))), 0, len(sets) + 1,
             tuple([column.name.lower() for column, _ in sets]), None, None, set_keys(context, table, sets),
             *set_references(context, table, sets), triggered=meets_triggers(table, "UPDATE"),
         )  # fmt: skip
-        return UpsertByRow(finds, values, target)
+        returned = context.compiler.row_statement(ReadReturned(table, insert.returning)) if insert.returning else ""
+        return UpsertByRow(finds, values, target, returned)
 
     def _assigned(self, scope: Scope, expr: ast.Expr, column: Column, inserted: Any) -> Typed:
         if isinstance(expr, ast.DefaultValue) and expr.column is None:
@@ -426,6 +428,10 @@ def _names_in(node: Any) -> list[ast.Name]:
     """The columns an expression names, VALUES(…), DEFAULT(…) and subqueries left out."""
     parts = walk(node, without=(ast.InsertedValue, ast.DefaultValue, ast.Query))
     return [part for part in parts if isinstance(part, ast.Name)]
+
+
+def _has_computed_key(table: Table) -> bool:
+    return any(table.by_name[part.column.lower()].generated for index in table.indexes if index.unique for part in index.parts)
 
 
 def _is_itself(column: Column, value: Typed) -> bool:

@@ -87,8 +87,13 @@ def marker(binder: Binder, node: ast.Marker) -> Typed:
             if markers
             else Slot(SqlType(Kind.VARCHAR, 0, collation=binder.context.scope.collation), True, node.index, (), False)
         )
-    slot = Slot(sql_type, True, node.index, (), False, binder.context.conditionals > 0)
+    declared = isinstance(node, ast.Variable) and isinstance(node.target, int)
+    slot = Slot(sql_type, True, node.index, (), False, binder.context.conditionals > 0, declared=declared)
     return Op(sql_type, True, "VALUE", (slot,), SAME) if slot.conditional and binder.context.anew.constants_by_row else slot
+
+
+def known(binder: Binder, node: ast.Known) -> Typed:
+    return Const(node.sql_type, True, node.value)
 
 
 def literal_value(node: ast.Literal, scope: SessionScope) -> tuple[SqlType, Stored]:

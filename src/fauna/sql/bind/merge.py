@@ -192,7 +192,7 @@ def coercibility(node: Typed) -> int:
         return IGNORABLE
     if node.type.kind not in STRINGS:
         return NUMERIC_
-    if isinstance(node, ColumnRef):
+    if isinstance(node, ColumnRef) or isinstance(node, Slot) and node.declared:
         return IMPLICIT
     if isinstance(node, (Slot, Const)):
         return LITERAL

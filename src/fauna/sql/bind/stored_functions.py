@@ -2,21 +2,27 @@
 
 from __future__ import annotations
 
-from typing import Final
+import json
+from collections.abc import Sequence
+from typing import Final, NamedTuple
 
-from fauna.answer import Kind, SqlType, datetime_type
+from fauna.answer import BYTES_MAX, Kind, SqlType, datetime_type
 from fauna.catalog.schema import Procedure
 from fauna.errors import error
 from fauna.plan.program_functions import ProgramFunction
-from fauna.shard.operations import Ours
-from fauna.shard.typed import Op, Typed
+from fauna.shard.operations import LibraryAggregate, Ours
+from fauna.shard.typed import AggregateOp, Op, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import shown, to_text
+from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.variables import type_key
 from fauna.sql.parse.deparse import deparse
+from fauna.sql.routines.code import Target
+from fauna.sql.routines.stored import has_effects, is_aggregate
 
 _TEXT_MAX: Final = 64
+_GROUP: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB], collation="binary")
 
 
 def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
@@ -33,7 +39,59 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     if len(node.args) != len(function.parameters):
         name = f"{function.schema}.{function.name}"
         raise error("SP_WRONG_NO_OF_ARGS", "FUNCTION", name, len(function.parameters), len(node.args))
-    return _called(binder, node, function.schema, function.name.lower(), returned_type(function))
+    targets = _targets(binder, node, function)
+    args = _gathered(binder, node) if is_aggregate(function) else _arguments(binder, node)
+    context.users.given_back.update([target for target in targets if target is not None])
+    return _called(node, function.schema, function.name.lower(), returned_type(function), args, targets)
+
+
+def calls_have_effects(context: BindContext) -> bool:
+    """Whether a function that is bound so far has to run exactly once for a row.  Of one in Python nobody knows."""
+    found = [context.catalog.routine("FUNCTION", schema, name) for schema, name in context.needed.functions]
+    return any(function is None or has_effects(context.catalog, function) for function in found)
+
+
+def _targets(binder: Binder, node: ast.Call, function: Procedure) -> list[Target | None]:
+    """Where each parameter's value goes afterwards: only an expression outside of any query may have such ones."""
+    statement = binder.context.statement
+    found: list[Target | None] = []
+    for number, (parameter, arg) in enumerate(zip(function.parameters, node.args, strict=True), 1):
+        if parameter.mode == "IN":
+            found.append(None)
+        elif not isinstance(arg, (ast.Variable, ast.UserVariable)):
+            raise error("SP_NOT_VAR_ARG", number, f"{function.schema}.{function.name}")
+        elif not isinstance(statement, ast.QueryStatement) or not statement.is_value:
+            raise error("SF_OUT_INOUT_ARG_NOT_ALLOWED", number, function.name)
+        else:
+            found.append(arg.target if isinstance(arg, ast.Variable) else "@" + arg.name.lower())
+    return found
+
+
+class _Arguments(NamedTuple):
+    """What the engine hands over, and the types of the function's arguments."""
+
+    operands: tuple[Typed, ...]
+    types: tuple[SqlType, ...]
+
+
+def _arguments(binder: Binder, node: ast.Call) -> _Arguments:
+    args = tuple([_argument(binder.scalar(arg)) for arg in node.args])
+    return _Arguments(args, tuple([arg.type for arg in args]))
+
+
+def _gathered(binder: Binder, node: ast.Call) -> _Arguments:
+    """Of an aggregate function: one operand, which has the arguments of all rows of the group."""
+    outer, narrowed = binder.aggregates, binder.scope.narrowed
+    if outer is None:
+        raise error("INVALID_GROUP_FUNC_USE")
+    binder.aggregates = binder.scope.narrowed = None
+    try:
+        args = _arguments(binder, node)
+    finally:
+        binder.aggregates, binder.scope.narrowed = outer, narrowed
+    rows = AggregateOp(_GROUP, True, "GROUP_ROWS", args.operands, LibraryAggregate("GROUP_ROWS"))
+    outer.append(rows)
+    return _Arguments((rows,), args.types)
 
 
 def _of_program(binder: Binder, node: ast.Call, function: ProgramFunction) -> Typed:
@@ -41,14 +99,16 @@ def _of_program(binder: Binder, node: ast.Call, function: ProgramFunction) -> Ty
     if not function.low <= len(node.args) <= function.high:
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", function.name)
     binder.context.needed.functions.append(("", function.name))
-    return _called(binder, node, "", function.name, function.returns)
+    return _called(node, "", function.name, function.returns, _arguments(binder, node))
 
 
-def _called(binder: Binder, node: ast.Call, schema: str, name: str, returns: SqlType) -> Typed:
+def _called(
+    node: ast.Call, schema: str, name: str, returns: SqlType, args: _Arguments, targets: Sequence[Target | None] = ()
+) -> Typed:
     """schema: "" for a function of the program."""
-    args = tuple([_argument(binder.scalar(arg)) for arg in node.args])
-    types = ";".join([type_key(arg.type) for arg in args])
-    return Op(returns, True, name, args, Ours("routine_", first=(schema, name, _text(node), types)), deterministic=False)
+    signature = json.dumps([[type_key(each) for each in args.types], targets])
+    operation = Ours("routine_", first=(schema, name, _text(node), signature))
+    return Op(returns, True, name, args.operands, operation, deterministic=False)
 
 
 def _text(node: ast.Call) -> str:

@@ -37,10 +37,10 @@ def as_given(table: Table, column: Column, event: RowEvent) -> Column:
     return replace(column, nullable=True) if of(table.triggers, "BEFORE", event) and not column.nullable else column
 
 
-def with_assigned(source: TableSource, sets: list[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
+def with_assigned(context: BindContext, source: TableSource, sets: list[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
     """What UPDATE sets, and the columns that BEFORE triggers may set, as they are."""
     table = source.table
-    names = assigned_columns(table)
+    names = assigned_columns(context.catalog, table)
     if names and table.row_security.enabled:
         raise unsupported("an UPDATE under row policies of a table whose triggers set columns")
     given = {column.number for column, _ in sets}

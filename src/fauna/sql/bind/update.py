@@ -30,6 +30,7 @@ from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.sorted_first import sorted_first
+from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import condition, may_change, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
 from fauna.sql.bind.triggers import as_given, matching_alone, meets_triggers, with_assigned
@@ -55,7 +56,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     for assignment in statement.assignments:
         ref = scope.resolve(assignment.column.parts)
         if not isinstance(ref, ColumnRef) or ref.table is None or ref.column is None or ref.outer:
-            raise error("NON_UPDATABLE_TABLE", assignment.column.parts[0], "UPDATE")
+            raise error("NON_UPDATABLE_TABLE", _source_of(scope, assignment.column), "UPDATE")
         if tables[ref.source].past is not None:
             raise error("TABLE_NOT_LOCKED_FOR_WRITE", ref.table.name)
         if several:
@@ -77,7 +78,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     for each in sets.values():
         outputs = tuple([OutputColumn("", "", value) for _, value in each])
         check_written(context, BoundSelect(outputs, source), [column for column, _ in each])
-    sets = {alias: with_assigned(tables[alias], with_on_update(context, tables[alias].table, s)) for alias, s in sets.items()}
+    sets = {alias: with_on_update(context, tables[alias].table, s) for alias, s in sets.items()}
+    sets = {alias: with_assigned(context, tables[alias], s) for alias, s in sets.items()}
     sets = {alias: checked_sets(context, tables[alias], s, seen=reads) for alias, s in sets.items()}
     if isinstance(statement.source, ast.NamedTable):
         sets = {alias: staying_in(context, tables[alias], statement.source.partitions, s) for alias, s in sets.items()}
@@ -86,6 +88,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     single = single and not context.users.assignments
     # Passwords are hashed and compared before anything is locked for long, each row's with a salt of its own.
     single = single and not context.needed.hashes.any
+    # One statement computes a new value twice: to count the row as changed, and to store it.
+    single = single and not calls_have_effects(context)
     single = single and not any(meets_triggers(tables[alias].table, "UPDATE") for alias in sets)
     # A row whose shard key is set may have to move to another shard; a unique key may be taken on another.
     single = single and not any(may_move(context, tables[alias].table, s) for alias, s in sets.items())
@@ -98,6 +102,14 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
         source = fenced(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit)
     return replace(_rowwise_update(context, rows, tables, sets, ignore=statement.ignore), notes=tuple(context.notes), match=match)
+
+
+def _source_of(scope: Scope, column: ast.Name) -> str:
+    """The name of the view or derived table that has a column."""
+    if len(column.parts) > 1:
+        return column.parts[-2]
+    name = column.parts[0].lower()
+    return next((each.name for each in scope.sources if any(own.lower() == name for own, _ in each.columns)), name)
 
 
 def _note_reads(context: BindContext, value: ast.Expr, assigned: list[Column], table: Table) -> None:

@@ -17,11 +17,13 @@ VariableRead = tuple[str, str | None]
 class UserVariables:
     """type_now   of one, before the statement
     assigned   filled while binding: type of each that `:=` has set; `assignments` counts them
+    given_back filled while binding: what OUT parameters of functions set, as `ast.Variable.target`
     """
 
     type_now: Callable[[str], SqlType]
     assigned: dict[str, SqlType] = field(default_factory=dict)
     assignments: int = 0
+    given_back: set[int | str] = field(default_factory=set)
     _setting: frozenset[str] | None = None
 
     def are_set_by(self, statement: ast.Statement | None) -> frozenset[str]:

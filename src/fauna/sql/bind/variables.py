@@ -8,6 +8,7 @@ from fauna.shard.typed import Const, Op, SessionValue, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import shown, to_text
+from fauna.sql.bind.literals import marker
 from fauna.sql.user_variables import UNDEFINED, assignment_type, type_in_variable
 
 _MOVING = frozenset(
@@ -22,12 +23,22 @@ def user_variable(binder: Binder, node: ast.UserVariable) -> Typed:
     context, users = binder.context, binder.context.users
     context.volatile = True
     name = node.name.lower()
-    if name not in users.are_set_by(context.statement):
+    if name not in users.are_set_by(context.statement) and "@" + name not in users.given_back:
         return SessionValue(users.type_now(name), True, "@" + name)
     sql_type = users.assigned.get(name) or users.type_now(name)
     if sql_type == UNDEFINED:
         sql_type = SqlType(Kind.LONGTEXT, (1 << 32) - 1, collation=context.scope.collation)
     return Op(sql_type, True, "@", (), Ours("uv_get", (name, type_key(sql_type))), deterministic=False)
+
+
+def body_variable(binder: Binder, node: ast.Variable) -> Typed:
+    """What it holds when the statement begins; behind a function that gives it a value, what it holds by then."""
+    given = marker(binder, node)
+    if node.target not in binder.context.users.given_back:
+        return given
+    if isinstance(node.target, str):
+        return user_variable(binder, ast.UserVariable(node.target[1:]))
+    return Op(given.type, True, "VARIABLE", (), Ours("variable_", (node.target,)), deterministic=False)
 
 
 def assign_variable(binder: Binder, node: ast.AssignVariable) -> Typed:

@@ -10,6 +10,7 @@ from fauna.catalog.schema import Column, Parameter, Procedure
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.objects import CATALOG, column_row, databases
 from fauna.sql.information_schema.surroundings import database_collation, made_under
+from fauna.sql.routines.stored import is_aggregate
 from fauna.sql.show_routines import parameters_text, returns_text
 from fauna.sql.sql_modes import bits_of, in_order
 
@@ -65,7 +66,7 @@ def proc(context: InfoContext) -> Iterator[Row]:
             ACCESS.index(routine.data_access) + 1, 1 if routine.deterministic else 2, 1 if routine.security == "INVOKER" else 2,
             parameters_text(routine).encode(), returns, body, routine.definer, routine.created,
             routine.altered or routine.created, bits_of(routine.sql_mode), routine.comment, client, connection,
-            database_collation(routine, context.catalog), body, 1,
+            database_collation(routine, context.catalog), body, 2 if is_aggregate(routine) else 1,
         )
 
 

@@ -84,7 +84,8 @@ def _limit_value(p: Stream) -> Expr:
     """A number, a marker or a routine's variable; MySQL takes no expression here."""
     at = p.token
     if p.in_body and at_identifier(p):
-        return Name((identifier(p),))
+        name = identifier(p)
+        return Name((name, identifier(p)) if p.accept(".") else (name,))
     if at.kind != INTEGER and at.key != "?":
         p.fail()
     value = p.operation(p, UNARY)

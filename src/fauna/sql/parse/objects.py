@@ -74,6 +74,9 @@ def _create_unsupported(p: Stream, verb: str, or_replace: bool = False) -> State
         return policies.create_policy(p, or_replace) if verb == "CREATE" else _POLICY[verb](p)
     if key in ("PROCEDURE", "FUNCTION"):
         return procedures.create_routine(p, or_replace) if verb == "CREATE" else _ROUTINE[verb](p)
+    if key == "AGGREGATE" and verb == "CREATE" and p.peek().key == "FUNCTION":
+        p.advance()
+        return replace(procedures.create_routine(p, or_replace), aggregate=True)
     if key == "TRIGGER" and verb != "ALTER":
         return triggers.create_trigger(p, or_replace) if verb == "CREATE" else triggers.drop_trigger(p)
     if key == "EVENT":
@@ -84,9 +87,8 @@ def _create_unsupported(p: Stream, verb: str, or_replace: bool = False) -> State
         "PACKAGE",
         "TABLESPACE",
         "LOGFILE",
-        "AGGREGATE",
     ):
-        return unsupported_statement(p, f"{verb} {'FUNCTION' if key == 'AGGREGATE' else key}")
+        return unsupported_statement(p, f"{verb} {key}")
     p.fail()
 
 

@@ -43,6 +43,8 @@ def create_routine(p: Stream, or_replace: bool) -> CreateProcedure:
 def _parameter(p: Stream) -> ProcedureParameter:
     mode = _MODES[p.accept_any("IN", "OUT", "INOUT") or "IN"]
     name = identifier(p)
+    if p.at("ROW") or p.at_words("TYPE", "OF"):
+        raise unsupported("ROW and TYPE OF as the type of a parameter")
     start = p.token.start
     type_ = type_name(p)
     return ProcedureParameter(name, type_, p.source(start), mode)

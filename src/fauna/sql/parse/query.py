@@ -53,7 +53,7 @@ def query(p: Stream) -> Query:
     bare = p.at("SELECT")
     found = _union(p)
     if not (bare and isinstance(found, Select)):  # a SELECT has read its own ORDER BY and LIMIT
-        found = _tail(p, found)
+        found = _with_into(p, found)
     p.depth -= 1
     if with_ is not None and isinstance(found, Select | SetOperation | ValuesQuery):
         found = replace(found, with_=with_)
@@ -152,6 +152,27 @@ def _values(p: Stream) -> ValuesQuery:
 def _values_row(p: Stream) -> tuple[Expr, ...]:
     p.accept("ROW")
     return p.parenthesised(p.expression)
+
+
+def _with_into(p: Stream, body: Query) -> Query:
+    """With its tail.  INTO, in the last operand of a set operation or behind it all, is of the whole."""
+    body, into = _without_into(body)
+    body = _tail(p, body)
+    into = into or _into(p)[0]
+    if not into:
+        return body
+    if isinstance(body, Select):
+        return replace(body, into_variables=into)
+    return Select((SelectItem(Star(), None, "*"),), DerivedTable(body, "__inner"), into_variables=into)
+
+
+def _without_into(body: Query) -> tuple[Query, tuple[str, ...]]:
+    if isinstance(body, SetOperation):
+        right, into = _without_into(body.right)
+        return replace(body, right=right) if into else body, into
+    if isinstance(body, Select) and body.into_variables:
+        return replace(body, into_variables=()), body.into_variables
+    return body, ()
 
 
 def _tail(p: Stream, body: Query) -> Query:

@@ -17,6 +17,7 @@ from fauna.sql.ast.routines import (
     DeclareHandler,
     DeclareVariables,
     FetchCursor,
+    FetchGroup,
     ForRange,
     ForRows,
     GetDiagnostics,
@@ -320,9 +321,11 @@ def _open(p: Stream) -> OpenCursor:
     return OpenCursor(name, p.parenthesised(p.expression) if p.at("(") else ())
 
 
-def _fetch(p: Stream) -> FetchCursor:
-    """FETCH [[NEXT] FROM] cursor INTO a, b"""
+def _fetch(p: Stream) -> FetchCursor | FetchGroup:
+    """FETCH [[NEXT] FROM] cursor INTO a, b; FETCH GROUP NEXT ROW"""
     p.advance()
+    if p.accept_words("GROUP", "NEXT", "ROW"):
+        return FetchGroup()
     if p.at("NEXT") and p.peek().key == "FROM":
         p.advance()
     p.accept("FROM")

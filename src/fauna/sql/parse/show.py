@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Final
 from typing import Literal as OneOf
 
+from fauna.errors import error
 from fauna.sql.ast import Describe, Explain, Show, Statement, TableName
 from fauna.sql.parse.accounts import account_name
 from fauna.sql.parse.clauses import limit_clause, unsupported_statement
@@ -219,6 +220,8 @@ def help_(p: Stream) -> Show:
 def _routine(p: Stream) -> Show:
     """SHOW PROCEDURE|FUNCTION STATUS | CODE"""
     kind = p.advance().key
+    if p.at("CODE"):
+        raise error("FEATURE_DISABLED", "SHOW PROCEDURE|FUNCTION CODE", "--with-debug")
     p.expect("STATUS")
     return _filtered(p, Show(f"{kind} STATUS"))
 

@@ -5,5 +5,5 @@ For      `compile_body(body, surroundings)` gives `Code`, which `session.routine
          compiles a body, too.
 Not for  types, tables or columns: they are looked up when the body runs, as in MariaDB.
 
-Reading order: code → names → compiling.
+Reading order: code → names → markers → compiling; stored for what the catalog has.
 """

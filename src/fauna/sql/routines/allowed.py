@@ -10,9 +10,11 @@ from fauna.errors import error
 from fauna.sql import ast
 from fauna.sql.ast import accounts as account_ast
 from fauna.sql.ast import routines as tree
+from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
+from fauna.sql.ast.triggers import CreateTrigger, DropTrigger
 from fauna.sql.parse.trees import walk
 
-_OF_BODIES: Final = tuple([each for each in vars(tree).values() if isinstance(each, type) and issubclass(each, ast.Statement)])
+_OF_BODIES: Final = tuple([each for each in vars(tree).values() if isinstance(each, type) and each.__module__ == tree.__name__])
 
 
 def plain_statements(body: ast.Statement) -> Iterator[ast.Statement]:
@@ -52,6 +54,7 @@ _END_TRANSACTIONS: Final = (
     ast.XaStart, ast.XaEnd, ast.XaPrepare, ast.XaCommit, ast.XaRollback, ast.SetPassword, account_ast.CreateUser,
     account_ast.AlterUser, account_ast.DropUser, account_ast.RenameUser, account_ast.CreateRole, account_ast.DropRole,
     account_ast.Grant, account_ast.Revoke, account_ast.RevokeAll, account_ast.GrantRole, account_ast.RevokeRole,
+    DropTrigger, AlterEvent, DropEvent,
 )  # fmt: skip
 _ANSWER: Final = (ast.Show, ast.Describe, ast.Explain, ast.AdminTables)
 
@@ -65,16 +68,37 @@ def must_be_allowed(statement: ast.Statement, place: Place) -> None:
         if isinstance(statement, ast.CreateProcedure):
             raise error("SP_NO_RECURSIVE_CREATE", statement.kind)
         raise error("SP_NO_DROP_SP", statement.kind)
-    if not place.is_within_statement:
-        return
+    if place.is_within_statement:
+        must_fit_within(statement)
+        if isinstance(statement, _ANSWER) or _has_rows(statement):
+            raise error("SP_NO_RETSET", place.kind.lower())
+
+
+def must_be_definable(body: ast.Statement) -> None:
+    """What CREATE refuses in a body besides.  It is not asked of one that is stored."""
+    for statement in plain_statements(body):
+        if isinstance(statement, CreateTrigger):
+            raise error("SP_NO_RECURSIVE_CREATE", "TRIGGER")
+        if isinstance(statement, CreateEvent) or isinstance(statement, AlterEvent) and statement.body is not None:
+            raise error("EVENT_RECURSION_FORBIDDEN")
+        if isinstance(statement, ast.AdminTables) and statement.action == "CHECK":
+            raise error("SP_BADSTATEMENT", "CHECK")
+
+
+def must_fit_within(statement: ast.Statement) -> None:
+    """In the middle of another statement, also by way of a procedure, nothing may end the transaction."""
+    if isinstance(statement, ast.SetStatement) and any(map(_is_autocommit, statement.items)):
+        raise error("SP_CANT_SET_AUTOCOMMIT")
     if isinstance(statement, _DYNAMIC):
         raise error("STMT_NOT_ALLOWED_IN_SF_OR_TRG", "Dynamic SQL")
     if isinstance(statement, ast.Flush):
         raise error("STMT_NOT_ALLOWED_IN_SF_OR_TRG", "FLUSH")
     if isinstance(statement, _END_TRANSACTIONS) and not _is_own_table(statement) or _ends_all(statement):
         raise error("COMMIT_NOT_ALLOWED_IN_SF_OR_TRG")
-    if isinstance(statement, _ANSWER) or _has_rows(statement):
-        raise error("SP_NO_RETSET", place.kind.lower())
+
+
+def _is_autocommit(item: object) -> bool:
+    return isinstance(item, ast.SetSystemVariable) and item.name.lower() == "autocommit"
 
 
 def _is_own_table(statement: ast.Statement) -> bool:

@@ -10,18 +10,20 @@ from dataclasses import dataclass, field
 from fauna.errors import SqlError
 from fauna.sql import ast
 from fauna.sql.ast.routines import Condition, VariableType
+from fauna.sql.parse.trees import walk
 
 Target = int | str
 """A slot, or a user variable's name."""
 
 
 class Expression:
-    """An expression, or a query, over slots: they are its markers, in the order of `slots`."""
+    """An expression over variables: they are its markers, in the order of `slots`.  locks: it has a locking read."""
 
-    __slots__ = ("node", "slots")
+    __slots__ = ("locks", "node", "slots")
 
-    def __init__(self, node: ast.Expr, slots: tuple[int, ...]) -> None:
+    def __init__(self, node: ast.Expr, slots: tuple[Target, ...]) -> None:
         self.node = node
+        self.locks = any(isinstance(each, ast.Locking) for each in walk(node))
         self.slots = slots
 
 
@@ -117,6 +119,17 @@ class Assign(Instruction):
         self.value = value
 
 
+class AssignUser(Instruction):
+    """SET of a user variable, whose name has its @."""
+
+    __slots__ = ("name", "value")
+
+    def __init__(self, name: str, value: Expression) -> None:
+        super().__init__()
+        self.name = name
+        self.value = value
+
+
 class Keep(Instruction):
     """The value of an expression, with its own type: what CASE compares, what FOR counts to."""
 
@@ -129,12 +142,17 @@ class Keep(Instruction):
 
 
 class Run(Instruction):
-    """An SQL statement.  into: what its only row goes to; None: it has none, or the client gets the rows."""
+    """An SQL statement.  into: what its only row goes to; None: it has none, or the client gets the rows.
 
-    __slots__ = ("into", "slots", "statement")
+    keeps_warnings: it names no table, so those of the last statement stay unless it has some of its own."""
 
-    def __init__(self, statement: ast.Statement, slots: tuple[int, ...], into: tuple[Target, ...] | Row | None = None) -> None:
+    __slots__ = ("into", "keeps_warnings", "slots", "statement")
+
+    def __init__(
+        self, statement: ast.Statement, slots: tuple[Target, ...], into: tuple[Target, ...] | Row | None = None
+    ) -> None:
         super().__init__()
+        self.keeps_warnings = not any(isinstance(each, ast.TableName) for each in walk(statement))
         self.statement = statement
         self.slots = slots
         self.into = into
@@ -182,7 +200,7 @@ class Open(Instruction):
     __slots__ = ("arguments", "cursor", "query", "slots")
 
     def __init__(
-        self, cursor: int, query: ast.QueryStatement, slots: tuple[int, ...],
+        self, cursor: int, query: ast.QueryStatement, slots: tuple[Target, ...],
         arguments: tuple[tuple[int, str, ast.TypeName, Expression], ...],
     ) -> None:  # fmt: skip
         super().__init__()
@@ -203,6 +221,12 @@ class Fetch(Instruction):
         self.into = into
         self.row = row
         self.to = 0
+
+
+class FetchGroup(Instruction):
+    """The parameters of an aggregate function become those of the group's next row."""
+
+    __slots__ = ()
 
 
 class Close(Instruction):
@@ -271,3 +295,4 @@ class Code:
     cursors: int = 0
     rows: dict[str, Row] = field(default_factory=dict)
     returns: bool = False
+    is_aggregate: bool = False

@@ -6,16 +6,17 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.errors import error
+from fauna.errors import error, unsupported
 from fauna.sql import ast
 from fauna.sql.ast import routines as tree
-from fauna.sql.parse.trees import replaced
 from fauna.sql.routines import code as to
 from fauna.sql.routines.allowed import Place, must_be_allowed
 from fauna.sql.routines.code import Code, Expression, Handler, Handlers, Instruction, Row, Target
+from fauna.sql.routines.markers import with_markers
 from fauna.sql.routines.names import Label, Names
 
 INSTRUCTIONS_MAX: Final = 100_000
+_NULL: Final = Expression(ast.Literal(ast.LiteralKind.NULL), ())
 
 
 def compile_body(
@@ -47,6 +48,7 @@ class _Compiler:
         self._place = place
         self._handlers: Handlers | None = None
         self._depth = 0
+        self._defaults: dict[int, Expression] = {}
 
     def body(self, body: ast.Statement, names: Names) -> None:
         self.statement(body, names)
@@ -76,37 +78,8 @@ class _Compiler:
 
     # ── expressions ──
 
-    def _bound(self, node: Any, names: Names) -> tuple[Any, tuple[int, ...]]:
-        """The tree with markers in the place of variables, and their slots."""
-        slots: list[int] = []
-
-        def marked(part: object) -> object | None:
-            if isinstance(part, ast.Name):
-                slot = names.slot(part.parts)
-                if slot is None:
-                    return part
-                slots.append(slot)
-                return ast.Marker(len(slots) - 1)
-            if isinstance(part, ast.SelectItem) and part.alias is None and isinstance(part.expr, ast.Name):
-                name = part.expr
-                if len(name.parts) == 2 and names.slot(name.parts) is not None:  # a field's column has both names
-                    return ast.SelectItem(marked(name), None, ".".join(name.parts))  # type: ignore[arg-type]
-                return None
-            if isinstance(part, ast.Limit):
-                for value in (part.count, part.offset):
-                    if isinstance(value, ast.Name):
-                        names.must_find(value.parts[0])
-                return None
-            if isinstance(part, ast.Assignment):
-                return replace(part, value=replaced(part.value, marked))  # type: ignore[arg-type]
-            if isinstance(part, ast.Match):
-                return replace(part, against=replaced(part.against, marked))  # type: ignore[arg-type]
-            return part if isinstance(part, (ast.InsertedValue, ast.DefaultValue)) else None
-
-        return replaced(node, marked), tuple(slots)
-
     def _expression(self, node: ast.Expr, names: Names) -> Expression:
-        return Expression(*self._bound(node, names))
+        return Expression(*with_markers(node, names))
 
     def _target(self, name: str, names: Names) -> Target:
         return names.must_find(name) if isinstance(name, tree.LocalName) else "@" + name
@@ -123,7 +96,7 @@ class _Compiler:
         if isinstance(node, ast.QueryStatement) and isinstance(node.query, ast.Select) and node.query.into_variables:
             into = self._targets(node.query.into_variables, names)
             node = ast.QueryStatement(replace(node.query, into_variables=()))
-        bound, slots = self._bound(node, names)
+        bound, slots = with_markers(node, names)
         self._add(to.Run(bound, slots, into))
 
     def _targets(self, given: Sequence[str], names: Names) -> tuple[Target, ...] | Row:
@@ -141,23 +114,37 @@ class _Compiler:
     def _set(self, node: ast.SetStatement, names: Names) -> None:
         """Each item by itself, as MariaDB does."""
         for item in node.items:
+            if isinstance(item, ast.SetUserVariable):
+                self._add(to.AssignUser("@" + item.name, self._expression(item.value, names)))
+                continue
             if isinstance(item, ast.SetSystemVariable) and item.scope is None:
                 parts = tuple(item.name.split("."))
                 row = names.find(parts[0])
                 if isinstance(row, Row) and row.refusal is not None:
                     raise row.refusal
                 slot = names.slot(parts)
-                if slot is not None and item.value is not None:
-                    self._add(to.Assign(slot, parts[-1], self._expression(item.value, names)))
+                if slot is not None:
+                    value = self._defaults.get(slot, _NULL) if item.value is None else self._expression(item.value, names)
+                    self._add(to.Assign(slot, parts[-1], value))
                     continue
-                if isinstance(row, Row) and isinstance(item.value, ast.RowExpr):
-                    self._set_row(row, item.value, names)
+                if isinstance(row, Row) and len(parts) == 1:
+                    self._set_row(row, self._fields_of(item.value, names), names)
                     continue
-                if len(parts) > 1 and slot is None:
+                if len(parts) > 1:
                     raise error("UNKNOWN_STRUCTURED_VARIABLE", parts[0])
                 self._must_be_setting(item.name)
-            bound, slots = self._bound(ast.SetStatement((item,)), names)
-            self._add(to.Run(bound, slots))
+            alone = ast.SetStatement((item,))
+            must_be_allowed(alone, self._place)
+            self._add(to.Run(*with_markers(alone, names)))
+
+    def _fields_of(self, value: ast.Expr | None, names: Names) -> ast.RowExpr:
+        """What a variable with fields is set to, field by field."""
+        if isinstance(value, ast.RowExpr):
+            return value
+        other = names.find(value.parts[0]) if isinstance(value, ast.Name) and len(value.parts) == 1 else None
+        if not isinstance(other, Row) or not other.fixed:
+            raise unsupported("SET of a whole ROW variable to anything but ROW(…) or a variable that lists its fields")
+        return ast.RowExpr(tuple([ast.Name((other.name, field)) for field in other.fields]))
 
     def _set_row(self, row: Row, value: ast.RowExpr, names: Names) -> None:
         if len(row.fields) != len(value.items):
@@ -233,6 +220,7 @@ class _Compiler:
         for name, slot in zip(node.names, slots, strict=True):
             given = default if first is None or default is None else Expression(ast.Marker(0), (first,))
             self._add(to.Declare(slot, name, self._type(node.type, names), given))
+            self._defaults[slot] = default or _NULL
             first = slot if first is None else first
 
     def _type(self, type_: Any, names: Names) -> Any:
@@ -363,7 +351,8 @@ class _Compiler:
         inner = names.inner()
         if node.query is not None:
             number = inner.new_cursor()
-            query, slots = self._bound(ast.QueryStatement(node.query), names)
+            query, slots = with_markers(ast.QueryStatement(node.query), names)
+            self._add(to.ClosedCursor(number))  # a LEAVE or a handler may have left the loop
             self._add(to.Open(number, query, slots, ()))
         else:
             number = names.cursor(node.cursor).number
@@ -402,7 +391,7 @@ class _Compiler:
                 for (name, type_), value in zip(declared.parameters, node.arguments, strict=True)
             ]
         )
-        query, slots = self._bound(ast.QueryStatement(declared.query), seen)
+        query, slots = with_markers(ast.QueryStatement(declared.query), seen)
         self._add(to.Open(cursor.number, query, slots, arguments))
 
     def _fetch(self, node: tree.FetchCursor, names: Names) -> None:
@@ -412,6 +401,12 @@ class _Compiler:
             self._add(to.Fetch(number, (), first))
             return
         self._add(to.Fetch(number, tuple([names.must_find(name) for name in node.into])))
+
+    def _fetch_group(self, node: tree.FetchGroup, names: Names) -> None:
+        if not self._place.returns:
+            raise error("NOT_AGGREGATE_FUNCTION")
+        self._code.is_aggregate = True
+        self._add(to.FetchGroup())
 
     def _close(self, node: tree.CloseCursor, names: Names) -> None:
         self._add(to.Close(names.cursor(node.name).number))
@@ -443,6 +438,7 @@ _STATEMENTS: Final[dict[type[ast.Statement], Callable[[_Compiler, Any, Names], N
     tree.Return: _Compiler._return,
     tree.OpenCursor: _Compiler._open,
     tree.FetchCursor: _Compiler._fetch,
+    tree.FetchGroup: _Compiler._fetch_group,
     tree.CloseCursor: _Compiler._close,
     tree.SignalCondition: _Compiler._signal,
     tree.GetDiagnostics: _Compiler._diagnose,

@@ -6,12 +6,13 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.triggers import Trigger, of
 from fauna.errors import SqlError, error, unsupported
 from fauna.sql import ast
 from fauna.sql.ast.triggers import RowEvent, Time
 from fauna.sql.parse import parse_body, parse_flags_of
+from fauna.sql.parse.trees import walk
 from fauna.sql.routines import code
 from fauna.sql.routines.allowed import Place
 from fauna.sql.routines.code import Code, Row
@@ -21,11 +22,13 @@ _HAS: Final = {"INSERT": ("NEW",), "UPDATE": ("OLD", "NEW"), "DELETE": ("OLD",)}
 
 
 class Body(NamedTuple):
-    """given: the row, the column and the slot of each that is named; sets: the column and the slot of those that may be set."""
+    """given: the row, the column and the slot of each that is named; sets: the column and the slot of those that may be set;
+    calls: of functions, in a trigger that may set any."""
 
     code: Code
     given: tuple[tuple[str, str, int], ...]
     sets: tuple[tuple[str, int], ...]
+    calls: tuple[ast.Call, ...]
 
 
 def compiled(name: str, time: Time, event: RowEvent, body: ast.Statement) -> Body:
@@ -37,7 +40,8 @@ def compiled(name: str, time: Time, event: RowEvent, body: ast.Statement) -> Bod
             raise error("TRG_NO_SUCH_ROW_IN_TRG", row, event)
     given = tuple([(row, column, slot) for row, fields in rows.items() for column, slot in fields.fields.items()])
     set_ = set(_assigned(found))
-    return Body(found, given, tuple([(column, slot) for row, column, slot in given if row == "NEW" and slot in set_]))
+    sets = tuple([(column, slot) for row, column, slot in given if row == "NEW" and slot in set_])
+    return Body(found, given, sets, tuple(_calls(found)) if rows["NEW"].refusal is None else ())
 
 
 def _refusal(row: str, time: Time, event: RowEvent) -> SqlError | None:
@@ -59,6 +63,27 @@ def _assigned(found: Code) -> Iterator[code.Target]:
             yield from [target for target in each.targets if target is not None]
 
 
+def _calls(found: Code) -> Iterator[ast.Call]:
+    """Of functions, where they may have OUT parameters."""
+    for each in found.instructions:
+        for part in ("value", "condition", "default"):
+            expression = getattr(each, part, None)
+            if isinstance(expression, code.Expression):
+                yield from [node for node in walk(expression.node) if isinstance(node, ast.Call)]
+
+
+def columns_set(catalog: Catalog, table: Table, body: Body) -> tuple[tuple[str, int], ...]:
+    """`Body.sets`, and the columns of NEW that get the OUT parameters of functions, as these are now."""
+    given_back = set()
+    for call in body.calls:
+        function = catalog.routine("FUNCTION", call.schema or table.schema, call.name)
+        for parameter, arg in zip(function.parameters if function is not None else (), call.args, strict=False):
+            if parameter.mode != "IN" and isinstance(arg, ast.Variable):
+                given_back.add(arg.target)
+    more = [(column, slot) for row, column, slot in body.given if row == "NEW" and slot in given_back]
+    return tuple(dict.fromkeys([*body.sets, *more]))
+
+
 @lru_cache(maxsize=512)
 def body_of(trigger: Trigger) -> Body:
     """Of one that the catalog has."""
@@ -75,6 +100,7 @@ def check_columns(table: Table, body: Body) -> None:
             raise unsupported(f"a {column.secret} column in a trigger")
 
 
-def assigned_columns(table: Table) -> frozenset[str]:
+def assigned_columns(catalog: Catalog, table: Table) -> frozenset[str]:
     """The columns that BEFORE UPDATE triggers may set, by lower-case name."""
-    return frozenset([name for trigger in of(table.triggers, "BEFORE", "UPDATE") for name, _ in body_of(trigger).sets])
+    bodies = [body_of(trigger) for trigger in of(table.triggers, "BEFORE", "UPDATE")]
+    return frozenset([name for body in bodies for name, _ in columns_set(catalog, table, body)])

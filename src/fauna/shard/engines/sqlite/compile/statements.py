@@ -36,6 +36,7 @@ ROW_STATEMENTS: Final[dict[type[r.RowStatement], Callable[[Any], str]]] = {
     r.DeleteRows: rows.delete_rows,
     r.AddRow: rows.add_row,
     r.ReadRow: rows.read_row,
+    r.ReadReturned: writes.read_returned,
     r.ReadRows: rows.read_rows,
     r.ReadTable: rows.read_table,
     r.ReadKey: rows.read_key,

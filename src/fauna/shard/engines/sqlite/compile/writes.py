@@ -12,7 +12,7 @@ from fauna.errors import unsupported
 from fauna.shard import statements as s
 from fauna.shard.engines.sqlite.compile.queries import Emitter
 from fauna.shard.engines.sqlite.compile.rows import if_long
-from fauna.shard.row_statements import Insert, is_on_update
+from fauna.shard.row_statements import Insert, ReadReturned, is_on_update
 from fauna.shard.typed import Op, Typed
 
 
@@ -130,10 +130,16 @@ def _inserted(statement: Insert) -> str:
 
 
 def _returning(values: Sequence[Typed]) -> str:
-    if not values:
-        return ""
+    return f" RETURNING {_returned(values)}" if values else ""
+
+
+def read_returned(statement: ReadReturned) -> str:
+    return f"SELECT {_returned(statement.returning)} FROM {statement.table.physical} WHERE _rowid_ = ?1"
+
+
+def _returned(values: Sequence[Typed]) -> str:
     emitter = Emitter()
     texts = [emitter.expr(value) for value in values]
     if emitter.params:  # those of the statement are the row's
         raise unsupported("an expression with parameters in RETURNING")
-    return f" RETURNING {', '.join(texts)}"
+    return ", ".join(texts)

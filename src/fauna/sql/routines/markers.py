@@ -1,0 +1,65 @@
+"""Statements and expressions of a body with markers in the place of variables, so that their plans serve every run."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any, Final
+
+from fauna.errors import error
+from fauna.sql import ast
+from fauna.sql.parse.trees import replaced, walk
+from fauna.sql.routines.code import Target
+from fauna.sql.routines.names import Names
+
+_PLANNED: Final = (ast.Expr, ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
+_OF_COLUMNS: Final = (ast.InsertedValue, ast.DefaultValue, ast.ColumnDef, ast.CheckClause)
+"""A name in these is a column's, whatever variables there are."""
+
+
+def with_markers(node: Any, names: Names) -> tuple[Any, tuple[Target, ...]]:
+    """The tree, and the variable of each of its markers.  User variables are among them where it sets none."""
+    reads_only = isinstance(node, _PLANNED) and not any(isinstance(each, ast.AssignVariable) for each in walk(node))
+    marking = _Marking(names, (ast.UserVariable,) if reads_only else ())
+    found = replaced(node, marking.marked)
+    if marking.targets and isinstance(node, ast.CreateView):
+        raise error("VIEW_SELECT_VARIABLE")
+    return found, tuple(marking.targets)
+
+
+class _Marking:
+    def __init__(self, names: Names, also: tuple[type[ast.UserVariable], ...]) -> None:
+        self._names = names
+        self._also = also
+        self.targets: list[Target] = []
+
+    def marked(self, part: object) -> object | None:
+        """As `replaced` asks."""
+        if isinstance(part, ast.Name):
+            slot = self._names.slot(part.parts)
+            return part if slot is None else self._variable(".".join(part.parts), slot)
+        if isinstance(part, self._also):
+            return self._variable("@" + part.name, "@" + part.name.lower())
+        if isinstance(part, ast.SelectItem) and part.alias is None and isinstance(part.expr, ast.Name):
+            return self._item(part.expr)
+        if isinstance(part, ast.Limit):
+            for value in (part.count, part.offset):
+                if isinstance(value, ast.Name):
+                    self._names.must_find(".".join(value.parts))
+        elif isinstance(part, ast.Assignment):
+            return replace(part, value=self._inside(part.value))
+        elif isinstance(part, ast.Match):
+            return replace(part, against=self._inside(part.against))
+        return part if isinstance(part, _OF_COLUMNS) else None
+
+    def _inside(self, node: ast.Expr) -> Any:
+        return replaced(node, self.marked)
+
+    def _item(self, name: ast.Name) -> ast.SelectItem | None:
+        """A field's column has both names."""
+        if len(name.parts) == 2 and self._names.slot(name.parts) is not None:
+            return ast.SelectItem(self._inside(name), None, ".".join(name.parts))
+        return None
+
+    def _variable(self, name: str, target: Target) -> ast.Variable:
+        self.targets.append(target)
+        return ast.Variable(len(self.targets) - 1, name, target)

@@ -1,0 +1,62 @@
+"""What the body of a routine in the catalog is, and does."""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+from fauna.catalog.schema import Catalog, Procedure
+from fauna.sql import ast
+from fauna.sql.parse import parse_body, parse_flags_of
+from fauna.sql.parse.trees import walk
+from fauna.sql.routines.allowed import Place
+from fauna.sql.routines.code import Code
+from fauna.sql.routines.compiling import compile_body
+
+_EFFECTS: Final = (
+    ast.Insert, ast.Update, ast.Delete, ast.CallProcedure, ast.SetUserVariable, ast.AssignVariable, ast.NextValue, ast.SetValue,
+)  # fmt: skip
+
+
+def code_of(routine: Procedure) -> Code:
+    names = tuple([parameter.name for parameter in routine.parameters])
+    return _compiled(routine.body, routine.sql_mode, Place(routine.kind, routine.name), names)
+
+
+@lru_cache(maxsize=512)
+def _compiled(body: str, sql_mode: str, place: Place, variables: tuple[str, ...]) -> Code:
+    return compile_body(parse_body(body, parse_flags_of(sql_mode)), place, variables)
+
+
+def is_aggregate(routine: Procedure) -> bool:
+    return routine.returns is not None and "GROUP" in routine.body.upper() and code_of(routine).is_aggregate
+
+
+def has_effects(catalog: Catalog, function: Procedure) -> bool:
+    """Whether it shows how often a function has run: it, or one that it calls, may write rows or set user variables."""
+    seen, left = {id(function)}, [function]
+    while left:
+        caller = left.pop()
+        doing = _doing(caller.body, caller.sql_mode)
+        if doing.has_effects:
+            return True
+        for schema, name in doing.calls:
+            called = catalog.routine("FUNCTION", schema or caller.schema, name)
+            if called is not None and id(called) not in seen:
+                seen.add(id(called))
+                left.append(called)
+    return False
+
+
+class _Doing(NamedTuple):
+    """Of one body.  calls: functions of any kind, by database and name."""
+
+    has_effects: bool
+    calls: frozenset[tuple[str | None, str]]
+
+
+@lru_cache(maxsize=512)
+def _doing(body: str, sql_mode: str) -> _Doing:
+    nodes = list(walk(parse_body(body, parse_flags_of(sql_mode))))
+    calls = frozenset([(node.schema, node.name) for node in nodes if isinstance(node, ast.Call)])
+    return _Doing(any(isinstance(node, _EFFECTS) for node in nodes), calls)
