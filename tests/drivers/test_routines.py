@@ -18,10 +18,11 @@ ENDLESS = (
     "CREATE PROCEDURE endless() BEGIN DECLARE i INT DEFAULT 0; DECLARE CONTINUE HANDLER FOR SQLEXCEPTION SET i = 0; "
     "WHILE TRUE DO SET i = i + 1; END WHILE; END",
     "CREATE FUNCTION never() RETURNS INT BEGIN l: LOOP ITERATE l; END LOOP; RETURN 1; END",
+    "CREATE PROCEDURE dynamic() LOOP EXECUTE IMMEDIATE 'DO 1'; END LOOP",
 )
 
 
-@pytest.mark.parametrize("sql", ["CALL endless()", "SELECT never()"])
+@pytest.mark.parametrize("sql", ["CALL endless()", "SELECT never()", "CALL dynamic()"])
 def test_an_endless_loop_is_ended(database: Server, sql: str) -> None:
     with database.connect(database="drivers") as one, database.connect(database="drivers") as two:
         looping, other = one.cursor(), two.cursor()

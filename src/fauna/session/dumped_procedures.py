@@ -45,9 +45,10 @@ def _make(session: State, row: Mapping[str, Any]) -> None:
     user, _, host = _text(row["definer"]).rpartition("@")
     data_access = str(row["sql_data_access"]).replace("_", " ")
     returns = f" RETURNS {_text(row['returns'])}" if row["type"] == "FUNCTION" else ""
+    kind = "AGGREGATE FUNCTION" if row.get("aggregate") == "GROUP" else row["type"]
     text = (
         f"CREATE OR REPLACE DEFINER={quote_name(user)}@{quote_name(host)} "
-        f"{row['type']} {quote_name(row['db'])}.{quote_name(row['name'])}"
+        f"{kind} {quote_name(row['db'])}.{quote_name(row['name'])}"
         f"({_text(row['param_list'])}){returns} {data_access} {'' if row['is_deterministic'] == 'YES' else 'NOT '}DETERMINISTIC "
         f"SQL SECURITY {row['security_type']}\n{_text(row['body'])}"
     )

@@ -14,7 +14,7 @@ from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.sql.ast.triggers import CreateTrigger, DropTrigger
 from fauna.sql.parse.trees import walk
 
-_OF_BODIES: Final = tuple([each for each in vars(tree).values() if isinstance(each, type) and each.__module__ == tree.__name__])
+_OF_BODIES: Final = tuple([each for each in vars(tree).values() if isinstance(each, type) and issubclass(each, ast.Statement)])
 
 
 def plain_statements(body: ast.Statement) -> Iterator[ast.Statement]:
@@ -76,7 +76,7 @@ def must_be_allowed(statement: ast.Statement, place: Place) -> None:
 
 def must_be_definable(body: ast.Statement) -> None:
     """What CREATE refuses in a body besides.  It is not asked of one that is stored."""
-    for statement in plain_statements(body):
+    for statement in walk(body):
         if isinstance(statement, CreateTrigger):
             raise error("SP_NO_RECURSIVE_CREATE", "TRIGGER")
         if isinstance(statement, CreateEvent) or isinstance(statement, AlterEvent) and statement.body is not None:
