@@ -318,7 +318,8 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     named = not many and plan.point is not None and session.transactions.explicit
     # One row's shard is known, and locked, once the row is.  Who will need others too takes all of them, in their order.
     others = bool(plan.parents or plan.late_keys or plan.spread_keys and transaction.has_written)
-    if not named and (many or plan.place is None or others or not plan.is_plain):
+    spreads = bool(many or plan.triggered or plan.needs.calls)  # what these write may be on any shard
+    if not named and (spreads or plan.place is None or others or not plan.is_plain):
         _lock(session, transaction, plan, ())
     context = session.new_context(storing=True)
     if plan.ignore:

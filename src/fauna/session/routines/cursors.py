@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
+from contextlib import closing
+from itertools import islice
+
 from fauna.answer import ResultColumn, Row
 from fauna.answer.result import Result
+from fauna.execute.rows_kept import RowsKept
 
 
 class OpenCursor:
-    __slots__ = ("_result", "columns")
+    """All rows are read at once: nothing that the body does afterwards, be it ROLLBACK or DROP TABLE, takes them away."""
+
+    __slots__ = ("_rows", "columns")
 
     def __init__(self, result: Result) -> None:
         assert result.columns is not None
-        self._result = result
         self.columns: tuple[ResultColumn, ...] = result.columns
+        with closing(result):
+            self._rows = iter(RowsKept(lambda count: list(islice(result.rows, count))))
 
     def next(self) -> Row | None:
-        return next(self._result.rows, None)
+        return next(self._rows, None)
 
     def close(self) -> None:
-        self._result.close()
+        self._rows = iter(())

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from fauna.session.routines.conditions import Caught
     from fauna.session.routines.cursors import OpenCursor
     from fauna.session.routines.linked import Linked
+    from fauna.session.statement import Statement
 
 Value = tuple[SqlType, Stored]
 _NOTHING: Value = (NULL_TYPE, None)
@@ -24,6 +25,7 @@ class Frame:
     handled   the conditions whose handlers are running, with where each goes on
     fields    of variables that have those of a table: their names, in its order
     leaves    what the caller does when it is over
+    around    the statement in which it runs
     caller    the frame that has begun it, by CALL or in the middle of a statement
     group     of an aggregate function: the parameters of the rows that are left
     inner     a CALL that the present instruction has begun by EXECUTE: what gives its next result
@@ -31,7 +33,8 @@ class Frame:
     """
 
     __slots__ = (
-        "at", "caller", "code", "cursors", "fields", "group", "handled", "inner", "leaves", "linked", "values", "waiting",
+        "around", "at", "caller", "code", "cursors", "fields", "group", "handled", "inner", "leaves", "linked", "values",
+        "waiting",
     )  # fmt: skip
 
     def __init__(self, linked: Linked, given: list[Value]) -> None:
@@ -45,6 +48,7 @@ class Frame:
         self.handled: list[tuple[int, Caught]] = []
         self.fields: dict[Row, tuple[str, ...]] = {}
         self.leaves: Any = None
+        self.around: Statement | None = None
         self.caller: Frame | None = None
         self.group: Iterator[list[Value]] | None = None
         self.inner: Callable[..., Result] | None = None

@@ -9,15 +9,15 @@ from fauna.answer import MustMove, MustWait, ResultColumn, Row, SqlType, Ticket
 from fauna.answer.result import LocalInfile, Result
 from fauna.catalog.schema import Table, View
 from fauna.errors import SqlError, error, unsupported
-from fauna.plan.context import StatementContext
+from fauna.plan.context import StatementContext, this_thread
 from fauna.session.failures import failed
 from fauna.session.routines import signals
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
 from fauna.session.routines.cursors import OpenCursor
 from fauna.session.routines.frame import Frame, Value
+from fauna.session.routines.own_warnings import OwnWarnings
 from fauna.session.routines.surroundings import Inside, exchange, inside
-from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, evaluated, is_true, quickly
-from fauna.session.statement import Statement
+from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
 from fauna.sql import ast
 from fauna.sql.ast.routines import TypeOf
 from fauna.sql.bind.stored_functions import variable_type
@@ -70,6 +70,7 @@ class Running:
             raise error("STACK_OVERRUN_NEED_MORE", FRAMES_MAX)
         self._outside.append(exchange(self.session, inside(self.session, frame.linked.surroundings)))
         frame.caller = self.session.bodies.frame
+        frame.around = self._frames[0].around if self._frames else self.session.statement
         self._frames.append(frame)
 
     def leave(self) -> Frame:
@@ -92,6 +93,7 @@ class Running:
         elif not self._frames:
             self.enter(self._first)
         session.bodies.nested += 1
+        this_thread.context = session.diagnostics.context  # it may go on in a thread that has served another session
         try:
             result = self._instructions()
         except (MustWait, MustMove):
@@ -280,45 +282,28 @@ def _assign(run: Running, frame: Frame, it: code.Assign) -> int | None:
 
 
 def _assigned(run: Running, frame: Frame, slot: code.Target, name: str, value: code.Expression) -> int | None:
-    """A warning of it replaces those of the last statement, which stay where there is none."""
     session = run.session
     if type(slot) is int:
         found, own = quickly(frame, value), frame.values[slot][0]
         if found is not SLOWLY and own.kind in FITS and not own.unsigned and (found is None or abs(found) < FITS[own.kind]):
             frame.values[slot] = own, found
             return None
-    diagnostics = session.diagnostics
-    before = diagnostics.context
-    context = session.new_context(storing=True)
-    context.row = 0
-    diagnostics.context = before  # of which @@warning_count is asked
-    try:
+    with OwnWarnings(session, storing=True) as context:
         assign(session, frame, slot, name, evaluated(session, frame, value))
-    except BaseException:
-        diagnostics.context = context
-        raise
-    if not context.warnings_count:
-        return None
-    diagnostics.context = context
-    return frame.at if run.warned(frame) else None
+    return frame.at if context.warnings_count and run.warned(frame) else None
 
 
 def _assign_user(run: Running, frame: Frame, it: code.AssignUser) -> int | None:
-    session, diagnostics = run.session, run.session.diagnostics
-    before = diagnostics.context
-    context = session.new_context(storing=False)
-    assign(session, frame, it.name, it.name, evaluated(session, frame, it.value))
-    diagnostics.row_count = 0
-    if context.insert_id is not None:
-        diagnostics.last_insert_id = context.insert_id
-    if context.warnings_count:
-        return frame.at if run.warned(frame) else None
-    diagnostics.context = before
-    return None
+    session = run.session
+    with OwnWarnings(session, storing=False) as context:
+        assign(session, frame, it.name, it.name, evaluated(session, frame, it.value))
+    session.diagnostics.row_count = 0
+    return frame.at if context.warnings_count and run.warned(frame) else None
 
 
 def _keep(run: Running, frame: Frame, it: code.Keep) -> None:
-    frame.values[it.slot] = evaluated(run.session, frame, it.value)
+    with OwnWarnings(run.session, storing=False):
+        frame.values[it.slot] = evaluated(run.session, frame, it.value)
 
 
 def _jump(run: Running, frame: Frame, it: code.Jump) -> int:
@@ -326,7 +311,13 @@ def _jump(run: Running, frame: Frame, it: code.Jump) -> int:
 
 
 def _jump_unless(run: Running, frame: Frame, it: code.JumpUnless) -> int | None:
-    return None if is_true(run.session, frame, it.condition) else it.to
+    holds = quickly(frame, it.condition)
+    if holds is SLOWLY:
+        with OwnWarnings(run.session, storing=False) as context:
+            holds = is_true(run.session, frame, it.condition)
+        if context.warnings_count and run.warned(frame):
+            return frame.at
+    return None if holds else it.to
 
 
 def _fail(run: Running, frame: Frame, it: code.Fail) -> None:
@@ -387,12 +378,9 @@ def _next_result(run: Running, frame: Frame, it: code.Run) -> Result:
 
 def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tuple[code.Target, ...]) -> Result:
     """A statement as if the client had sent it."""
-    session, before = run.session, run.session.statement
+    session = run.session
     given = arguments(session, frame, slots)
-    running = session.statement = Statement(before.text, given, False, session.storage.clock.now_us() / 1_000_000)
-    if run.within:
-        running.started_s, running.used = before.started_s, before.used
-    running.note = before.note
+    begin_statement(session, frame, given)
     result: Result | LocalInfile
     if isinstance(statement, CACHED):
         result = session.run_kept(frame.linked.statement(statement, len(slots)), given)

@@ -15,6 +15,7 @@ from fauna.session.rights import must_hold_all
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import of_expression, types_of
 from fauna.session.routines.quick import OutOfRange, quick
+from fauna.session.statement import Statement
 from fauna.sql.bind.expression_text import with_names
 from fauna.sql.routines.code import Expression, Target
 from fauna.sql.user_variables import UNDEFINED, kept, type_in_variable
@@ -27,6 +28,19 @@ def arguments(session: State, frame: Frame, slots: Sequence[Target]) -> list[Val
     """What these variables hold."""
     values = frame.values
     return [values[slot] if type(slot) is int else _user_variable(session, slot) for slot in slots]  # type: ignore[arg-type]
+
+
+def begin_statement(session: State, frame: Frame, given: list[Value]) -> Statement:
+    """A statement or an expression of the body: NOW() is its own, except in the middle of another statement."""
+    around, before = frame.around, session.statement
+    assert around is not None
+    running = session.statement = Statement(around.text, given, False, around.started_s)
+    running.note = before.note
+    if session.transactions.within:
+        running.used = around.used
+    else:
+        running.started_s = session.storage.clock.now_us() / 1_000_000
+    return running
 
 
 def _user_variable(session: State, name: str) -> Value:
@@ -69,6 +83,8 @@ def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
     if value is not SLOWLY:
         return BIGINT_TYPE, value
     given = arguments(session, frame, expression.slots)
+    has_context = session.statement.has_context
+    begin_statement(session, frame, given).has_context = has_context
     if expression.locks:
         prepared = of_expression(with_locked_values(session, expression.node, given), len(given))
     else:

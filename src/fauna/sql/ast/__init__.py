@@ -474,10 +474,11 @@ class Statement:
 
 @dataclass(frozen=True, slots=True)
 class QueryStatement(Statement):
-    """is_value: it stands for one expression outside of any query, as of SET or IF."""
+    """is_value: it stands for one expression outside of any query, as of SET or IF.  is_into: its row goes to variables."""
 
     query: Query
     is_value: bool = False
+    is_into: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,6 +19,7 @@ from fauna.answer import (
     CHARS,
     DATE_TYPE,
     DATETIMES,
+    DECIMAL_SCALE_MAX,
     DOUBLE_TYPE,
     FLOATS,
     INTEGERS,
@@ -176,6 +177,15 @@ def shown(node: Typed) -> Typed:
     if not extra:
         return node
     return rescaled(node, node.type.scale, node.type)
+
+
+def unrounded(node: Typed) -> Typed:
+    """A DECIMAL with all the digits that a division has computed: what a variable is given."""
+    if not extra_scale(node):
+        return node
+    scale = min(runtime_scale(node), DECIMAL_SCALE_MAX)
+    length = min(node.type.length - node.type.scale + scale, 65)
+    return rescaled(node, scale, decimal_type(length, scale, wide=node.type.wide))
 
 
 def rescaled(node: Typed, scale: int, target: SqlType) -> Typed:

@@ -37,7 +37,7 @@ from fauna.shard.typed import (
 from fauna.sql import ast
 from fauna.sql.bind.asked_last import asked_last
 from fauna.sql.bind.barrier import allowed_or_none, among_allowed, behind, fenced, is_silent
-from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer
+from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer, unrounded
 from fauna.sql.bind.context import BindContext, SessionScope, SlotTypes
 from fauna.sql.bind.declared import as_declared, common_word
 from fauna.sql.bind.expressions import ExpressionBinder
@@ -245,10 +245,19 @@ class QueryBinder:
             if item.alias is None and isinstance(item.expr, (ast.Literal, ast.Unary, ast.Binary, ast.Call, ast.Case, ast.Cast)):
                 pin_all(item.expr, binder)
             bound = binder.scalar(item.expr)
-            expr = shown(bound)
+            expr = unrounded(bound) if self._goes_to_variables(items) else shown(bound)
             name = item.alias if item.alias is not None else _headed(scope, bound) or _column_name(item)
             outputs.append(OutputColumn(name, f"k{len(outputs) + 1}", expr))
         return outputs
+
+    def _goes_to_variables(self, items: tuple[ast.SelectItem, ...]) -> bool:
+        statement = self.context.statement
+        if not isinstance(statement, ast.QueryStatement) or not (statement.is_value or statement.is_into):
+            return False
+        query = statement.query
+        if isinstance(query, ast.Select) and query.items is not items and isinstance(query.items[0].expr, ast.Subquery):
+            query = query.items[0].expr.query
+        return isinstance(query, ast.Select) and query.items is items
 
     def _group_key(self, item: ast.OrderItem, scope: Scope, outputs: list[OutputColumn], columns: SelectNames) -> OrderKey:
         scope.clause = "GROUP"

@@ -19,7 +19,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.variables import type_key
 from fauna.sql.parse.deparse import deparse
 from fauna.sql.routines.code import Target
-from fauna.sql.routines.stored import has_effects, is_aggregate
+from fauna.sql.routines.stored import has_effects, is_aggregate, sets_user_variables
 
 _TEXT_MAX: Final = 64
 _GROUP: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB], collation="binary")
@@ -42,6 +42,7 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     targets = _targets(binder, node, function)
     args = _gathered(binder, node) if is_aggregate(function) else _arguments(binder, node)
     context.users.given_back.update([target for target in targets if target is not None])
+    context.users.may_change = context.users.may_change or sets_user_variables(context.catalog, function)
     return _called(node, function.schema, function.name.lower(), returned_type(function), args, targets)
 
 

@@ -18,11 +18,13 @@ class UserVariables:
     """type_now   of one, before the statement
     assigned   filled while binding: type of each that `:=` has set; `assignments` counts them
     given_back filled while binding: what OUT parameters of functions set, as `ast.Variable.target`
+    may_change filled while binding: a stored function may set any of them
     """
 
     type_now: Callable[[str], SqlType]
     assigned: dict[str, SqlType] = field(default_factory=dict)
     assignments: int = 0
+    may_change: bool = False
     given_back: set[int | str] = field(default_factory=set)
     _setting: frozenset[str] | None = None
 

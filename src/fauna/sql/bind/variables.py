@@ -23,7 +23,7 @@ def user_variable(binder: Binder, node: ast.UserVariable) -> Typed:
     context, users = binder.context, binder.context.users
     context.volatile = True
     name = node.name.lower()
-    if name not in users.are_set_by(context.statement) and "@" + name not in users.given_back:
+    if name not in users.are_set_by(context.statement) and "@" + name not in users.given_back and not users.may_change:
         return SessionValue(users.type_now(name), True, "@" + name)
     sql_type = users.assigned.get(name) or users.type_now(name)
     if sql_type == UNDEFINED:
@@ -34,7 +34,8 @@ def user_variable(binder: Binder, node: ast.UserVariable) -> Typed:
 def body_variable(binder: Binder, node: ast.Variable) -> Typed:
     """What it holds when the statement begins; behind a function that gives it a value, what it holds by then."""
     given = marker(binder, node)
-    if node.target not in binder.context.users.given_back:
+    users = binder.context.users
+    if node.target not in users.given_back and not (users.may_change and isinstance(node.target, str)):
         return given
     if isinstance(node.target, str):
         return user_variable(binder, ast.UserVariable(node.target[1:]))

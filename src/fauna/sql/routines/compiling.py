@@ -95,7 +95,7 @@ class _Compiler:
         into: tuple[Target, ...] | Row | None = None
         if isinstance(node, ast.QueryStatement) and isinstance(node.query, ast.Select) and node.query.into_variables:
             into = self._targets(node.query.into_variables, names)
-            node = ast.QueryStatement(replace(node.query, into_variables=()))
+            node = ast.QueryStatement(replace(node.query, into_variables=()), is_into=True)
         bound, slots = with_markers(node, names)
         self._add(to.Run(bound, slots, into))
 

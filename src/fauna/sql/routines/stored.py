@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Set
 from functools import lru_cache
 from typing import Final, NamedTuple
 
@@ -13,9 +14,8 @@ from fauna.sql.routines.allowed import Place
 from fauna.sql.routines.code import Code
 from fauna.sql.routines.compiling import compile_body
 
-_EFFECTS: Final = (
-    ast.Insert, ast.Update, ast.Delete, ast.CallProcedure, ast.SetUserVariable, ast.AssignVariable, ast.NextValue, ast.SetValue,
-)  # fmt: skip
+_SETTING: Final = frozenset({ast.SetUserVariable, ast.AssignVariable, ast.CallProcedure})
+_EFFECTS: Final = _SETTING | {ast.Insert, ast.Update, ast.Delete, ast.NextValue, ast.SetValue}
 
 
 def code_of(routine: Procedure) -> Code:
@@ -33,12 +33,21 @@ def is_aggregate(routine: Procedure) -> bool:
 
 
 def has_effects(catalog: Catalog, function: Procedure) -> bool:
-    """Whether it shows how often a function has run: it, or one that it calls, may write rows or set user variables."""
+    """Whether it shows how often a function has run: it may write rows or set user variables."""
+    return _has_any(catalog, function, _EFFECTS)
+
+
+def sets_user_variables(catalog: Catalog, function: Procedure) -> bool:
+    return _has_any(catalog, function, _SETTING)
+
+
+def _has_any(catalog: Catalog, function: Procedure, kinds: Set[type]) -> bool:
+    """In its body, or in that of a function which it calls."""
     seen, left = {id(function)}, [function]
     while left:
         caller = left.pop()
         doing = _doing(caller.body, caller.sql_mode)
-        if doing.has_effects:
+        if not doing.kinds.isdisjoint(kinds):
             return True
         for schema, name in doing.calls:
             called = catalog.routine("FUNCTION", schema or caller.schema, name)
@@ -49,9 +58,9 @@ def has_effects(catalog: Catalog, function: Procedure) -> bool:
 
 
 class _Doing(NamedTuple):
-    """Of one body.  calls: functions of any kind, by database and name."""
+    """Of one body.  kinds: of its nodes; calls: functions of any kind, by database and name."""
 
-    has_effects: bool
+    kinds: frozenset[type]
     calls: frozenset[tuple[str | None, str]]
 
 
@@ -59,4 +68,4 @@ class _Doing(NamedTuple):
 def _doing(body: str, sql_mode: str) -> _Doing:
     nodes = list(walk(parse_body(body, parse_flags_of(sql_mode))))
     calls = frozenset([(node.schema, node.name) for node in nodes if isinstance(node, ast.Call)])
-    return _Doing(any(isinstance(node, _EFFECTS) for node in nodes), calls)
+    return _Doing(frozenset(map(type, nodes)), calls)
