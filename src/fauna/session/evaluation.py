@@ -12,7 +12,7 @@ from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading
 from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls
-from fauna.session.locking_subqueries import with_locked_values
+from fauna.shard.postponed import Postponed
 from fauna.sql import ast
 from fauna.sql.parse.raw_text import of_statement
 
@@ -28,6 +28,8 @@ def evaluate(session: State, expr: ast.Expr) -> tuple[SqlType, Stored]:
     for _ in range(_REPLANS_MAX):
         try:
             return _evaluated(session, expr)
+        except Postponed as postponed:
+            postponed.let_go()
         except RowsMoved:
             session.scope_changed()  # slots have moved since the statement began
     return _evaluated(session, expr)
@@ -42,8 +44,6 @@ def evaluated_text(session: State, expr: ast.Expr) -> str:
 
 
 def _evaluated(session: State, expr: ast.Expr) -> tuple[SqlType, Stored]:
-    if not isinstance(expr, ast.Literal):
-        expr = with_locked_values(session, expr, session.statement.params)
     query = ast.Select((ast.SelectItem(expr, "v", ""),), limit=_ONE)  # one of its own: sql_select_limit is not for this
     types, rows = queried(session, query)
     if len(rows) > 1:

@@ -23,6 +23,7 @@ from fauna.session.binding import bind, bind_context
 from fauna.session.failures import failed
 from fauna.session.listed_rows import stored_fields
 from fauna.session.loaded_values import ColumnField, variable_reader, variable_type
+from fauna.shard.postponed import Postponed
 from fauna.shard.shard import Transaction
 from fauna.sql import ast
 from fauna.sql.bind.context import SlotTypes
@@ -154,7 +155,11 @@ class _Load:
             rows = self._rows(pieces, context, front)
             with session.hashes.at_once():
                 run, file = run_plans.run_of(session, transaction, context), [(plan, rows)]
-                counts = run_plans.written(session, plan, run, lambda run: session.executor.insert(run, file, ()))
+                try:
+                    counts = run_plans.written(session, plan, run, lambda run: session.executor.insert(run, file, ()))
+                except Postponed as postponed:
+                    postponed.let_go()
+                    raise
             if counts.generated_id:
                 session.diagnostics.last_insert_id = counts.generated_id
             session.tally["Innodb_rows_inserted"] += counts.records - (0 if replacing else counts.duplicates)

@@ -48,6 +48,7 @@ from fauna.session.statement import Params, Statement
 from fauna.session.supplies import supplied
 from fauna.session.transaction_words import WORDS_CHARACTERS_MAX, of_words
 from fauna.shard.engine_errors import NoSuchObject, Overflow
+from fauna.shard.postponed import Postponed
 from fauna.sql import ast
 from fauna.sql.bind.context import ListOutOfPlace, SlotTypes
 from fauna.sql.bind.target_table import SystemTableWritten
@@ -258,6 +259,8 @@ class Session(State):
                 if self.temporaries.missed:
                     lost_temporary_tables.restore(self)
                 return attempt()
+            except Postponed as postponed:
+                postponed.let_go()
             except RowsMoved:
                 self.transactions.statement_failed()
                 self.scope_is_old = True
@@ -403,6 +406,9 @@ class Session(State):
             args.append(value)
         try:
             return run_plans.run(self, plan, args, self.packet_forms)
+        except Postponed as postponed:
+            postponed.let_go()
+            raise
         except ANEW:
             self.transactions.statement_failed()
             return None

@@ -9,12 +9,15 @@ from fauna.errors import SqlError, error
 
 
 class Watch:
-    """One per session; handed to every call that may run long."""
+    """One per session; handed to every call that may run long.
 
-    __slots__ = ("deadline_s", "interrupted", "stop_waiting")
+    functions: how many stored functions the engine has called, which are not over: see `Postponed`"""
+
+    __slots__ = ("deadline_s", "functions", "interrupted", "stop_waiting")
 
     def __init__(self) -> None:
         self.interrupted = False
+        self.functions = 0
         self.deadline_s = 0.0  # on time.monotonic(); 0: none
         self.stop_waiting: Callable[[], None] | None = None  # while a lock is waited for
 

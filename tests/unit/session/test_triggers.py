@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -64,6 +65,28 @@ def test_a_wait_does_nothing_twice(tmp_path: Path, shards: int, explicit: bool) 
             assert there.query("SELECT @n")[0][0] == count
             assert here.query("SELECT COUNT(*) FROM log")[0][0] == done
             assert here.query("SELECT total % 1000 FROM sums")[0][0] == done
+
+
+@SHARDS
+def test_functions_that_wait_for_one_row(tmp_path: Path, shards: int) -> None:
+    """The write lock is handed on only when the engine is out of the statement that has called the function."""
+
+    def numbered(first: int) -> None:
+        with database.connect(path=tmp_path / "data", database="d") as own:
+            for key in range(first, first + 15):
+                own.execute("START TRANSACTION")
+                own.execute("SET @n = ticket()") if key % 2 else own.execute(f"INSERT INTO t VALUES ({key}, ticket())")
+                own.execute("COMMIT")
+
+    with opened(tmp_path / "data", shards) as db:
+        db.execute("SET GLOBAL transaction_isolation = 'READ-COMMITTED', GLOBAL innodb_lock_wait_timeout = 20")
+        db.execute("CREATE TABLE t (id INT PRIMARY KEY, n INT)")
+        db.execute("CREATE TABLE counter (id INT PRIMARY KEY, n INT)")
+        db.execute("INSERT INTO counter VALUES (1, 0)")
+        db.execute("CREATE FUNCTION ticket() RETURNS INT BEGIN UPDATE counter SET n = n + 1 WHERE id = 1; RETURN 1; END")
+        with ThreadPoolExecutor(3) as pool:
+            list(pool.map(numbered, (0, 100, 200)))
+        assert db.query("SELECT n FROM counter")[0][0] == 45
 
 
 @SHARDS

@@ -61,7 +61,9 @@ class Linked:
     def expression(self, expression: Expression) -> PreparedStatement:
         found = self._prepared.get(id(expression))
         if found is None:
-            found = self._prepared[id(expression)] = of_expression(expression.node, len(expression.slots))
+            query = ast.Select((ast.SelectItem(expression.node, "v", ""),), limit=_ONE)
+            found = PreparedStatement(0, "", ast.QueryStatement(query, is_value=True), len(expression.slots))
+            self._prepared[id(expression)] = found
         return found
 
     def type(self, session: State, written: ast.TypeName, name: str) -> SqlType:
@@ -82,11 +84,6 @@ class Linked:
         except KeyError:
             convert = self._conversions[key] = store_conversion(source, target, StoreLabel("", "", name))
         return value if convert is None else convert(value)
-
-
-def of_expression(node: ast.Expr, parameters: int) -> PreparedStatement:
-    query = ast.Select((ast.SelectItem(node, "v", ""),), limit=_ONE)
-    return PreparedStatement(0, "", ast.QueryStatement(query, is_value=True), parameters)
 
 
 def types_of(values: Sequence[tuple[SqlType, Stored]]) -> tuple[SqlType, ...]:

@@ -18,6 +18,7 @@ from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.own_warnings import OwnWarnings
 from fauna.session.routines.surroundings import Inside, exchange, inside
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
+from fauna.shard.postponed import Postponed
 from fauna.sql import ast
 from fauna.sql.ast.routines import TypeOf
 from fauna.sql.bind.stored_functions import variable_type
@@ -141,7 +142,7 @@ class Running:
                 instruction = instructions[frame.at]
                 self.is_quiet = False
                 done = _ACTIONS[type(instruction)](self, frame, instruction)
-            except (MustWait, MustMove):
+            except (MustWait, MustMove, Postponed):
                 raise
             except BaseException as problem:  # noqa: BLE001 (raised again unless a handler is for it)
                 frame = self._handled(problem)

@@ -10,10 +10,9 @@ from fauna.errors import SqlError, error
 from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading
 from fauna.session.function_calls import begin_calls, end_calls
-from fauna.session.locking_subqueries import with_locked_values
 from fauna.session.rights import must_hold_all
 from fauna.session.routines.frame import Frame, Value
-from fauna.session.routines.linked import of_expression, types_of
+from fauna.session.routines.linked import types_of
 from fauna.session.routines.quick import OutOfRange, quick
 from fauna.session.statement import Statement
 from fauna.sql.bind.expression_text import with_names
@@ -85,10 +84,7 @@ def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
     given = arguments(session, frame, expression.slots)
     has_context = session.statement.has_context
     begin_statement(session, frame, given).has_context = has_context
-    if expression.locks:
-        prepared = of_expression(with_locked_values(session, expression.node, given), len(given))
-    else:
-        prepared = frame.linked.expression(expression)
+    prepared = frame.linked.expression(expression)
     types, args = types_of(given), [value for _, value in given]
 
     def attempt() -> Value:

@@ -34,10 +34,13 @@ def run_within(
         raise error("SP_NO_RECURSION")
     running = Running(session, frame, within=kind, label=label)
     session.bodies.running.append(linked)
+    called_back = int(kind == "function")
+    session.watch.functions += called_back
     try:
         with _part_of_statement(session, tells=kind == "function"):
             running.run()
     finally:
+        session.watch.functions -= called_back
         session.bodies.running.pop()
     assert running.last is not None
     return running.last, running.returned

@@ -65,7 +65,7 @@ class Variable(Marker):
 
 @dataclass(frozen=True, slots=True)
 class Known(Expr):
-    """A value with its type, in the place of a variable or a subquery: unlike a literal it says nothing by being what it is."""
+    """A value with its type, in the place of a variable: unlike a literal it says nothing by being what it is."""
 
     sql_type: SqlType
     value: Stored

@@ -17,13 +17,12 @@ Target = int | str
 
 
 class Expression:
-    """An expression over variables: they are its markers, in the order of `slots`.  locks: it has a locking read."""
+    """An expression over variables: they are its markers, in the order of `slots`."""
 
-    __slots__ = ("locks", "node", "slots")
+    __slots__ = ("node", "slots")
 
     def __init__(self, node: ast.Expr, slots: tuple[Target, ...]) -> None:
         self.node = node
-        self.locks = any(isinstance(each, ast.Locking) for each in walk(node))
         self.slots = slots
 
 

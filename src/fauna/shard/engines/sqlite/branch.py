@@ -29,6 +29,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence, Set
 from contextlib import contextmanager
+from functools import partial
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from fauna.answer import MustWait, Ticket
@@ -44,6 +45,7 @@ from fauna.shard.engines.sqlite.snapshot import Snapshot
 from fauna.shard.engines.sqlite.transaction_row_locks import TransactionRowLocks
 from fauna.shard.engines.sqlite.waiting import Waiting
 from fauna.shard.engines.sqlite.work import Work
+from fauna.shard.postponed import Postponed
 from fauna.shard.row_locks import Key, RowTicket
 from fauna.shard.shard import Isolation, Siblings, Statements, TableAccess, Terms
 from fauna.shard.write_lock import COMMIT_WAIT_S, LockTicket
@@ -92,7 +94,7 @@ class SqliteBranch:
         self.published: Callable[[], None] | None = None
         self.results = OpenResults(shard.settings, terms.watch)
         self.waiting = Waiting(terms.watch)
-        self.snapshot = Snapshot(shard, self.results, siblings, self.rollback)
+        self.snapshot = Snapshot(shard, self.results, siblings, self.deadlock)
         self.work = Work(shard.writer, shard.queue, shard.settings, pausable=pausable, two_phase=terms.two_phase)
         owner = siblings if siblings is not None else self.waiting
         self.rows = TransactionRowLocks(shard.row_locks, owner, shard.writer, self.give_way, pausable=pausable, alone=terms.alone)
@@ -159,8 +161,14 @@ class SqliteBranch:
             self.waiting.go_on(ticket)
         except SqlError as failed:
             if failed.errno == _DEADLOCK:
+                self._not_in_a_function(self.deadlock)
                 self.rollback()
             raise
+
+    def _not_in_a_function(self, let_go: Callable[[], object]) -> None:
+        watch = self.terms.watch
+        if watch is not None and watch.functions:
+            raise Postponed(let_go)
 
     # -- the write lock
 
@@ -272,6 +280,7 @@ class SqliteBranch:
 
     def give_way(self, key: Key, *, shared: bool = False) -> NoReturn:
         """The statement needs what another transaction has: undo it, let the write lock go, wait."""
+        self._not_in_a_function(partial(self.give_way, key, shared=shared))
         work, rows, snapshot = self.work, self.rows, self.snapshot
         undone = self.terms.alone or self.pausable and not rows.keeps_lock
         if not undone and not (work.base == 0 and self.may_wait_for_rows):
@@ -295,6 +304,7 @@ class SqliteBranch:
         raise MustWait(ticket)
 
     def deadlock(self) -> NoReturn:
+        self._not_in_a_function(self.deadlock)
         self.rollback()
         raise error("LOCK_DEADLOCK")
 

@@ -46,7 +46,7 @@ class Snapshot:
     def __init__(
         self, shard: ShardParts, results: OpenResults, siblings: Siblings | None, rollback: Callable[[], None]
     ) -> None:
-        """results: of the transaction.  siblings: those that it moves with.  rollback: ends the transaction."""
+        """results: of the transaction.  siblings: those that it moves with.  rollback: ends the transaction for a deadlock."""
         self._shard = shard
         self._results = results
         self._siblings = siblings
