@@ -194,6 +194,7 @@ class Transactions:
         """As `_for_writing`; what a function or a trigger writes is undone with the statement that it runs in."""
         transaction = self._for_writing()
         if self.within and not self.part:
+            transaction.lock()  # of all shards: a wait for one of them later would not undo what is written by then
             transaction.begin_statement()
             self.part = True
         return transaction

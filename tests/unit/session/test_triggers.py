@@ -6,12 +6,14 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
 from fauna import database
 from fauna.client.database import Database
+from fauna.errors import RetryableError
 from fauna.settings import Settings
 
 SHARDS = pytest.mark.parametrize("shards", [1, 3])
@@ -74,19 +76,25 @@ def test_functions_that_wait_for_one_row(tmp_path: Path, shards: int) -> None:
     def numbered(first: int) -> None:
         with database.connect(path=tmp_path / "data", database="d") as own:
             for key in range(first, first + 15):
-                own.execute("START TRANSACTION")
-                own.execute("SET @n = ticket()") if key % 2 else own.execute(f"INSERT INTO t VALUES ({key}, ticket())")
-                own.execute("COMMIT")
+                while True:
+                    with suppress(RetryableError):  # over shards they may wait in a circle
+                        own.execute("START TRANSACTION")
+                        own.execute("SET @n = ticket()" if key % 2 else f"INSERT INTO t VALUES ({key}, ticket())")
+                        own.execute("COMMIT")
+                        break
 
     with opened(tmp_path / "data", shards) as db:
-        db.execute("SET GLOBAL transaction_isolation = 'READ-COMMITTED', GLOBAL innodb_lock_wait_timeout = 20")
         db.execute("CREATE TABLE t (id INT PRIMARY KEY, n INT)")
         db.execute("CREATE TABLE counter (id INT PRIMARY KEY, n INT)")
         db.execute("INSERT INTO counter VALUES (1, 0)")
-        db.execute("CREATE FUNCTION ticket() RETURNS INT BEGIN UPDATE counter SET n = n + 1 WHERE id = 1; RETURN 1; END")
+        db.execute("CREATE TABLE given (id INT AUTO_INCREMENT PRIMARY KEY)")
+        db.execute(
+            "CREATE FUNCTION ticket() RETURNS INT BEGIN UPDATE counter SET n = n + 1 WHERE id = 1; "
+            "INSERT INTO given VALUES (NULL); RETURN 1; END"
+        )
         with ThreadPoolExecutor(3) as pool:
             list(pool.map(numbered, (0, 100, 200)))
-        assert db.query("SELECT n FROM counter")[0][0] == 45
+        assert db.query("SELECT n FROM counter")[0][0] == db.query("SELECT COUNT(*) FROM given")[0][0] == 45
 
 
 @SHARDS

@@ -7,7 +7,6 @@ from collections.abc import Callable
 from typing import Any, Final, TypeVar
 
 from fauna.answer import Stored
-from fauna.session.routines.frame import Frame
 
 KEPT_MAX: Final = 128
 Linked = TypeVar("Linked")
@@ -25,14 +24,14 @@ class KeptBodies:
 
     def __init__(self) -> None:
         self.running: list[object] = []
-        self.frame: Frame | None = None
+        self.frame: Any = None  # a Frame, which knows the session in its turn
         self.nested = 0
         self.hops: dict[object, object] = {}
         self._kept: OrderedDict[int, tuple[object, Any]] = OrderedDict()
 
     def variable(self, slot: int) -> Stored:
-        assert self.frame is not None
-        return self.frame.values[slot][1]
+        value: Stored = self.frame.values[slot][1]
+        return value
 
     def of(self, defined: object, link: Callable[[], Linked]) -> Linked:
         """Of a routine, a trigger or an event of the catalog; link: makes it."""

@@ -52,8 +52,8 @@ def quickly(frame: Frame, expression: Expression) -> Any:
     kept = frame.linked.quick.get(id(expression))
     values = frame.values
     if kept is None:
-        slots = expression.slots
-        types = tuple([values[slot][0] for slot in slots]) if all(type(slot) is int for slot in slots) else None
+        slots = [slot for slot in expression.slots if isinstance(slot, int)]
+        types = tuple([values[slot][0] for slot in slots]) if len(slots) == len(expression.slots) else None
         compute = quick(expression.node, types) if types is not None else None
         kept = frame.linked.quick[id(expression)] = compute, tuple(zip(slots, types or (), strict=False))
     compute, needed = kept
