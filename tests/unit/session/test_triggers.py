@@ -6,14 +6,13 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
 from fauna import database
 from fauna.client.database import Database
-from fauna.errors import RetryableError
+from fauna.link.exceptions import OperationalError
 from fauna.settings import Settings
 
 SHARDS = pytest.mark.parametrize("shards", [1, 3])
@@ -77,11 +76,13 @@ def test_functions_that_wait_for_one_row(tmp_path: Path, shards: int) -> None:
         with database.connect(path=tmp_path / "data", database="d") as own:
             for key in range(first, first + 15):
                 while True:
-                    with suppress(RetryableError):  # over shards they may wait in a circle
+                    try:
                         own.execute("START TRANSACTION")
                         own.execute("SET @n = ticket()" if key % 2 else f"INSERT INTO t VALUES ({key}, ticket())")
                         own.execute("COMMIT")
                         break
+                    except OperationalError as problem:
+                        assert problem.errno == 1213 and shards > 1  # there they may wait in a circle
 
     with opened(tmp_path / "data", shards) as db:
         db.execute("CREATE TABLE t (id INT PRIMARY KEY, n INT)")
