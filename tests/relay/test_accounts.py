@@ -104,3 +104,35 @@ def test_the_same_text_is_another_statement_in_another_mode(client: pymysql.Conn
 def test_every_privilege_and_statement(group: Cluster, mariadb_server: Server) -> None:
     expected, found = answers(mariadb_server), answers(group.node)
     assert {case: (answer, found[case]) for case, answer in expected.items() if found[case] != answer} == {}
+
+
+def test_a_body_does_no_more_than_its_definer_may(client: pymysql.Connection, ann: pymysql.Connection) -> None:
+    """The server runs it with all rights, and knows nothing of the group's accounts and settings."""
+    for body in ("SET GLOBAL max_connections = 20", "IF 1 THEN GRANT ALL ON *.* TO ann; END IF", "CREATE USER eve"):
+        for maker in (ann, client):
+            with pytest.raises(pymysql.MySQLError, match=r"1235.*in a procedure on a cluster"):
+                run(maker, f"CREATE PROCEDURE wrong () BEGIN {body}; END")
+    run(client, "CREATE OR REPLACE DATABASE not_hers", "CREATE TABLE not_hers.s (n INT)", "INSERT INTO not_hers.s VALUES (7)")
+    try:
+        for body, number in (
+            ("EXECUTE IMMEDIATE 'DELETE FROM t'", 1235),
+            ("PREPARE s FROM 'DELETE FROM t'; EXECUTE s", 1235),
+            ("IF (SELECT n FROM not_hers.s) = 7 THEN SELECT 1; END IF", 1142),
+            ("DECLARE v INT DEFAULT (SELECT n FROM not_hers.s); SELECT v", 1142),
+            ("DECLARE v INT; SET v = (SELECT n FROM not_hers.s); SELECT v", 1142),
+            ("DECLARE v INT; SELECT n INTO v FROM not_hers.s; SELECT v", 1142),
+            ("SET @v = (SELECT n FROM not_hers.s); SELECT @v", 1142),
+            ("CASE (SELECT n FROM not_hers.s) WHEN 7 THEN SELECT 1; END CASE", 1142),
+            ("FOR i IN 1..(SELECT n FROM not_hers.s) DO SELECT i; END FOR", 1142),
+            ("FOR r IN (SELECT n FROM not_hers.s) DO SELECT 1; END FOR", 1142),
+            ("DECLARE c CURSOR (a INT) FOR SELECT a; OPEN c((SELECT n FROM not_hers.s))", 1142),
+            ("DECLARE EXIT HANDLER FOR SQLEXCEPTION DELETE FROM t; SIGNAL SQLSTATE '45000'", 1142),
+        ):
+            run(ann, f"CREATE PROCEDURE hers () BEGIN {body}; END")
+            with pytest.raises(pymysql.MySQLError) as refused:
+                run(ann, "CALL hers()")
+            assert refused.value.args[0] == number, body
+            run(ann, "DROP PROCEDURE hers")
+        assert run(client, "SELECT id FROM t") == ((1,),)
+    finally:
+        run(client, "DROP DATABASE not_hers")

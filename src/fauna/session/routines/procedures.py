@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from fauna.access.privileges import Need
@@ -42,10 +42,17 @@ def statements_of(session: State, routine: Procedure) -> Iterator[ast.Statement]
             yield each.query
         elif isinstance(each, code.CallRoutine):
             yield ast.CallProcedure(each.name, tuple([argument.node for argument in each.arguments]))
-        for part in ("value", "condition", "default"):
-            expression = getattr(each, part, None)
-            if isinstance(expression, code.Expression):
-                yield ast.Do((expression.node,))
+        for expression in _expressions([getattr(each, part) for part in each.__slots__]):
+            yield ast.Do((expression.node,))
+
+
+def _expressions(parts: Iterable[object]) -> Iterator[code.Expression]:
+    """All that an instruction has, wherever: each may hold a subquery."""
+    for part in parts:
+        if isinstance(part, code.Expression):
+            yield part
+        elif isinstance(part, tuple):
+            yield from _expressions(part)
 
 
 def surroundings_of(session: State, routine: Procedure) -> Surroundings:

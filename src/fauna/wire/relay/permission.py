@@ -142,7 +142,8 @@ class Permission:
         elif isinstance(statement, CACHED):
             self._bind(statement)
         elif isinstance(statement, ast.Do):
-            self._bind(ast.QueryStatement(ast.Select(tuple([ast.SelectItem(expr, "v", "") for expr in statement.exprs]))))
+            items = tuple([ast.SelectItem(expr, "v", "") for expr in statement.exprs])
+            self._bind(ast.QueryStatement(ast.Select(items), is_value=True))
         elif isinstance(statement, ast.CallProcedure):
             self._must_call(statement)
         else:
@@ -175,6 +176,8 @@ class Permission:
             with in_the_name_of(session, definer):
                 if session.security.rights is not None:
                     for each in statements_of(session, procedure):
+                        if isinstance(each, (ast.PrepareStatement, ast.ExecuteStatement, ast.ExecuteImmediate)):
+                            raise unsupported("dynamic SQL in a procedure on a cluster, for who may not do everything")
                         self._must_hold(each)
                         if self._is_secured(each):
                             raise unsupported("a procedure on tables with row policies that hold for its definer, on a cluster")

@@ -18,7 +18,7 @@ from fauna.sql.ast.routines import AlterRoutine, Compound, GetDiagnostics
 from fauna.sql.ast.triggers import CreateTrigger
 from fauna.sql.routines.allowed import plain_statements
 from fauna.wire.relay.server_session import COMMIT, DEFINITION, READ, ROLLBACK, WRITE, Command
-from fauna.wire.relay.settings import assigned, must_be_the_clients
+from fauna.wire.relay.settings import must_be_the_clients
 from fauna.wire.relay.used import Used
 
 
@@ -75,6 +75,7 @@ _READS: Final = Route(Way.DOOR)
 _WRITES: Final = Route(Way.DOOR, WRITE)
 _LISTS: Final = Route(Way.LISTS)
 _LISTED: Final = frozenset({"information_schema"})
+_OF_VALUES: Final = (ast.QueryStatement, ast.Do, ast.SetStatement)
 _LOCKS: Final = "locks of GET_LOCK"
 _TABLE_LOCKS: Final = "locks of LOCK TABLES"
 _SHOWN_HERE: Final = frozenset({
@@ -183,11 +184,11 @@ def _must_go_there(body: ast.Statement) -> None:
     """All statements of a procedure run at the server."""
     for statement in plain_statements(body):
         if isinstance(statement, ast.SetStatement):
-            if assigned(statement).of_all:
+            if any(isinstance(item, ast.SetSystemVariable) and item.scope == "GLOBAL" for item in statement.items):
                 raise unsupported("SET GLOBAL in a procedure on a cluster")
-        elif isinstance(statement, ast.QueryStatement) and not Used(statement).asks_for_client:
+        elif isinstance(statement, (ast.QueryStatement, ast.Do)) and not Used(statement).asks_for_client:
             continue
-        elif route_of(statement, "").way is not Way.DOOR:
+        elif route_of(statement, "").way not in (Way.DOOR, Way.LAST, Way.LISTS, Way.SET, Way.NAMED):
             raise unsupported(f"{type(statement).__name__} in a procedure on a cluster")
 
 
@@ -238,7 +239,8 @@ def _show(statement: ast.Show, database: str) -> Route:
 
 def _compound(statement: Compound, database: str) -> Route:
     """SIGNAL, and an IF around it, which is how a dump of accounts looks after who loads it."""
-    others = any(True for _ in plain_statements(statement.body)) or isinstance(statement.body, GetDiagnostics)
+    others = any(not isinstance(each, _OF_VALUES) for each in plain_statements(statement.body))
+    others = others or isinstance(statement.body, GetDiagnostics)
     if others or Used(statement).needs_server:
         raise unsupported("BEGIN NOT ATOMIC and its like on a cluster")
     return HERE
