@@ -1,6 +1,7 @@
 """What is done most often, in C: `library` gives the compiled module, or None.
 
-For: reading rows into packets, sort keys of texts, writing rows, syncing the log.  Not for: deciding anything.
+For: reading rows into packets, sort keys of texts, writing rows, syncing the log, sending for a busy event loop.
+Not for: deciding anything.
 
 `tools/compile.py --native` makes the module where there is a C compiler; one that is older than its sources is not used.  The
 setting `native` turns its use off.  Whoever asks for it has the same in Python, and the same tests pass both ways.

@@ -21,7 +21,7 @@ and the pure modules `framing`, `handshake`, `commands`, `values`, `replies`, `r
 A COM_QUERY that is short, in one straight call chain and with no task made:
 
     Connection.data_received -> TextStatements.com_query -> session.execute(text, inline=True) -> Result
-      -> Execution.tell -> RowSender.send -> ResultFormat (column definitions, an encoder per column; cached) -> transport.write
+      -> Execution.tell -> RowSender.send -> ResultFormat (column definitions, an encoder per column; cached) -> Outlet.write
 
 Invariants
 - One command at a time for each client.  While one waits (for a worker thread, a lock, a sync to disk, a slow

@@ -14,7 +14,7 @@ from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.sql.ast.triggers import CreateTrigger, DropTrigger
 from fauna.sql.parse.trees import walk
 
-_OF_BODIES: Final = tuple([each for each in vars(tree).values() if isinstance(each, type) and issubclass(each, ast.Statement)])
+_OF_BODIES: Final = tuple([each for each in vars(tree).values() if isinstance(each, type) and each.__module__ == tree.__name__])
 
 
 def plain_statements(body: ast.Statement) -> Iterator[ast.Statement]:
