@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pymysql
@@ -99,3 +100,24 @@ def test_flush_status_begins_anew(cursor: Any) -> None:
     cursor.execute("FLUSH STATUS")
     assert status(cursor)["Com_select"] == "0"
     assert int(status(cursor, "GLOBAL")["Com_select"]) >= on_server
+
+
+def test_waits_for_rows_and_deadlocks(server: Server, cursor: Any) -> None:
+    cursor.execute("INSERT INTO t VALUES (1, 1), (2, 2)")
+    before = status(cursor, "GLOBAL")
+    with (
+        server.connect(database="counted", autocommit=False) as one,
+        server.connect(database="counted", autocommit=False) as other,
+        ThreadPoolExecutor(1) as thread,
+    ):
+        one.query("UPDATE t SET v = 10 WHERE id = 1")
+        other.query("UPDATE t SET v = 20 WHERE id = 2")
+        waiting = thread.submit(other.query, "UPDATE t SET v = 20 WHERE id = 1")
+        while status(cursor, "GLOBAL")["Innodb_row_lock_current_waits"] != "1":
+            assert not waiting.done()
+        with pytest.raises(pymysql.MySQLError, match="1213"):
+            one.query("UPDATE t SET v = 10 WHERE id = 2")
+        waiting.result()
+    after = status(cursor, "GLOBAL")
+    assert gained(before, after, "Innodb_deadlocks", "Innodb_row_lock_current_waits") == [1, 0]
+    assert gained(before, after, "Innodb_row_lock_waits")[0] >= 1

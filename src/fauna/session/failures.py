@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 UNKNOWN_ERROR: Final = 1105
 PARSE_ERROR: Final = 1064
+_DEADLOCK: Final = 1213
 _NEAR: Final = re.compile(r"(?<= near ').*(?=' at line \d+\Z)", re.S)
 
 
@@ -55,6 +56,8 @@ def failed(
             problem = problem if all(sees_table(rights, *table) for table in problem.tables) else without_names(problem)
         if problem.errno in STOPPED:
             problem = session.watch.stop_reason() or problem  # which may be that its time was up while it waited
+        if problem.errno == _DEADLOCK and undoes:
+            session.tally["Innodb_deadlocks"] += 1
         problem = with_arguments(problem, args, types)
         session.diagnostics.row_count = -1
         if not session.statement.has_context:  # it failed before it had a list of warnings of its own

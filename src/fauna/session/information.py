@@ -29,7 +29,7 @@ from fauna.session.accounts_named import lacks
 from fauna.session.counters import NEVER
 from fauna.session.ddl.table_expressions import compile_expression, parse_expression
 from fauna.session.node import Node
-from fauna.session.open_transactions import open_transactions, with_waits
+from fauna.session.open_transactions import open_transactions, waiting_count, with_waits
 from fauna.session.row_sight import is_held
 from fauna.session.state import State
 from fauna.session.tally import shown
@@ -221,6 +221,7 @@ def _status(session: State, scope: str) -> list[tuple[str, str]]:
         ("Bytes_received", str(received)),
         ("Bytes_sent", str(sent)),
         ("Connections", str(counters.connections)),
+        ("Innodb_row_lock_current_waits", str(waiting_count(session))),
         ("Max_used_connections", str(counters.connections_max)),
         ("Prepared_stmt_count", str(node.sessions.prepared_count.count)),
         ("Queries", str(counters.questions)),

@@ -31,6 +31,12 @@ def open_transactions(session: State) -> list[OpenTransaction]:
     return [_described(session, each, transaction, numbers, names) for each, transaction in found]
 
 
+def waiting_count(session: State) -> int:
+    """How many of them wait for a lock."""
+    shards = session.storage.shards
+    return sum([any(shard.wait_of(each.lock_owner) is not None for shard in shards) for _, each in _running(session)])
+
+
 def _running(session: State) -> list[tuple[Connected, Transaction]]:
     found = [(each, each.transactions.current) for each in session.node.sessions.listed()]
     return [(each, transaction) for each, transaction in found if transaction is not None and not each.killed]

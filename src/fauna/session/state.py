@@ -88,6 +88,7 @@ class State:
         )
         self.watch = Watch()
         self.tally: Tally = Tally()
+        self.watch.waited = self.tally.waited_for_row
         self.hashes: Hashes = Hashes(node.means.hashing, leave_the_event_loop)
         self.killed = False
         self.database: str | None = None

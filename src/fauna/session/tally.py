@@ -39,6 +39,10 @@ class Tally(defaultdict[str, int]):
         self[com] += 1
         self[changed] += rows
 
+    def waited_for_row(self, waited_s: float) -> None:
+        self["Innodb_row_lock_waits"] += 1
+        self["Innodb_row_lock_time"] += round(waited_s * 1000)
+
     def inserted(self, plan: InsertPlan, counts: Counts) -> None:
         """An INSERT or REPLACE, of which `duplicates` have met a row that was there; to replace it is to update it."""
         com = "Com_insert" if plan.replacement is None else "Com_replace"
@@ -114,12 +118,13 @@ _OF_PLANS: Final = (
     "Com_stmt_prepare", "Com_stmt_execute", "Com_stmt_close",
 )  # fmt: skip
 _OF_TABLES: Final = ("Com_analyze", "Com_check", "Com_checksum", "Com_optimize", "Com_repair", "Com_rollback_to_savepoint")
+_OF_SERVER: Final = ("Slow_queries", "Innodb_deadlocks", "Innodb_row_lock_time", "Innodb_row_lock_waits")
 _OF_ROWS: Final = {
     "Innodb_rows_inserted": "Handler_write", "Innodb_rows_updated": "Handler_update", "Innodb_rows_deleted": "Handler_delete"
 }
 """Each is also what MariaDB asks its engines for."""
 _NAMES: Final = frozenset(
-    {*_OF_PLANS, *_OF_TABLES, *_OF_ROWS, *_COUNTED.values(), *_OF_FUNCTIONS.values(), *_SHOWN.values(), "Slow_queries"}
+    {*_OF_PLANS, *_OF_TABLES, *_OF_ROWS, *_COUNTED.values(), *_OF_FUNCTIONS.values(), *_SHOWN.values(), *_OF_SERVER}
 )
 
 
@@ -129,4 +134,5 @@ def shown(tallies: Iterable[Mapping[str, int]]) -> list[tuple[str, str]]:
     for each in tallies:
         total.add(each)
     rows = [(name, str(total.get(name, 0))) for name in _NAMES]
+    rows.append(("Innodb_row_lock_time_avg", str(total["Innodb_row_lock_time"] // (total["Innodb_row_lock_waits"] or 1))))
     return rows + [(handler, str(total.get(name, 0))) for name, handler in _OF_ROWS.items()]

@@ -11,15 +11,17 @@ from fauna.errors import SqlError, error
 class Watch:
     """One per session; handed to every call that may run long.
 
-    functions: how many stored functions the engine has called, which are not over: see `Postponed`"""
+    functions: how many stored functions the engine has called, which are not over: see `Postponed`
+    waited: told for how many seconds a row's lock was waited for"""
 
-    __slots__ = ("deadline_s", "functions", "interrupted", "stop_waiting")
+    __slots__ = ("deadline_s", "functions", "interrupted", "stop_waiting", "waited")
 
     def __init__(self) -> None:
         self.interrupted = False
         self.functions = 0
         self.deadline_s = 0.0  # on time.monotonic(); 0: none
         self.stop_waiting: Callable[[], None] | None = None  # while a lock is waited for
+        self.waited: Callable[[float], None] | None = None
 
     def interrupt(self) -> None:
         """Stop the running statement, or its wait for a lock, with error 1317.  Any thread may call it."""

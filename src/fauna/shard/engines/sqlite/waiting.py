@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import time
+
 from fauna.answer import MustWait
 from fauna.shard.row_locks import RowTicket
 from fauna.shard.watch import Watch
@@ -20,11 +22,13 @@ class Waiting:
 
     def go_on(self, ticket: LockTicket | RowTicket) -> None:
         """Return when it is granted; raises MustWait, or what it failed with."""
-        self.ticket = ticket
+        has_waited, self.ticket = self.ticket is ticket, ticket
         if not ticket.done():
             self._let_watch_stop(ticket)
             raise MustWait(ticket)
         self.ticket = None
+        if has_waited and isinstance(ticket, RowTicket) and self._watch is not None and self._watch.waited is not None:
+            self._watch.waited(time.monotonic() - ticket.since_s)
         ticket.check()
 
     def _let_watch_stop(self, ticket: LockTicket | RowTicket) -> None:
