@@ -351,6 +351,11 @@ def _default(p: Stream) -> Expr:
     return DefaultValue(name)
 
 
+_MATCH_MODIFIERS: Final = (
+    "IN BOOLEAN MODE", "IN NATURAL LANGUAGE MODE WITH QUERY EXPANSION", "IN NATURAL LANGUAGE MODE", "WITH QUERY EXPANSION",
+)  # fmt: skip
+
+
 def match(p: Stream) -> Expr:
     """MATCH (a, b) AGAINST ('x' IN BOOLEAN MODE); the parentheses may be left out"""
     p.advance()
@@ -358,13 +363,9 @@ def match(p: Stream) -> Expr:
     p.expect("AGAINST")
     p.expect("(")
     against = p.operation(p, BIT_OR)
-    words: list[str] = []
-    while not p.at(")"):
-        if p.at_end():
-            p.fail()
-        words.append(p.advance().key)
+    modifier = next((each for each in _MATCH_MODIFIERS if p.accept_words(*each.split())), "")
     p.expect(")")
-    return Match(columns, against, " ".join(words))
+    return Match(columns, against, modifier)
 
 
 def _mod(p: Stream) -> Expr:
