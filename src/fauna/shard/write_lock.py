@@ -184,11 +184,12 @@ class WriteQueue:
         with self._lock:
             if self._grace is not grace:
                 return
-            self._leave_grace(grace)
             give_up = self._offer
             if give_up is None or not any(ticket.is_waiting for ticket in self._waiting):
+                self._leave_grace(grace)
                 return
-            self._offer = None
+            # Its holder is not named again: who waits would seem to wait for him, and he to close a circle elsewhere.
+            grace.is_waiting, self._grace, self._offer = False, None, None
             give_up()  # under the mutex, as in `_take`
             granted = self._grant_next()
         if granted is not None:

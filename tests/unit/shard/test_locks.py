@@ -10,6 +10,7 @@ import pytest
 
 from fauna.clock import ManualClock
 from fauna.errors import SqlError
+from fauna.shard.deadlocks import WaitGraph
 from fauna.shard.write_lock import LockTicket, WriteQueue
 from fauna.ticket import OneShot, done_ticket
 
@@ -219,3 +220,15 @@ def test_an_offer_that_nobody_came_for_outlasts_its_grace(queue: WriteQueue, clo
     clock.advance(1)
     queue.expire()
     assert queue.try_acquire("other")
+
+
+def test_who_is_giving_an_offer_up_closes_no_circle(clock: ManualClock) -> None:
+    waits = WaitGraph()
+    here, there = (WriteQueue(clock, timer=False, waits=waits) for _ in range(2))
+    asked: list[LockTicket] = []
+    assert here.try_acquire("holder") and there.try_acquire("waiter")
+    here.offer_later(lambda: asked.append(there.enqueue(10, "holder")), 1)  # as its own thread may, while that takes its time
+    waiter = here.enqueue(10, "waiter")
+    clock.advance(1)
+    here.expire()
+    assert granted(waiter) and asked[0].is_waiting
