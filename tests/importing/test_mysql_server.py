@@ -83,8 +83,7 @@ def test_what_there_is_not_is_told(mariadb_server: Server, tmp_path: Path, capsy
                 "CREATE TABLE odd.m (id INT) ENGINE=MyISAM",
                 "CREATE TRIGGER odd.r BEFORE INSERT ON odd.t FOR EACH ROW SET NEW.v = 1",
                 "CREATE FUNCTION odd.f() RETURNS INT RETURN 1",
-                "CREATE AGGREGATE FUNCTION odd.broken(x INT) RETURNS INT BEGIN DECLARE CONTINUE HANDLER FOR NOT FOUND RETURN 1; "
-                "LOOP FETCH GROUP NEXT ROW; END LOOP; END",
+                "CREATE FUNCTION odd.broken(x ROW (a INT)) RETURNS INT RETURN x.a",
                 "CREATE EVENT odd.e ON SCHEDULE EVERY 1 DAY STARTS '2027-01-01 00:00:00' DO DELETE FROM t",
                 "CREATE PROCEDURE odd.p() SELECT 5",
                 "CREATE SEQUENCE odd.s START WITH 5 NOCACHE",

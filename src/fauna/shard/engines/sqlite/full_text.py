@@ -15,7 +15,7 @@ _KEEPS: Final = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND name GLO
 
 def is_index(table: str) -> bool:
     """Whether it is one of the tables that such an index consists of."""
-    return table[0] == "i"
+    return table[0] == "i" and table[1:2].isdigit()
 
 
 def silence_triggers(connection: apsw.Connection) -> None:

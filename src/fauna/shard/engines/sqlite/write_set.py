@@ -213,8 +213,8 @@ class Shapes:
         return Shape(columns, computed, rowid, hidden, self._unique_keys(table), classes, self._has_triggers(table))
 
     def _has_triggers(self, table: str) -> bool:
-        sql = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ? AND name NOT GLOB 'fk*' AND name NOT GLOB 'i*'"
-        sql += " AND name NOT GLOB 'p[0-9]*'"
+        sql = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ? AND name NOT GLOB 'fk*'"
+        sql += " AND name NOT GLOB '[ip][0-9]*'"
         return bool(self._handle.connection.execute(sql, (table,)).fetchall())
 
     def _unique_keys(self, table: str) -> tuple[UniqueKey, ...] | None:
