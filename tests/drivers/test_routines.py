@@ -24,6 +24,8 @@ ENDLESS = (
 
 @pytest.mark.parametrize("sql", ["CALL endless()", "SELECT never()", "CALL dynamic()"])
 def test_an_endless_loop_is_ended(database: Server, sql: str) -> None:
+    if database.name == "mariadb" and sql == "CALL dynamic()":
+        pytest.skip("MariaDB does not always end a loop of EXECUTE IMMEDIATE")
     with database.connect(database="drivers") as one, database.connect(database="drivers") as two:
         looping, other = one.cursor(), two.cursor()
         for text in ENDLESS:

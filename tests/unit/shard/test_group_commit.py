@@ -212,8 +212,11 @@ def test_a_fork_uses_nothing_of_it(log: Path) -> None:
         child = os.fork()
     if not child:
         signal.alarm(10)
-        group._syncs = None
-        os._exit(7)
+        try:
+            group.syncs = None
+            os._exit(7)
+        finally:
+            os._exit(1)  # it is not to go on as a second pytest
     assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 7
     assert group.ticket().wait()
     group.close()
