@@ -83,7 +83,7 @@ class Fuzzer:
                     self._connect()
                 except pymysql.MySQLError as refused:
                     raise AssertionError(f"no new connection ({refused}) after: {sql}") from None
-            elif errno == 1105 or any(word in str(message) for word in FORBIDDEN):
+            elif errno == 1105 or any(word in str(message) and word not in sql for word in FORBIDDEN):
                 self.bad.append(f"{errno} {message}: {sql}")
         except (UnicodeDecodeError, ValueError):
             self.counts["answers"] += 1
