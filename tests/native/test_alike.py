@@ -182,6 +182,26 @@ def test_spoiled_packets(servers: tuple[Server, Server]) -> None:
     converse(servers, 20261224, 200, 0.4)
 
 
+@pytest.mark.parametrize("first", [b"\x00\x01\xfe\x00\x02\xff\xfe", b"\x01\x01\xfe\x00"], ids=["bytes", "NULL"])
+@pytest.mark.parametrize("condition", ["b >= ?", "b = ?", "t >= ?", "n < ?"])
+def test_a_text_after_what_is_none(servers: tuple[Server, Server], first: bytes, condition: str) -> None:
+    """The packet names the same type each time; the plan of the first run is not that of the others."""
+    both = Both(servers, 0)
+    for statement in (
+        "CREATE OR REPLACE DATABASE texts",
+        "USE texts",
+        "CREATE TABLE t (id INT PRIMARY KEY, b VARBINARY(5), t VARCHAR(5), n INT)",
+        "INSERT INTO t VALUES (1, '1', '1', 1), (2, '5', '5', 5), (3, '9', '9', 9)",
+    ):
+        both.query(statement)
+    number = both.ask(protocol.COM_STMT_PREPARE, f"SELECT id FROM t WHERE {condition}".encode())[5:9]
+    text = b"\x00\x01\xfe\x00\x015"
+    for arguments in (first, text, text, first, text):
+        reply = both.ask(protocol.COM_STMT_EXECUTE, number + b"\x00\x01\x00\x00\x00" + arguments)
+        assert reply[4] != 0xFF or arguments is first
+    both.close()
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("part", range(PARTS))
 def test_many_conversations(servers: tuple[Server, Server], part: int) -> None:

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
-from fauna.answer import MustMove, Stored
+from fauna.answer import CHARS, MustMove, Stored
 from fauna.answer.packets import PacketQuery, Packets
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.query import QueryPlan
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 ArgumentsOf = Callable[[bytes], Sequence[Stored]]
+_TEXT_CODES: Final = b"ta"
 
 
 class PacketRead:
@@ -54,6 +55,9 @@ def packet_read(
         return None
     if statement.last_scope != session.scope.key or statement.home != session.scope.home or session.storage.gate is not None:
         return None
+    for code, sql_type in zip(query.codes, statement.last_types, strict=False):
+        if code in _TEXT_CODES and sql_type.kind not in CHARS:  # it was NULL, or bytes that are no text: C would bind a text
+            return None
     runs, sort = plan.statement, plan.short_sort
     if sort is not None and sort.in_c is not None:
         runs, query.form.sort = sort.statement, sort.in_c
