@@ -27,14 +27,18 @@ hypothesis.settings.register_profile("repeatable", derandomize=True)
 hypothesis.settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "repeatable"))
 
 
-@pytest.fixture(scope="session")
-def mariadb_server() -> Iterator[Server]:
+def running_mariadb() -> Iterator[Server]:
     try:
         server = mariadb.start()
     except NotAvailable as reason:
         pytest.skip(str(reason))
     with server:
         yield server
+
+
+@pytest.fixture(scope="session")
+def mariadb_server() -> Iterator[Server]:
+    yield from running_mariadb()
 
 
 @pytest.fixture(scope="session")

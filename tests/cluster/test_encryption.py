@@ -209,7 +209,7 @@ def test_killed_at_any_moment_it_opens(data: Path, times: int) -> None:
         given = {"FAUNADB_ENCRYPT_KEY": before or after}
         if name == "rekey":
             given["FAUNADB_NEW_ENCRYPT_KEY"] = after
-        for number in sorted(dice.sample(range(1, 60), times)):
+        for number in [dice.randint(1, 3), *dice.sample(range(4, 60), times)]:  # at the first it is surely not done
             copy = data.with_name("copy")
             shutil.copytree(data, copy)
             done = subprocess.run(

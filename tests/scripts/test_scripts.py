@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.conftest import running_mariadb
 from tests.scripts import compatibility, run, script
 from tests.servers import Server
 
 SHOWN_DIFFERENCES = 12
 RECORDED_ON = "10.11."
+
+
+@pytest.fixture(scope="module")
+def mariadb_server() -> Iterator[Server]:
+    """One of their own: some tables of information_schema open every view, and warn of those that other tests have left."""
+    yield from running_mariadb()
 
 
 @pytest.mark.parametrize("name", script.names())

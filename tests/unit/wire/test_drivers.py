@@ -36,7 +36,7 @@ from tests.unit.wire.conftest import Running
 from tests.unit.wire.memory_backend import MemorySession, column, rows_of, table_of
 
 ROOT = Path(__file__).resolve().parents[3]
-EXTENSION_CRASHES_MAX = 5
+EXTENSION_CRASHES_MAX = 10
 
 UTF8 = "utf8mb4_general_ci"
 EVERY_TYPE: list[tuple[str, SqlType, Any, Any]] = [
@@ -401,13 +401,13 @@ def test_mysql_connector(running: Running, pure: bool, tls: bool, user: str) -> 
         mysql_connector_prepares(connection, kept)
     else:
         # In a process of its own: executing a prepared statement, the C extension of 9.7 writes four bytes into memory that is
-        # no longer its own (valgrind: MySQLPrepStmt_execute, mysql_capi.c), and anything later may end in a segmentation fault:
-        # when that takes this process with it, another one asks again.
+        # no longer its own (valgrind: MySQLPrepStmt_execute, mysql_capi.c), and anything later may end in a segmentation fault,
+        # or in malloc's abort: when that takes this process with it, another one asks again.
         program = f"from tests.unit.wire import test_drivers\ntest_drivers.connect_and_prepare({options!r}, {kept!r})"
         for _ in range(EXTENSION_CRASHES_MAX):
             running.backend.params_run.clear()
             done = subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True)
-            if done.returncode != -signal.SIGSEGV:
+            if done.returncode not in (-signal.SIGSEGV, -signal.SIGABRT, -signal.SIGBUS):
                 break
         assert done.returncode == 0, done.stderr
     values = [tuple(value for _, value in params) for params in running.backend.params_run]
