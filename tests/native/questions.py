@@ -197,6 +197,10 @@ class Questions:
         self._asked = [*self._asked[-40:], made]
         return made
 
+    def short_read(self) -> Question:
+        """Mostly one that needs nothing of Python's."""
+        return self._dice.choice((self._by_key, self._by_key, self._rows, self.read))()
+
     def _columns(self, most: int = 6) -> str:
         if self._dice.random() < 0.1:
             return "*"
@@ -381,3 +385,20 @@ def execution(number: int, values: list[Value], codec: str, cursor: bool, dice: 
             nulls[place // 8] |= 1 << place % 8
         types, data = types + struct.pack("<H", kind), data + sent
     return struct.pack("<IBI", number, cursor, 1) + (bytes(nulls) + b"\1" + types + data if values else b"")
+
+
+def usual_execution(number: int, values: list[Value], holes: tuple[Column, ...], codec: str) -> bytes:
+    """The same as most drivers send it: the type of a parameter stays from one execution to the next, where its value fits."""
+    nulls = sum(1 << place for place, value in enumerate(values) if value is None).to_bytes((len(values) + 7) // 8, "little")
+    types, data = b"", b""
+    for value, hole in zip(values, holes, strict=True):
+        kind = hole.values[0] if value is None else value
+        if isinstance(kind, int) and kind < 2**63:
+            wire_type, sent = protocol.MYSQL_TYPE_LONGLONG, struct.pack("<q", kind)
+        elif isinstance(kind, float):
+            wire_type, sent = protocol.MYSQL_TYPE_DOUBLE, struct.pack("<d", kind)
+        else:
+            text = kind if isinstance(kind, bytes) else str(kind).encode(codec, "replace")
+            wire_type, sent = protocol.MYSQL_TYPE_VAR_STRING, lenenc(text)
+        types, data = types + struct.pack("<H", wire_type), data + (sent if value is not None else b"")
+    return struct.pack("<IBI", number, 0, 1) + (nulls + b"\1" + types + data if values else b"")

@@ -13,9 +13,11 @@ import apsw
 import pytest
 
 from fauna import native
+from fauna.session.tally import ON_LOAN
 from fauna.wire import protocol
+from fauna.wire.lending import STREAK_MIN
 from tests.native.conversation import CLOSED, Both, Different
-from tests.native.questions import CLIENT_SETS, SETTINGS, Question, Questions, any_value, execution, filling
+from tests.native.questions import CLIENT_SETS, SETTINGS, Question, Questions, any_value, execution, filling, usual_execution
 from tests.servers import Server, faunadb
 
 DATABASE: Final = "alike"
@@ -134,6 +136,24 @@ class Client:
             del self._prepared[oldest]
             self._send(protocol.COM_STMT_CLOSE, struct.pack("<I", oldest))
 
+    def repeat(self) -> None:
+        """One SELECT so often that a reader thread takes over: then with other values."""
+        dice, question = self._dice, self._questions.short_read()
+        if dice.random() < 0.4:
+            self._set()
+        reply = self._send(protocol.COM_STMT_PREPARE, question.text.encode(self._codec, "replace"))
+        if reply[4]:
+            return
+        number = int.from_bytes(reply[5:9], "little")
+        values = [any_value(hole, dice) for hole in question.holes]
+        for turn in range(3 * STREAK_MIN):
+            is_lent = turn > STREAK_MIN + 1
+            if is_lent:
+                values = [any_value(hole, dice) for hole in question.holes]
+            body = usual_execution(number, values, question.holes, self._codec)
+            self._send(protocol.COM_STMT_EXECUTE, self._spoil(body, kept=4) if is_lent else body)
+        self._ask(dice.choice(("SHOW WARNINGS", "SELECT FOUND_ROWS(), ROW_COUNT(), @@warning_count")))
+
     def close(self) -> None:
         self._both.close()
 
@@ -150,14 +170,18 @@ def servers() -> Iterator[tuple[Server, Server]]:
             yield one, other
 
 
-def converse(servers: tuple[Server, Server], seed: int, statements: int, spoiled: float = 0.0) -> None:
-    """Two clients of the same tables, in turns."""
-    dice = random.Random(seed)
+def fill(servers: tuple[Server, Server]) -> None:
     first = Both(servers, 0)
     for statement in (f"CREATE OR REPLACE DATABASE {DATABASE}", f"USE {DATABASE}", *filling()):
         reply = first.query(statement)
         assert reply[4] == 0, (statement, reply)
     first.close()
+
+
+def converse(servers: tuple[Server, Server], seed: int, statements: int, spoiled: float = 0.0) -> None:
+    """Two clients of the same tables, in turns."""
+    dice = random.Random(seed)
+    fill(servers)
     questions = Questions(dice)
     with contextlib.ExitStack() as open_:
         clients = [Client(servers, questions, dice, spoiled) for _ in range(2)]
@@ -180,6 +204,18 @@ def test_a_conversation(servers: tuple[Server, Server]) -> None:
 
 def test_spoiled_packets(servers: tuple[Server, Server]) -> None:
     converse(servers, 20261224, 200, 0.4)
+
+
+@pytest.mark.parametrize("clients", [150, pytest.param(5000, marks=pytest.mark.long)])
+def test_selects_in_a_row(servers: tuple[Server, Server], clients: int) -> None:
+    fill(servers)
+    ((_, before),) = servers[0].query(f"SHOW GLOBAL STATUS LIKE '{ON_LOAN}'")
+    for seed in range(clients):
+        dice = random.Random(seed)
+        with contextlib.closing(Client(servers, Questions(dice), dice, dice.choice((0.0, 0.0, 0.3)))) as client:
+            client.repeat()
+    ((_, after),) = servers[0].query(f"SHOW GLOBAL STATUS LIKE '{ON_LOAN}'")
+    assert int(after) - int(before) > clients
 
 
 @pytest.mark.parametrize("first", [b"\x00\x01\xfe\x00\x02\xff\xfe", b"\x01\x01\xfe\x00"], ids=["bytes", "NULL"])

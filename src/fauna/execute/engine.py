@@ -36,7 +36,7 @@ from fauna.shard.scratch import ScratchPool
 from fauna.shard.typed import ANY_DEPTH
 from fauna.sql.arithmetic import register_arithmetic
 from fauna.sql.collation import casefold_key
-from fauna.sql.collation_callbacks import register_collations
+from fauna.sql.collation_callbacks import offer_collations, register_collations
 from fauna.sql.convert import register_conversions
 from fauna.sql.fulltext.callbacks import register_fulltext
 from fauna.sql.functions.sqlite import register_all
@@ -116,7 +116,7 @@ def shard_opener(
     commit; foundation: what commits rest on."""
     native.turn(settings.native)
     return partial(
-        SqliteShard, directory, callbacks=Callbacks(configure, equal_key), settings=engine_settings(settings),
+        SqliteShard, directory, callbacks=Callbacks(configure, equal_key, offer_collations), settings=engine_settings(settings),
         node=NodeParts(WaitGraph(), clock, grown, foundation),
     )
 

@@ -1,6 +1,6 @@
 """What is done most often, in C: `library` gives the compiled module, or None.
 
-For: reading rows into packets, sort keys of texts, writing rows, syncing the log, sending for a busy event loop.
+For: reading rows into packets, sort keys of texts, writing rows, syncing the log, sending and reading for a busy event loop.
 Not for: deciding anything.
 
 `tools/compile.py --native` makes the module where there is a C compiler; one that is older than its sources is not used.  The
@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from pathlib import Path
 from types import ModuleType
-from typing import Final
+from typing import Final, Protocol
 
 import apsw
 
@@ -61,3 +61,33 @@ def library(connection: apsw.Connection) -> ModuleType | None:
         finally:
             connection.enable_load_extension(False)
     return _compiled
+
+
+class Generation(Protocol):
+    """A number that rises when something changes: how a thread in C learns of that.  The change comes first."""
+
+    def unsettle(self) -> None:
+        """A change begins that may show before `rise` is called, which follows whatever becomes of it."""
+        ...
+
+    def rise(self) -> None: ...
+    def number(self) -> int: ...
+
+
+Ground = tuple[Generation, int]
+"""Something holds as long as the generation has this number."""
+
+
+class _Unwatched:
+    """Without C no thread looks at it."""
+
+    def unsettle(self) -> None: ...
+    def rise(self) -> None: ...
+
+    def number(self) -> int:
+        return 0
+
+
+def generation() -> Generation:
+    """A new one."""
+    return _compiled.Generation() if _compiled is not None else _Unwatched()

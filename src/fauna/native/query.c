@@ -1,13 +1,10 @@
 /* A query that stays prepared on one connection, and gives its rows as packets. */
 #include "binding.h"
 #include "callback.h"
-#include "packet_arguments.h"
-#include "sorting.h"
+#include "short_result.h"
 
 #include <stddef.h>
 #include <structmember.h>
-
-enum { KEPT_BYTES_MAX = 64 * 1024 };
 
 typedef struct {
   PyObject_HEAD
@@ -21,8 +18,7 @@ typedef struct {
   unsigned sequence;
   PyObject *arguments; /* that are bound while it is started */
   long long count;
-  Buffer out;
-  SortedRows rows;
+  ShortResult result;
 } Query;
 
 /* --- Format -------------------------------------------------------------------------------------------------------- */
@@ -69,7 +65,7 @@ static PyType_Slot Format_slots[] = {
     {0, NULL},
 };
 static PyType_Spec Format_spec = {"fauna.native.library.Format", sizeof(Format), 0, Py_TPFLAGS_DEFAULT, Format_slots};
-static PyTypeObject *FormatType;
+PyTypeObject *FormatType;
 
 /* --- Query --------------------------------------------------------------------------------------------------------- */
 
@@ -115,8 +111,7 @@ static void Query_dealloc(PyObject *object) {
   Query *self = (Query *)object;
   PyTypeObject *type = Py_TYPE(object);
   let_go(self);
-  buffer_free(&self->out);
-  sorted_rows_free(&self->rows);
+  short_result_free(&self->result);
   PyObject_Free(object);
   Py_DECREF(type);
 }
@@ -144,61 +139,6 @@ static int bind_all(Query *self, PyObject *arguments) {
   return 1;
 }
 
-static int is_utf8(const char *bytes, size_t size) {
-  PyObject *text = PyUnicode_DecodeUTF8(bytes, (Py_ssize_t)size, NULL);
-  if (text == NULL) PyErr_Clear();
-  Py_XDECREF(text);
-  return text != NULL;
-}
-
-/* Bind the arguments in a COM_STMT_EXECUTE; 0: they are others than these codes are for. */
-static int bind_packet(Query *self, const char *packet, size_t size, const char *codes, const char *types) {
-  Arguments arguments;
-  Argument argument;
-  if (!begin_arguments(&arguments, packet, size, codes, types, (size_t)self->parameters)) return 0;
-  for (int i = 0; i < self->parameters; i++) {
-    int number = i + 1, bound = SQLITE_OK;
-    if (!next_argument(&arguments, &argument)) return 0;
-    switch (argument.kind) {
-      case IS_NULL:
-        if (codes[i] == 't' || codes[i] == 'a') return 0; /* the type of such a NULL is another */
-        bound = sqlite3_bind_null(self->statement, number);
-        break;
-      case IS_INTEGER: bound = sqlite3_bind_int64(self->statement, number, argument.integer); break;
-      case IS_REAL: bound = sqlite3_bind_double(self->statement, number, argument.real); break;
-      case IS_TEXT:
-        if (!is_ascii((const unsigned char *)argument.text, argument.size) && !is_utf8(argument.text, argument.size)) return 0;
-        bound = sqlite3_bind_text64(self->statement, number, argument.text, argument.size, SQLITE_TRANSIENT, SQLITE_UTF8);
-    }
-    if (bound != SQLITE_OK) return 0;
-  }
-  return 1;
-}
-
-typedef struct {
-  const Format *format;
-  unsigned sequence;
-  long long rows_max;
-  size_t bytes_max;
-  const Sort *sort; /* or NULL: as they are read */
-} Wanted;
-
-/* Step through the rows; 1: all are in `out`.  0 with an exception set: SQLite was stopped by it. */
-static int read_rows(Query *self, const Wanted *wanted) {
-  unsigned sequence = wanted->sequence;
-  int code;
-  self->count = 0;
-  while ((code = sqlite3_step(self->statement)) == SQLITE_ROW) {
-    size_t packet = self->out.size;
-    Outcome outcome = self->count == wanted->rows_max ? UNKNOWN : write_row(&self->out, wanted->format, self->statement, &sequence);
-    if (outcome == WRITTEN && wanted->sort != NULL) outcome = note_row(&self->rows, wanted->sort, self->statement, &self->out, packet);
-    if (outcome == FAILED) PyErr_Clear(); /* Python meets the same, and tells it */
-    if (outcome != WRITTEN || self->out.size > wanted->bytes_max) return 0;
-    self->count++;
-  }
-  return code == SQLITE_DONE;
-}
-
 /* The last five arguments of `rows` and `answer`. */
 static int read_wanted(PyObject *const *given, Wanted *wanted) {
   if (!PyObject_TypeCheck(given[0], FormatType)) {
@@ -217,43 +157,28 @@ static int read_wanted(PyObject *const *given, Wanted *wanted) {
 
 /* Whether it can run now: it is open, nobody runs it, and its connection is not in use by another thread. */
 static int begin_run(Query *self, const Wanted *wanted) {
-  const Format *format = wanted->format;
-  for (int i = 0; wanted->sort != NULL && i < wanted->sort->keys; i++)
-    if (wanted->sort->of[i].column < 0 || wanted->sort->of[i].column >= self->columns) return 0;
-  if (self->busy || self->started || self->statement == NULL || format->columns != self->columns || format->kinds == NULL) return 0;
+  if (self->busy || self->started || self->statement == NULL) return 0;
   self->mutex = sqlite3_db_mutex(sqlite3_db_handle(self->statement));
   if (sqlite3_mutex_try(self->mutex) != SQLITE_OK) return 0;
-  self->busy = 1;
-  self->out.size = 0;
-  self->out.failed = 0;
-  self->rows.count = self->rows.keys.size = 0;
-  self->rows.keys.failed = 0;
-  return 1;
-}
-
-/* Have them in their order, instead of as they were read. */
-static int sort_rows(Query *self, const Wanted *wanted) {
-  Buffer sorted = {0};
-  self->count = write_sorted(&self->rows, wanted->sort, &self->out, &sorted, wanted->sequence);
-  buffer_free(&self->out);
-  self->out = sorted;
-  return self->count >= 0;
+  self->busy = has_columns(self->statement, wanted);
+  if (!self->busy) sqlite3_mutex_leave(self->mutex);
+  return self->busy;
 }
 
 /* Read the rows if all is `bound`, and leave the statement as it was.  None: not by this way, and nothing was done; an exception is
    one that a function of ours raised within SQLite, so as to stop it. */
 static PyObject *finish_run(Query *self, const Wanted *wanted, int bound) {
-  int done = bound && read_rows(self, wanted);
-  if (done && wanted->sort != NULL) done = sort_rows(self, wanted);
+  int done = bound && read_result(&self->result, self->statement, wanted);
+  self->count = self->result.count;
   PyObject *problem_type = NULL, *problem = NULL, *trace = NULL;
   if (!done) PyErr_Fetch(&problem_type, &problem, &trace); /* resetting may run functions too */
   sqlite3_reset(self->statement);
   if (self->pointers) sqlite3_clear_bindings(self->statement);
   self->pointers = 0;
   sqlite3_mutex_leave(self->mutex);
-  PyObject *packets = done ? PyBytes_FromStringAndSize((char *)self->out.data, (Py_ssize_t)self->out.size) : NULL;
-  if (self->out.capacity > KEPT_BYTES_MAX) buffer_free(&self->out);
-  if (self->rows.keys.capacity > KEPT_BYTES_MAX) sorted_rows_free(&self->rows);
+  const Buffer *out = &self->result.out;
+  PyObject *packets = done ? PyBytes_FromStringAndSize((char *)out->data, (Py_ssize_t)out->size) : NULL;
+  short_result_done(&self->result);
   self->busy = 0;
   if (done) return packets;
   if (problem_type != NULL) {
@@ -288,7 +213,7 @@ static PyObject *Query_answer(PyObject *object, PyObject *const *given, Py_ssize
       PyBytes_AsStringAndSize(given[1], &codes, &code_count) < 0 || PyBytes_AsStringAndSize(given[2], &types, &types_size) < 0)
     return NULL;
   if (code_count != self->parameters || types_size != 2 * code_count || !begin_run(self, &wanted)) Py_RETURN_NONE;
-  return finish_run(self, &wanted, bind_packet(self, packet, (size_t)size, codes, types));
+  return finish_run(self, &wanted, bind_packet(self->statement, packet, (size_t)size, codes, types, (size_t)code_count));
 }
 
 /* --- Rows in pieces ------------------------------------------------------------------------------------------------- */

@@ -129,6 +129,7 @@ static Outcome encode(Buffer *out, const Format *format, int column, sqlite3_val
 
 /* A value that C has no form for: its column's encoder writes it.  Called with or without Python's lock. */
 static Outcome put_encoded(Buffer *out, const Format *format, int column, sqlite3_value *value, int type) {
+  if (format->encoders == NULL) return UNKNOWN;
   PyGILState_STATE state = PyGILState_Ensure();
   Outcome outcome = encode(out, format, column, value, type);
   PyGILState_Release(state);

@@ -265,6 +265,11 @@ static PyObject *Outlet_write(PyObject *object, PyObject *data) {
   return settle(self) < 0 || to_transport(self, data) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
+static PyObject *Outlet_flush(PyObject *object, PyObject *nothing) {
+  (void)nothing;
+  return settle((Outlet *)object) ? NULL : Py_NewRef(Py_None);
+}
+
 static PyObject *Outlet_release(PyObject *object, PyObject *nothing) {
   (void)nothing;
   Outlet *self = (Outlet *)object;
@@ -286,6 +291,7 @@ static void Outlet_dealloc(PyObject *object) {
 
 static PyMethodDef Outlet_methods[] = {
     {"write", Outlet_write, METH_O, "As its transport's."},
+    {"flush", Outlet_flush, METH_NOARGS, "What has been written is sent, or with the transport."},
     {"release", Outlet_release, METH_NOARGS, "All goes to the transport, now and from here on: its socket may be closed."},
     {NULL, NULL, 0, NULL},
 };

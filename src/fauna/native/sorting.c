@@ -29,7 +29,7 @@ Outcome note_row(SortedRows *rows, const Sort *sort, sqlite3_stmt *statement, co
   }
   rows->rows[rows->count++] = (SortedRow){packet, out->size - packet, rows->keys.size};
   for (int i = 0; i < sort->keys; i++)
-    if (!note_key(rows, &sort->of[i], statement)) return PyErr_Occurred() ? FAILED : UNKNOWN;
+    if (!note_key(rows, &sort->of[i], statement)) return UNKNOWN;
   return WRITTEN;
 }
 

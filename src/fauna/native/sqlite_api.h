@@ -62,6 +62,7 @@ enum { SQLITE_UTF8 = 1, SQLITE_DETERMINISTIC = 0x800, SQLITE_INNOCUOUS = 0x20000
 #define sqlite3_mutex_leave AT(133, void, sqlite3_mutex *)
 #define sqlite3_mutex_try AT(134, int, sqlite3_mutex *)
 #define sqlite3_prepare_v3 AT(217, int, sqlite3 *, const char *, int, unsigned, sqlite3_stmt **, const char **)
+#define sqlite3_progress_handler AT(75, void, sqlite3 *, int, int (*)(void *), void *)
 #define sqlite3_reset AT(77, int, sqlite3_stmt *)
 #define sqlite3_result_blob64 AT(201, void, sqlite3_context *, const void *, uint64_t, sqlite_destructor)
 #define sqlite3_result_double AT(79, void, sqlite3_context *, double)

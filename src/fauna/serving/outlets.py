@@ -16,6 +16,9 @@ class Outlet(Protocol):
     @property
     def write(self) -> Callable[[bytes], None]: ...
 
+    def flush(self) -> None:
+        """What has been written is sent, or with the transport."""
+
     def release(self) -> None:
         """Before the transport is closed, and at the latest in `connection_lost`: the socket is the transport's alone."""
 
@@ -24,6 +27,7 @@ class _Direct:
     def __init__(self, transport: asyncio.Transport) -> None:
         self.write: Callable[[bytes], None] = transport.write
 
+    def flush(self) -> None: ...
     def release(self) -> None: ...
 
 

@@ -26,7 +26,8 @@ for each client.  They stay 0, as in a MariaDB that has these switched off."""
 class Counters:
     """Written by the event loop alone, so without locks.
 
-    questions         statements that clients sent: queries and executions of prepared ones
+    questions         statements that clients sent: queries and executions of prepared ones; and besides
+    on_loan           those that reader threads have answered
     connections       attempts to connect, refused ones too
     connections_max   the most that were open at once
     aborted_connects  attempts that did not come to a session
@@ -35,6 +36,7 @@ class Counters:
     """
 
     questions: int = 0
+    on_loan: Callable[[], int] = lambda: 0
     connections: int = 0
     connections_max: int = 0
     aborted_connects: int = 0

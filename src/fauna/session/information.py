@@ -32,7 +32,7 @@ from fauna.session.node import Node
 from fauna.session.open_transactions import open_transactions, waiting_count, with_waits
 from fauna.session.row_sight import is_held
 from fauna.session.state import State
-from fauna.session.tally import shown
+from fauna.session.tally import ON_LOAN, shown
 from fauna.session.variables import SERVER_VERSION
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import Shard
@@ -212,9 +212,10 @@ def _status(session: State, scope: str) -> list[tuple[str, str]]:
     node, sessions = session.node, session.node.sessions
     counters = sessions.counters
     received, sent = counters.traffic()
-    tallies = [session.tally] if scope == "SESSION" else sessions.tallies()
+    on_loan = counters.on_loan()
+    questions = str(counters.questions + on_loan)
     return [
-        *shown(tallies),
+        *(shown([session.tally], session.tally.get(ON_LOAN, 0)) if scope == "SESSION" else shown(sessions.tallies(), on_loan)),
         *[(name, "0") for name in NEVER],
         ("Aborted_clients", str(counters.aborted_clients)),
         ("Aborted_connects", str(counters.aborted_connects)),
@@ -224,8 +225,8 @@ def _status(session: State, scope: str) -> list[tuple[str, str]]:
         ("Innodb_row_lock_current_waits", str(waiting_count(session))),
         ("Max_used_connections", str(counters.connections_max)),
         ("Prepared_stmt_count", str(node.sessions.prepared_count.count)),
-        ("Queries", str(counters.questions)),
-        ("Questions", str(counters.questions)),
+        ("Queries", questions),
+        ("Questions", questions),
         ("Ssl_cipher", session.client.tls_cipher),
         ("Ssl_version", session.client.tls_version),
         # A client is served by the event loop: no thread is made for it, and so none is kept for the next one.

@@ -117,6 +117,7 @@ class Node:
             directory.path, storage.database, lambda: [shard.chain.for_proofs() for shard in storage.shards if settings.chain]
         )
         self.sessions = Sessions()
+        self.sessions.counters.on_loan = lambda: storage.shards[0].answered_on_loan
         self.event_runs = EventRuns()
         self.functions = ProgramFunctions()
         self.audit: Trail = Trail(storage, settings.audit_retention, self.sessions.ask_rights)

@@ -2,21 +2,25 @@
 
 `packet_read` makes what is kept for the statement once it has run by a plan that C may run and that takes its arguments as they
 are.  `answer` runs it as long as nothing has changed that the plan or the right to run it depends on, and leaves the session as
-the usual way does; else it says None, and the usual way does the same and finds out more.
+the usual way does; else it says None, and the usual way does the same and finds out more.  `lend` has a reader
+thread do as `answer` does.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
+from time import time
 from typing import TYPE_CHECKING, Final
 
 from fauna.answer import CHARS, MustMove, Stored
+from fauna.answer.loan import LentRead, LentSocket, Loan
 from fauna.answer.packets import PacketQuery, Packets
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.query import QueryPlan
 from fauna.session.failures import failed
 from fauna.session.packet_statement import begin, may_run
+from fauna.session.tally import ON_LOAN
 from fauna.shard.engine_errors import NoSuchObject, Overflow
 from fauna.shard.shard import TableAccess
 from fauna.sql.narrow import NarrowOverflow
@@ -106,3 +110,22 @@ def answer(session: State, read: PacketRead, packet: bytes) -> Packets | None:
     if context.insert_id is not None:
         diagnostics.last_insert_id = context.insert_id
     return packets
+
+
+def lend(session: State, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> Loan | None:
+    """Right after `answer` has answered without a warning, which is how each of the thread's statements leaves the session.
+
+    Until the loan is taken back the session changes only from outside: by another catalog, or by its rights."""
+    storage, transactions = session.storage, session.transactions
+    grounds = [(each, each.number()) for each in (storage.catalogs, session.asked)]  # before what they stand for is looked at
+    if transactions.explicit or not transactions.autocommit or storage.gate is not None:
+        return None
+    lent = [as_lent for read, as_lent in reads if may_run(session, read.scope_key, read.plan.needs)]
+    return storage.shards[SINGLE_SHARD].lend(socket, lent, grounds) if lent else None
+
+
+def answered_on_loan(session: State, statements: int, rows: int) -> None:
+    """A reader thread has answered so many more, the last one with so many rows."""
+    session.tally[ON_LOAN] += statements
+    session.diagnostics.found_rows = rows
+    session.statement.started_s = time()

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, cast
 from fauna.access.hashes import HashesWanted
 from fauna.access.privileges import Need
 from fauna.answer import MustMove, MustWait, ResultColumn, SqlType, Stored
+from fauna.answer.loan import LentRead, LentSocket, Loan
 from fauna.answer.packets import PacketForms, PacketQuery, Packets
 from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError, error
@@ -34,7 +35,7 @@ from fauna.session.failures import discreet, failed
 from fauna.session.held_back import must_be_free, must_go_on
 from fauna.session.lifted_plans import TogetherOnly, insert_plans, literals_at, plan_of
 from fauna.session.listed_rows import CHARACTERS_MIN, plain_rows
-from fauna.session.packet_read import ArgumentsOf, PacketRead, answer, packet_read
+from fauna.session.packet_read import ArgumentsOf, PacketRead, answer, answered_on_loan, lend, packet_read
 from fauna.session.packet_write import packet_write, write
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
@@ -318,6 +319,13 @@ class Session(State):
     def answer(self, read: PacketRead, packet: bytes) -> Packets | None:
         """Run a query with the arguments in a COM_STMT_EXECUTE.  None: nothing was done, `execute_prepared` is to be called."""
         return answer(self, read, packet)
+
+    def lend(self, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> Loan | None:
+        """Have a reader thread answer these on the client's socket.  None: it stays with the loop."""
+        return lend(self, reads, socket)
+
+    def answered_on_loan(self, statements: int, rows: int) -> None:
+        answered_on_loan(self, statements, rows)
 
     def packet_write(self, statement_id: int, types: bytes, codes: bytes) -> KeyedWrite | None:
         """What `write` takes, for a statement that has just run; None: it cannot be run so."""

@@ -104,6 +104,7 @@ class Sessions:
         session.interrupt()
         if not query_only:
             session.killed = session.security.held_back = True
+            session.ask_rights()  # a reader thread that has its socket answers no more
             session.client.disconnect()
 
     def count_of(self, account: Name) -> int:
@@ -125,10 +126,11 @@ class Sessions:
     def statistics(self) -> str:
         """What COM_STATISTICS answers."""
         uptime = int(time.monotonic() - self.started)
+        questions = self.counters.questions + self.counters.on_loan()
         return (
-            f"Uptime: {uptime}  Threads: {len(self._by_id)}  Questions: {self.counters.questions}  "
+            f"Uptime: {uptime}  Threads: {len(self._by_id)}  Questions: {questions}  "
             f"Slow queries: {sum(each.get('Slow_queries', 0) for each in self.tallies())}  Opens: 0  Open tables: 0  "
-            f"Queries per second avg: {self.counters.questions / max(uptime, 1):.3f}"
+            f"Queries per second avg: {questions / max(uptime, 1):.3f}"
         )
 
     def processes(self, names: frozenset[str] = frozenset()) -> list[Process]:

@@ -11,6 +11,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
+from fauna import native
 from fauna.access.hashes import Hashes
 from fauna.answer import MustMove, SqlType, Stored
 from fauna.answer.result import LocalInfile, Result
@@ -70,6 +71,7 @@ class State:
     """One client.  One thread at a time.
 
     security     whose session it is, and what that may do
+    asked        rises whenever its rights are asked anew
     statement    the running one, or the last
     scope        what plans depend on, as `current_scope` found it last
     temporaries  the session's own tables, by schema and lower-case name
@@ -86,6 +88,7 @@ class State:
         self.security: SecurityContext = SecurityContext(
             node.accounts, client, lambda: node.audit.rules.asks_of_rows(client.user)
         )
+        self.asked: native.Generation = native.generation()
         self.watch = Watch()
         self.tally: Tally = Tally()
         self.watch.waited = self.tally.waited_for_row
@@ -131,6 +134,7 @@ class State:
         """Have those that its account and its role have now: asked whenever any account has changed, from any thread."""
         self.security.ask(killed=self.killed)
         self.scope_is_old = True
+        self.asked.rise()
 
     @property
     def catalog(self) -> Catalog:

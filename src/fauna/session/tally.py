@@ -22,6 +22,9 @@ from fauna.sql.ast import events as event_ast
 from fauna.sql.ast import routines as routine_ast
 from fauna.sql.ast import triggers as trigger_ast
 
+ON_LOAN: Final = "Fauna_reader_thread_selects"
+"""Prepared SELECTs that reader threads have answered.  They are part of the counters of such statements only when shown."""
+
 
 class Tally(defaultdict[str, int]):
     """Counters by the names that SHOW STATUS gives them; what never happened is not there."""
@@ -128,11 +131,13 @@ _NAMES: Final = frozenset(
 )
 
 
-def shown(tallies: Iterable[Mapping[str, int]]) -> list[tuple[str, str]]:
-    """Each counter there is, summed up."""
+def shown(tallies: Iterable[Mapping[str, int]], on_loan: int) -> list[tuple[str, str]]:
+    """Each counter there is, summed up.  on_loan: the statements of these sessions that reader threads have answered."""
     total = Tally()
     for each in tallies:
         total.add(each)
+    total.add({"Com_select": on_loan, "Com_stmt_execute": on_loan})
     rows = [(name, str(total.get(name, 0))) for name in _NAMES]
+    rows.append((ON_LOAN, str(on_loan)))
     rows.append(("Innodb_row_lock_time_avg", str(total["Innodb_row_lock_time"] // (total["Innodb_row_lock_waits"] or 1))))
     return rows + [(handler, str(total.get(name, 0))) for name, handler in _OF_ROWS.items()]

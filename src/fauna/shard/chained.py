@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Protocol
 
+from fauna import native
+from fauna.answer.loan import LentRead, LentSocket, Loan
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
 from fauna.shard.shard import Homes, Shard
@@ -21,6 +24,16 @@ class ChainedShard(Shard, Protocol):
     path: Path
     homes: Homes | None
     queue: WriteQueue
+
+    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> Loan | None:
+        """Have a thread answer these queries on a client's socket from the latest state, while all grounds hold.  None: no
+        thread takes it.  From the loop's thread only."""
+        ...
+
+    @property
+    def answered_on_loan(self) -> int:
+        """How many statements such threads have answered."""
+        ...
 
     @property
     def height(self) -> int:

@@ -18,8 +18,8 @@ from fauna.sql.collation import compare, ilike, like, sort_key
 from fauna.sql.collation_in_c import collation_in_c, folding_in_c
 
 
-def register_collations(connection: apsw.Connection) -> None:
-    """Let SQLite ask for any supported collation when it first needs it, and make the functions known."""
+def offer_collations(connection: apsw.Connection) -> None:
+    """Let SQLite ask for any supported collation when it first needs it."""
     library = native.library(connection)
 
     def needed(wanting: apsw.Connection, name: str) -> None:
@@ -30,6 +30,12 @@ def register_collations(connection: apsw.Connection) -> None:
             library.register_collation(wanting, name, collation)
 
     connection.collation_needed(needed)
+
+
+def register_collations(connection: apsw.Connection) -> None:
+    """The collations, and the functions that go with them."""
+    offer_collations(connection)
+    library = native.library(connection)
     for name, function, arguments, collation_of in _FUNCTIONS:
         if library is None:
             connection.create_scalar_function(name, function, arguments, deterministic=True)

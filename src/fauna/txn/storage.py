@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Final
 
+from fauna import native
 from fauna.access.accounts import CREATE as CREATE_ACCOUNTS
 from fauna.catalog import store
 from fauna.catalog.schema import Catalog
@@ -28,6 +29,7 @@ from fauna.txn.spread import SharedParts, SpreadTransaction
 
 class Storage:
     """shards     by number; the first has the catalog, the accounts, and all that is not spread
+    catalogs   rises with each new `catalog`
     gate       what commits over shards pass one at a time; None as long as there is one shard
     database   the name by which followers, backups and checkpoints know it
     read_only  it is a follower's, whose shards nobody but the applier of blocks writes
@@ -43,6 +45,7 @@ class Storage:
         self.clock: Final = clock
         self.growth: Final = growth
         self.read_only = read_only
+        self.catalogs: Final = native.generation()
         self.gate: CommitGate | None = None
         self.committer: Committer | None = None
         self._coordinator: LocalCoordinator | None = None
@@ -55,11 +58,20 @@ class Storage:
             self.database = name_database(self.shards[0])  # before the first block, which rests on it
             identify(self.shards[0], self.database, 0)
             _make_system_tables(self.shards[0])
-            self.catalog = self._load_catalog()
+            self._catalog = self._load_catalog()
             self._open_others(wanted)
         except BaseException:
             self.close()
             raise
+
+    @property
+    def catalog(self) -> Catalog:
+        return self._catalog
+
+    @catalog.setter
+    def catalog(self, catalog: Catalog) -> None:
+        self._catalog = catalog
+        self.catalogs.rise()
 
     def _open_others(self, wanted: int) -> None:
         """Open the shards that the slot map knows, making them when the database is new, and finish what a crash left."""

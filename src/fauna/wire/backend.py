@@ -9,6 +9,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from typing import Any, Protocol
 
 from fauna.answer import ResultColumn, SqlType, Stored
+from fauna.answer.loan import LentRead, LentSocket, Loan
 from fauna.answer.packets import PacketForms, PacketQuery, Packets
 from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError
@@ -94,6 +95,14 @@ class Session(Protocol):
 
     def answer(self, read: Any, packet: bytes) -> Packets | None:
         """Run a query with the arguments in a COM_STMT_EXECUTE.  None: nothing was done, `execute_prepared` is to be called."""
+        ...
+
+    def lend(self, reads: Sequence[tuple[Any, LentRead]], socket: LentSocket) -> Loan | None:
+        """Have a reader thread answer these on the client's socket, each with what `answer` takes.  None: it stays here."""
+        ...
+
+    def answered_on_loan(self, statements: int, rows: int) -> None:
+        """That thread has answered so many more, the last one with so many rows."""
         ...
 
     def packet_write(self, statement_id: int, types: bytes, codes: bytes) -> PacketChange | None:

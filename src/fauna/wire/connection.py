@@ -16,6 +16,7 @@ from typing import Any, Final, Protocol, cast
 from fauna.access.passwords import new_nonce
 from fauna.access.server_keys import Keys
 from fauna.errors import SqlError, error
+from fauna.serving.loans import Loans
 from fauna.serving.outlets import Outlets
 from fauna.serving.workers import Workers
 from fauna.session.charset import UTF8MB4
@@ -27,6 +28,7 @@ from fauna.wire.backend import Backend
 from fauna.wire.framing import frame
 from fauna.wire.incoming import Incoming, Phase
 from fauna.wire.layers import Layers
+from fauna.wire.lending import Lending
 
 log = logging.getLogger("fauna")
 WRITE_BUFFER_HIGH: Final = 512 * 1024
@@ -47,6 +49,7 @@ class Server(Protocol):
     loop: asyncio.AbstractEventLoop
     workers: Workers
     outlets: Outlets
+    loans: Loans
     keys: Keys
     authenticator: Authenticator
     counters: Counters
@@ -94,6 +97,7 @@ class Connection(asyncio.Protocol):
         self.write = self.layers.write
         self._unwrap = self.layers.unwrap
         self.incoming = Incoming(self.transport, self.server.loop, self.fail, self.broken)
+        self.lending = Lending(self.transport, self._outlet, self.incoming, self.server.loans, self.data_received)
         try:
             refusal = self.server.admit(self)
             if refusal is not None:
@@ -126,7 +130,7 @@ class Connection(asyncio.Protocol):
         self._outlet.release()  # the transport closes, once it has sent what it has
 
     def connection_lost(self, exc: Exception | None) -> None:
-        self._outlet.release()
+        self._release()
         self.lost = True
         self.on_writable = None
         self.incoming.stop()
@@ -227,15 +231,20 @@ class Connection(asyncio.Protocol):
         if not self.closing:
             self.closing = self.incoming.stopped = True
             self.since = self.server.loop.time()
-            self._outlet.release()
+            self._release()
             self.transport.close()
 
     def abort(self) -> None:
         """End the connection now."""
         self.incoming.straight = False
         self.closing = self.incoming.stopped = True
-        self._outlet.release()
+        self._release()
         self.transport.abort()
+
+    def _release(self) -> None:
+        """No thread has the socket any more: it can be closed."""
+        self.lending.end()
+        self._outlet.release()
 
     def finish_and_close(self) -> None:
         """End the connection after the running command, or at once when there is none."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fauna.answer import ResultColumn, Stored
+from fauna.answer.packets import PacketQuery
 from fauna.errors import SqlError
 from fauna.session.charset import Charset
 from fauna.wire import commands
@@ -15,6 +16,7 @@ from fauna.wire.values import Param, ParamDecoder, param_decoder
 
 class KeptAnswer:
     """read     the session's part
+    query    what C runs
     client   the character set for which it reads arguments
     formats  by which it writes rows
     head     of the result, before the rows and the EOF that some clients want before them
@@ -22,10 +24,11 @@ class KeptAnswer:
     end      what is after the rows, of the last result; and what they were for: mostly the next is the same
     """
 
-    __slots__ = ("between", "client", "end", "end_for", "formats", "head", "read")
+    __slots__ = ("between", "client", "end", "end_for", "formats", "head", "query", "read")
 
-    def __init__(self, read: object, client: Charset, formats: Formats, head: bytes) -> None:
+    def __init__(self, read: object, query: PacketQuery, client: Charset, formats: Formats, head: bytes) -> None:
         self.read = read
+        self.query = query
         self.client = client
         self.formats = formats
         self.head = head

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Final
 
 from fauna.answer import MustMove, MustWait, Stored
+from fauna.answer.loan import LentRead
 from fauna.answer.packets import PacketForm, PacketQuery
 from fauna.answer.result import Result
 from fauna.errors import error
@@ -23,7 +24,9 @@ from fauna.wire.prepared_statement import KeptAnswer, KeptWrite, PreparedStateme
 from fauna.wire.values import Param
 
 PREPARED_INLINE_BYTES_MAX: Final = 4096
-
+LENT_MAX: Final = 64
+"""Statements of one client that a reader thread answers."""
+_OF_TRANSACTIONS: Final = protocol.SERVER_STATUS_AUTOCOMMIT | protocol.SERVER_STATUS_IN_TRANS
 
 _UPDATED: Final = "Rows matched: %d  Changed: %d  Warnings: 0"
 
@@ -56,6 +59,8 @@ class PreparedStatements:
         self._bulk_operations = bulk_operations
         self._statements: dict[int, PreparedStatement] = {}
         self._last: PreparedStatement | None = None
+        self._lending = reply.connection.lending
+        self._lendable: set[int] = set()  # those that were lately answered from the packet, outside any transaction
 
     def forget(self) -> None:
         """The session has none any more."""
@@ -173,7 +178,35 @@ class PreparedStatements:
         reply.connection.write(b"".join((kept.head, kept.between, packets.data, kept.end)))
         if not reply.incoming.idle:
             reply.end()
+        elif status & _OF_TRANSACTIONS == protocol.SERVER_STATUS_AUTOCOMMIT and not warnings:
+            self._may_lend(statement.statement_id)
         return True
+
+    def _may_lend(self, statement_id: int) -> None:
+        """A reader thread could have answered that execution: after enough of them in a row one does."""
+        if self._reply.connection.layers.unwrap is not None:  # TLS and compression are done in Python
+            return
+        if statement_id not in self._lendable:
+            if len(self._lendable) >= LENT_MAX:
+                self._lendable.clear()
+            self._lendable.add(statement_id)
+        if self._lending.is_earned():
+            self._lending.lend(partial(self._session.lend, self._to_lend()), self._session.answered_on_loan)
+
+    def _to_lend(self) -> list[tuple[object, LentRead]]:
+        """The statements that `_answered` would answer now."""
+        found: list[tuple[object, LentRead]] = []
+        status, deprecate_eof = self._session.status, self._reply.deprecate_eof
+        end = replies.eof(0, status, 0, deprecate_eof)
+        for statement_id in self._lendable:
+            statement = self._statements.get(statement_id)
+            kept = statement.kept if statement is not None else None
+            if statement is None or kept is None or kept.formats is not self._charsets.binary:
+                continue
+            if self._is_plain(statement, kept.client):
+                between = b"" if deprecate_eof else replies.eof(kept.query.form.sequence - 1, status, 0, False)
+                found.append((kept.read, LentRead(statement_id, kept.query, kept.head + between, end)))
+        return found
 
     def _has_written(self, statement: PreparedStatement, kept: KeptWrite, payload: bytes) -> bool:
         """Whether a row could be changed from the packet."""
@@ -221,7 +254,7 @@ class PreparedStatements:
             arguments_of = _no_arguments
         read = self._session.packet_read(statement.statement_id, query, arguments_of)
         if read is not None:
-            statement.kept = KeptAnswer(read, charsets.client, charsets.binary, formats.head(1))
+            statement.kept = KeptAnswer(read, query, charsets.client, charsets.binary, formats.head(1))
 
     def _execute_long(self, statement_id: int, params: list[Param]) -> None:
         self._execution.move(partial(self._session.execute_prepared, statement_id, params))

@@ -12,6 +12,7 @@ from typing import Any, Final
 from fauna.access.known_passwords import KnownPasswords
 from fauna.access.server_keys import Keys, load_keys
 from fauna.errors import SqlError, error
+from fauna.serving.loans import Loans
 from fauna.serving.outlets import Outlets
 from fauna.serving.ports import Port
 from fauna.serving.workers import Workers, submit
@@ -57,6 +58,7 @@ class WireServer:
         self.loop: asyncio.AbstractEventLoop
         self.workers: Workers
         self.outlets: Outlets
+        self.loans: Loans
         self.keys: Keys
         self.authenticator: Authenticator
         self.clients_max = settings.max_connections
@@ -95,6 +97,7 @@ class WireServer:
             getattr(self.backend, "login_delays", None),
         )  # fmt: skip
         self.outlets = Outlets(self.loop)
+        self.loans = Loans(self.loop)
         self._bound_clients()
         self._listening = port or Port(settings.host, settings.port)
         await self._listening.listen(self._accept, BACKLOG)
@@ -127,6 +130,7 @@ class WireServer:
         if self._sweep_timer is not None:
             self._sweep_timer.cancel()
         self.outlets.close()
+        self.loans.close()
         for close in (self.workers.close, self._verifies.shutdown, self._infiles.shutdown):
             await self.loop.run_in_executor(None, close)
 
@@ -185,6 +189,7 @@ class WireServer:
         now = self.loop.time()
         for connection, timeouts in list(self._connections.items()):
             try:
+                connection.lending.sweep()
                 timeouts.check(now)
             except Exception:  # noqa: BLE001 (logged or handed on)
                 log.exception("connection %d could not be swept", connection.connection_id)

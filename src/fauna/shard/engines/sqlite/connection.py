@@ -231,6 +231,21 @@ def open_connection(
         raise
 
 
+def open_for_thread(path: Path, collate: Configure, settings: EngineSettings) -> apsw.Connection:
+    """A reader's connection for a thread in C: it knows collations, and no function that is not SQLite's own."""
+    connection = connect(path, flags=apsw.SQLITE_OPEN_READWRITE, statements=0)
+    try:
+        _set_pragmas(connection, settings, writer=False, busy=True)
+        connection.execute("PRAGMA query_only = ON")
+        connection.limit(apsw.SQLITE_LIMIT_LENGTH, _INLINE_VALUE_BYTES)
+        native.library(connection)
+        collate(connection)
+        return connection
+    except BaseException:
+        connection.close(True)
+        raise
+
+
 def _locks_nothing(*row: object) -> int:
     return 0
 

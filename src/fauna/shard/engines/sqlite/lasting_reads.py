@@ -1,7 +1,8 @@
 """Read transactions that stay open from one statement to the next, as long as nobody commits.
 
 To begin and end one takes longer than to read a row.  A connection that reads the latest state therefore keeps its transaction,
-and begins another only when there has been a commit since.  So it sees every commit that anybody has been told of.
+and begins another only when there has been a commit since.  So it sees every commit that anybody has been told of, or
+has seen: while one is under way no transaction is trusted.
 
 A transaction that stays open would keep the log from being moved into the file, and from being started over: whoever does that
 has them end first.
@@ -13,6 +14,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from fauna.shard.engines.sqlite.connection import NOWHERE, Handle
+from fauna.shard.engines.sqlite.reader_threads import ReaderThreads
 from fauna.shard.engines.sqlite.readers import ReaderPool
 from fauna.shard.engines.sqlite.recent_commits import RecentCommits
 
@@ -20,18 +22,21 @@ from fauna.shard.engines.sqlite.recent_commits import RecentCommits
 class LastingReads:
     """A connection's `reads_at` is the last commit that its transaction is sure to see."""
 
-    __slots__ = ("_inline_reader", "_pool", "_recent_commits")
+    __slots__ = ("_inline_reader", "_pool", "_recent_commits", "_threads")
 
-    def __init__(self, recent_commits: RecentCommits, pool: ReaderPool, inline_reader: Handle) -> None:
-        """inline_reader: read on the event loop alone, and ended in any thread."""
+    def __init__(self, recent_commits: RecentCommits, pool: ReaderPool, inline_reader: Handle, threads: ReaderThreads) -> None:
+        """inline_reader: read on the event loop alone, and ended in any thread.  threads: they see to the latest
+        state themselves."""
         self._recent_commits = recent_commits
         self._pool = pool
         self._inline_reader = inline_reader
+        self._threads = threads
 
     def see_latest(self, handle: Handle) -> None:
         """What is read on it next is of the latest commit, or of a later one."""
+        committing = self._recent_commits.committing  # first: a commit that ends now has its position by then
         position = self._recent_commits.position
-        if handle.reads_at == position or handle.read_transaction is None:
+        if handle.reads_at == position and not committing or handle.read_transaction is None:
             return
         if not handle.has_versions:
             handle.reads_at = position if handle.read_transaction.begin() else NOWHERE
@@ -50,13 +55,16 @@ class LastingReads:
         """Of all.  What is being read just now ends by itself, with the next commit."""
         self._inline_reader.end_reading()
         self._pool.end_reading()
+        self._threads.end_reading()
 
     @contextmanager
     def none(self) -> Iterator[None]:
         """None is left open for a while."""
         self._pool.ends_reading = True
+        self._threads.let_last(False)
         try:
             self.end()
             yield
         finally:
             self._pool.ends_reading = False
+            self._threads.let_last(True)

@@ -12,6 +12,7 @@ from collections import deque
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
+from fauna import native
 from fauna.shard.engines.sqlite.settings import EngineSettings
 from fauna.shard.engines.sqlite.write_set import Change
 
@@ -78,6 +79,17 @@ class RecentCommits:
         self.position = 0
         # True from before a COMMIT until it is in here: a snapshot opened meanwhile may or may not see it.
         self.committing = False
+        self.generation = native.generation()  # both for threads in C
+
+    def begin_commit(self) -> None:
+        """`append` follows, or `give_up_commit`."""
+        self.committing = True
+        self.generation.unsettle()
+
+    def give_up_commit(self) -> None:
+        """It has changed nothing."""
+        self.committing = False
+        self.generation.rise()
 
     def append(self, changes: Sequence[Change], whole: frozenset[str]) -> None:
         """The commit in progress is done."""
@@ -91,6 +103,7 @@ class RecentCommits:
             self._trim()
             self.position = position
             self.committing = False
+            self.generation.rise()
         finally:
             lock.release()
 

@@ -12,7 +12,9 @@ from typing import Final
 
 import apsw
 
+from fauna import native
 from fauna.answer import Row, Ticket
+from fauna.answer.loan import LentRead, LentSocket, Loan
 from fauna.answer.packets import PacketForm, PacketQuery, Packets
 from fauna.chain.encoding import decode_header
 from fauna.clock import HybridClock
@@ -22,7 +24,7 @@ from fauna.shard.data_directory import DataDirectory
 from fauna.shard.deadlocks import Owner, WaitGraph
 from fauna.shard.engines.sqlite.block_sealer import Sealer, Stamp
 from fauna.shard.engines.sqlite.branch import SqliteBranch
-from fauna.shard.engines.sqlite.connection import Configure, Handle, open_connection
+from fauna.shard.engines.sqlite.connection import Configure, Handle, open_connection, open_for_thread
 from fauna.shard.engines.sqlite.errors import translate
 from fauna.shard.engines.sqlite.file_format import check_format
 from fauna.shard.engines.sqlite.group_commit import Foundation, GroupCommit
@@ -31,6 +33,7 @@ from fauna.shard.engines.sqlite.log_room import LogRoom
 from fauna.shard.engines.sqlite.packet_stream import PacketStream, packet_stream
 from fauna.shard.engines.sqlite.prepared_branches import PreparedBranches
 from fauna.shard.engines.sqlite.pruning import Pruning
+from fauna.shard.engines.sqlite.reader_threads import ReaderThreads
 from fauna.shard.engines.sqlite.readers import AnyRows, ReaderPool, StreamRows, run_inline, run_streamed
 from fauna.shard.engines.sqlite.recent_commits import CommitWatch, RecentCommits
 from fauna.shard.engines.sqlite.settings import EngineSettings
@@ -61,10 +64,11 @@ _SEALED_AT: Final = (
 @dataclass(frozen=True, slots=True)
 class Callbacks:
     """What SQLite does not know by itself.  configure: called with every new connection, to register functions and collations on
-    it; equal_key: knows when two texts are equal by such a collation."""
+    it; equal_key: knows when two texts are equal by such a collation; collate: registers the collations alone."""
 
     configure: Configure = lambda connection: None
     equal_key: EqualKey = binary_equal_key
+    collate: Configure = lambda connection: None
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,7 +128,10 @@ class SqliteShard(ShardParts):
         )
         self.pool = ReaderPool(self._open_reader, self.settings)
         self._inline_reader = self._open_reader(busy=True)
-        self.lasting_reads = LastingReads(self.recent_commits, self.pool, self._inline_reader)
+        self._reader_threads = ReaderThreads(
+            partial(open_for_thread, self.path, callbacks.collate, self.settings), self.recent_commits.generation, self.settings
+        )
+        self.lasting_reads = LastingReads(self.recent_commits, self.pool, self._inline_reader, self._reader_threads)
         self._checkpointer.reads = self.lasting_reads
         self.pruning = Pruning(self, self._inline_reader.connection)
         self.prepared = PreparedBranches(
@@ -184,6 +191,13 @@ class SqliteShard(ShardParts):
             return handle.in_c.answer(query, packet)
         finally:
             self.lasting_reads.done(handle)
+
+    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> Loan | None:
+        return self._reader_threads.lend(socket, reads, grounds)
+
+    @property
+    def answered_on_loan(self) -> int:
+        return self._reader_threads.answered
 
     def packet_source(self, sql: str, params: Params, form: PacketForm, watch: Watch | None) -> PacketStream | None:
         handle = self.pool.take_latest()
@@ -346,6 +360,7 @@ class SqliteShard(ShardParts):
         with contextlib.suppress(FaunaError):
             self._group.must_sync()
         self._group.close()
+        self._reader_threads.close()
         self.pool.close()
         self._inline_reader.close()
         if self._committed is not None:

@@ -217,7 +217,7 @@ class Writer:
             self.rollback()
             self._group.check()
         recent_commits, sealer, noted = self.recent_commits, self.sealer, self.noted
-        recent_commits.committing = True
+        recent_commits.begin_commit()
         self._log_written = False
         try:
             if sealer is not None and sealer.is_large:
@@ -231,7 +231,8 @@ class Writer:
                 if sealer is not None:
                     sealer.committed()  # whoever has waited for us knows of the block
         except BaseException as failed:
-            noted.pretending = recent_commits.committing = False
+            noted.pretending = False
+            recent_commits.give_up_commit()
             self.rollback()
             if isinstance(failed, apsw.Error):
                 raise translate(failed) from None
@@ -244,7 +245,7 @@ class Writer:
         """A commit is; the ticket of when it is durable."""
         recent_commits = self.recent_commits
         if not self._log_written:  # nothing has changed
-            recent_commits.committing = False
+            recent_commits.give_up_commit()
             return done_ticket()
         self.noted.go_down_in(recent_commits)
         ticket = self._group.ticket()
@@ -262,7 +263,8 @@ class Writer:
         self._start_anew(images=False, every_row=False)
         guard.start(None, inline=False)
         self._log_written = done = False
-        recent_commits.committing = guard.replaying = True
+        guard.replaying = True
+        recent_commits.begin_commit()
         connection.preupdate_hook(None)
         try:
             with self.showing:
@@ -270,7 +272,8 @@ class Writer:
         finally:
             connection.preupdate_hook(noted.note)
             guard.replaying = False
-            recent_commits.committing = done
+            if not done:
+                recent_commits.give_up_commit()
         if not done:
             return None
         noted.have_committed(changes)

@@ -1,0 +1,43 @@
+"""A client's socket in the hands of a reader thread, which answers its prepared SELECTs without the event loop."""
+
+from __future__ import annotations
+
+from typing import NamedTuple, Protocol
+
+from fauna.answer.packets import PacketQuery
+
+
+class LentSocket(NamedTuple):
+    """descriptor         nobody else reads, writes or closes it until the loan is taken back
+    bell               the descriptor of an eventfd, which is rung when the loan is over
+    payload_bytes_max  of a command
+    """
+
+    descriptor: int
+    bell: int
+    payload_bytes_max: int
+
+
+class LentRead(NamedTuple):
+    """A prepared SELECT.  head, end: the packets before its rows and the one after them, whose id is set each time."""
+
+    statement_id: int
+    query: PacketQuery
+    head: bytes
+    end: bytes
+
+
+class Loan(Protocol):
+    """Used in the event loop's thread alone."""
+
+    def is_over(self) -> bool:
+        """Whether something has come that the thread does not answer."""
+        ...
+
+    def take_count(self) -> tuple[int, int]:
+        """The statements that were answered since the last call, and the rows of the last one."""
+        ...
+
+    def take_back(self) -> tuple[bytes, bytes]:
+        """Once, over or not; it waits for a statement that runs.  The bytes that are yet to be sent, and to be answered."""
+        ...

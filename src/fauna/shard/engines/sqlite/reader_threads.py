@@ -1,0 +1,89 @@
+"""Threads in C that read the latest state for clients whose sockets are lent to them (`native/reader_thread.c`).
+
+There is at most one for each processor.  Another is started only when all have a client, and stays until the shard is closed.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Final
+
+import apsw
+
+from fauna import native
+from fauna.answer.loan import LentRead, LentSocket, Loan
+from fauna.shard.engines.sqlite.packet_reader import PACKETS_BYTES_MAX
+from fauna.shard.engines.sqlite.settings import EngineSettings
+
+if TYPE_CHECKING:
+    from fauna.native.library import ReaderThread
+
+THREADS_MAX: Final = 16
+
+
+class ReaderThreads:
+    """`lend` is called in the event loop's thread, the others in any."""
+
+    def __init__(self, connect: Callable[[], apsw.Connection], commits: native.Generation, settings: EngineSettings) -> None:
+        """connect: opens a connection that knows no function of Python's."""
+        self._connect = connect
+        self._commits = commits
+        self._settings = settings
+        self._library = native.compiled()
+        self._threads: list[ReaderThread] = []
+        self._connections: list[apsw.Connection] = []
+        self._threads_max = min(len(os.sched_getaffinity(0)), THREADS_MAX) if self._library is not None else 0
+        self._may_last = True
+
+    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> Loan | None:
+        """To the thread that has the fewest.  None: none takes it."""
+        if len(self._threads) < self._threads_max and all(thread.loans() for thread in self._threads):
+            self._start()
+        if not self._threads:
+            return None
+        terms = tuple(
+            (number, query.sql, query.codes, query.types, query.form.format, query.form.sequence, query.form.sort, head, end)
+            for number, query, head, end in reads
+        )
+        thread = min(self._threads, key=lambda each: each.loans())
+        return thread.lend(*socket, terms, tuple(grounds), self._settings.inline_rows, PACKETS_BYTES_MAX)
+
+    def _start(self) -> None:
+        """Where files or memory have run out those that there are go on, and the loop."""
+        assert self._library is not None
+        try:
+            connection = self._connect()
+        except apsw.Error:
+            return
+        try:
+            thread: ReaderThread = self._library.ReaderThread(connection, self._commits, self._settings.inline_steps)
+        except OSError:
+            connection.close(True)
+            return
+        self._connections.append(connection)
+        self._threads.append(thread)
+        thread.let_last(self._may_last)  # once it is listed: `let_last` may be called at any time
+
+    @property
+    def answered(self) -> int:
+        """How many statements they have answered."""
+        return sum(thread.answered() for thread in self._threads)
+
+    def let_last(self, may: bool) -> None:
+        """Whether their read transactions may stay open from one statement to the next."""
+        self._may_last = may
+        for thread in self._threads:
+            thread.let_last(may)
+
+    def end_reading(self) -> None:
+        """End those that are open."""
+        for thread in self._threads:
+            thread.end_reading()
+
+    def close(self) -> None:
+        """Loans that are left are over."""
+        self._threads_max = 0
+        for thread, connection in zip(self._threads, self._connections, strict=True):
+            thread.close()
+            connection.close(True)

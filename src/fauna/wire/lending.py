@@ -1,0 +1,110 @@
+"""When a client's socket is lent to a reader thread, and how it comes back.
+
+A client that sends one prepared SELECT after another, outside any transaction, is lent: the thread answers it on another
+processor and without Python.  Its first other command brings it back, as does a second of silence.  To lend and take back costs
+as much as a few statements, so a client whose loans are short has to go on for longer each time before the next one.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Final
+
+from fauna.answer.loan import LentSocket, Loan
+from fauna.serving.loans import Loans
+from fauna.serving.outlets import Outlet
+from fauna.wire.incoming import Incoming
+
+STREAK_MIN: Final = 8
+STREAK_MAX: Final = 2048
+WORTH_IT: Final = 32
+"""So many statements pay for a loan."""
+Counted = Callable[[int, int], None]
+"""Is told how many statements the thread has answered, and the rows of the last one."""
+
+
+def next_streak(streak: int, answered: int) -> int:
+    """How many SELECTs in a row earn the next loan, after one that so many had earned."""
+    return STREAK_MIN if answered >= WORTH_IT else min(streak * 4, STREAK_MAX)
+
+
+def _uncounted(statements: int, rows: int) -> None: ...
+
+
+class Lending:
+    """Of one connection."""
+
+    def __init__(
+        self, transport: asyncio.Transport, outlet: Outlet, incoming: Incoming, loans: Loans, received: Callable[[bytes], None]
+    ) -> None:
+        """received: takes bytes as the transport gives them."""
+        self._transport = transport
+        self._outlet = outlet
+        self._incoming = incoming
+        self._loans = loans
+        self._received = received
+        self._loan: Loan | None = None
+        self._counted: Counted = _uncounted
+        self._answered = 0  # of this loan
+        self._streak_wanted = STREAK_MIN
+        self._streak = 0
+        self._streak_end = 0  # the number of its last command
+
+    def is_earned(self) -> bool:
+        """The command that has just been answered is one that a thread could have answered: whether there were enough in a row."""
+        command = self._incoming.commands
+        self._streak = self._streak + 1 if command == self._streak_end + 1 else 1
+        self._streak_end = command
+        return self._streak >= self._streak_wanted
+
+    def lend(self, borrow: Callable[[LentSocket], Loan | None], counted: Counted) -> None:
+        """If nothing is on its way in either direction.  The socket's bytes are its packets."""
+        incoming, transport, bell = self._incoming, self._transport, self._loans.bell
+        self._streak = self._answered = 0
+        if bell is not None and incoming.straight:
+            self._outlet.flush()
+            if not transport.is_closing() and not transport.get_write_buffer_size():
+                self._loan = borrow(LentSocket(transport.get_extra_info("socket").fileno(), bell, incoming.straight_bytes_max))
+        if self._loan is None:
+            self._streak_wanted = next_streak(self._streak_wanted, 0)
+            return
+        transport.pause_reading()
+        self._counted = counted
+        self._loans.add(self._loan, self._go_on)
+
+    def sweep(self) -> None:
+        """Once a second."""
+        if self._loan is not None and not self._count(self._loan):
+            self._go_on()
+
+    def end(self) -> None:
+        """Before the socket is closed.  A command that has come meanwhile is not answered."""
+        if self._loan is not None:
+            self._take_back(self._loan)
+
+    def _go_on(self) -> None:
+        assert self._loan is not None
+        unanswered = self._take_back(self._loan)
+        self._streak_wanted = next_streak(self._streak_wanted, self._answered)
+        if not self._transport.is_closing():
+            self._transport.resume_reading()
+            self._received(unanswered)
+
+    def _take_back(self, loan: Loan) -> bytes:
+        unsent, unanswered = loan.take_back()
+        self._loan = None
+        self._loans.remove(loan)
+        self._count(loan)
+        self._counted = _uncounted
+        if unsent and not self._transport.is_closing():
+            self._outlet.write(unsent)
+        return unanswered
+
+    def _count(self, loan: Loan) -> int:
+        statements, rows = loan.take_count()
+        if statements:
+            self._answered += statements
+            self._incoming.commands += statements
+            self._counted(statements, rows)
+        return statements

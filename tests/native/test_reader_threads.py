@@ -1,0 +1,326 @@
+"""A client that sends prepared SELECTs in a row is answered by a reader thread, and cannot tell."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import socket
+import struct
+import time
+from concurrent.futures import ThreadPoolExecutor
+from threading import Event
+
+import apsw
+import pytest
+
+from fauna import native
+from fauna.execute.engine import configure
+from fauna.session.tally import ON_LOAN
+from fauna.wire import protocol
+from fauna.wire.lending import STREAK_MAX, STREAK_MIN, WORTH_IT, next_streak
+from tests.native.conversation import CLOSED, Client
+from tests.servers import faunadb
+from tests.unit.wire.raw_client import ServerError
+
+pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+BY_KEY = "SELECT n FROM lent.t WHERE id = ?"
+ROWS = 3000
+
+
+@pytest.fixture(scope="module")
+def running():
+    with faunadb.start() as started:
+        yield started
+
+
+def fill(server):
+    server.query("CREATE OR REPLACE DATABASE lent")
+    server.query("CREATE TABLE lent.t (id INT PRIMARY KEY, n BIGINT NOT NULL, wide VARCHAR(1000))")
+    server.query(f"INSERT INTO lent.t SELECT seq, 0, REPEAT('x', 1000) FROM lent.seq_1_to_{ROWS}")
+    return server
+
+
+@pytest.fixture
+def server(running):
+    return fill(running)
+
+
+def status(server, name):
+    return int(server.query(f"SHOW GLOBAL STATUS LIKE '{name}'")[0][1])
+
+
+class Asker(Client):
+    """Of one statement with a whole number for its argument."""
+
+    def __init__(self, server, text=BY_KEY):
+        super().__init__(server, protocol.CLIENT_DEPRECATE_EOF)
+        self.server = server
+        self.connection_id = struct.unpack_from("<I", self.greeting, self.greeting.index(0, 1) + 1)[0]
+        self.prepare(text)
+
+    def prepare(self, text):
+        self.command(protocol.COM_STMT_PREPARE, text.encode())
+        self.number = self.reply(protocol.COM_STMT_PREPARE)[5:9]
+
+    def packet(self, argument):
+        payload = b"\x17" + self.number + b"\0\1\0\0\0" + b"\0\1\x08\0" + struct.pack("<q", argument)
+        return struct.pack("<I", len(payload)) + payload
+
+    def answer(self):
+        """The payloads of its rows."""
+        for _ in range(self.check(self.read())[0]):
+            self.read()
+        return list(iter(lambda: row[2:] if (row := self.check(self.read()))[0] == 0 else None, None))
+
+    def run(self, argument):
+        self.socket.sendall(self.packet(argument))
+        return self.answer()
+
+    def n(self, key=1):
+        return int.from_bytes(self.run(key)[0], "little")
+
+    def text(self, sql):
+        self.command(protocol.COM_QUERY, sql.encode())
+        return self.reply(protocol.COM_QUERY)
+
+    def lent(self, argument=1):
+        """Until a thread has answered it.  No other client asks meanwhile."""
+        before = status(self.server, ON_LOAN)
+        for _ in range(STREAK_MAX):
+            for _ in range(WORTH_IT + STREAK_MIN + 2):
+                self.run(argument)
+            if status(self.server, ON_LOAN) > before:
+                return self
+        raise AssertionError("it is never lent")
+
+
+def test_short_loans_make_the_next_one_rarer():
+    streaks = [STREAK_MIN]
+    for _ in range(9):
+        streaks.append(next_streak(streaks[-1], WORTH_IT - 1))
+    assert streaks == sorted(streaks) and streaks[1] > STREAK_MIN and streaks[-1] == STREAK_MAX
+    assert next_streak(STREAK_MAX, WORTH_IT) == STREAK_MIN
+
+
+def test_no_function_of_ours_has_the_name_of_one_of_sqlites():
+    """A thread's connection would run SQLite's in its place."""
+    connection = apsw.Connection("")
+    own = set(connection.execute("PRAGMA function_list"))
+    configure(connection)
+    ours = {row[0] for row in set(connection.execute("PRAGMA function_list")) - own}
+    assert ours and not ours & {row[0] for row in own}
+
+
+def test_every_statement_is_counted(server):
+    names = ("Com_select", "Com_stmt_execute", "Questions")
+    with Asker(server) as asker, server.connect() as other, other.cursor() as cursor:
+
+        def counted():
+            cursor.execute("SHOW GLOBAL STATUS")
+            found = dict(cursor.fetchall())
+            return [int(found[name]) for name in (*names, ON_LOAN)]
+
+        before = counted()
+        for _ in range(100):
+            asker.n()
+        *statements, on_loan = [after - each for after, each in zip(counted(), before, strict=True)]
+        assert statements == [100, 100, 101]
+        assert 50 < on_loan < 100
+        assert b"\x0aCom_select\x03100" in asker.text("SHOW SESSION STATUS LIKE 'Com_select'")
+
+
+def test_found_rows_are_those_of_the_last_statement(server):
+    with Asker(server, "SELECT id FROM lent.t WHERE id <= ?").lent() as asker:
+        assert len(asker.run(123)) == 123
+        assert b"\x03123\x02-1" in asker.text("SELECT FOUND_ROWS(), ROW_COUNT()")
+
+
+def test_a_commit_is_seen_at_once(server):
+    with Asker(server).lent() as asker, server.connect(autocommit=True) as writer:
+        before = status(server, ON_LOAN)
+        for turn in range(1, 51):
+            writer.query("UPDATE lent.t SET n = n + 1" + ("" if turn % 10 == 0 else " WHERE id = 1"))
+            assert asker.n() == turn
+        assert status(server, ON_LOAN) > before
+
+
+def test_what_one_has_seen_all_see(server):
+    """Two threads and the loop, in turns, while a worker thread commits."""
+    enough = Event()
+
+    def write():
+        with server.connect(autocommit=True) as writer:
+            while not enough.is_set():
+                writer.query("UPDATE lent.t SET n = n + 1")
+
+    with Asker(server).lent() as one, Asker(server).lent() as other, server.connect(autocommit=True) as plain:
+        with ThreadPoolExecutor(1) as thread, plain.cursor() as cursor:
+            writing, seen = thread.submit(write), [0]
+            try:
+                while seen[-1] < 20 and not writing.done():
+                    seen += [one.n(), other.n(ROWS)]
+                    cursor.execute("SELECT n FROM lent.t WHERE id = 7")
+                    seen.append(cursor.fetchone()[0])
+            finally:
+                enough.set()
+            writing.result()
+    assert seen == sorted(seen)
+
+
+def test_a_transaction_keeps_its_snapshot(server):
+    for begin in ("BEGIN", "SET autocommit = 0"):
+        with Asker(server).lent() as asker:
+            asker.text(begin)
+            first = asker.n()
+            server.query("UPDATE lent.t SET n = n + 1 WHERE id = 1")
+            assert {asker.n() for _ in range(100)} == {first}
+            asker.text("COMMIT")
+            assert asker.n() == first + 1
+
+
+@pytest.mark.parametrize(
+    ("change", "errno"),
+    [("DROP TABLE lent.t", 1146), ("RENAME TABLE lent.t TO lent.u", 1146), ("ALTER TABLE lent.t DROP n", 1054)],
+)
+def test_a_definition_is_seen_at_once(server, change, errno):
+    with Asker(server).lent() as asker:
+        server.query(change)
+        with pytest.raises(ServerError) as raised:
+            asker.n()
+        assert raised.value.errno == errno
+
+
+def test_another_table_under_the_name(server):
+    with Asker(server).lent() as asker:
+        server.query("CREATE TABLE lent.u (id INT PRIMARY KEY, n BIGINT NOT NULL) SELECT 1 AS id, 77 AS n")
+        server.query("RENAME TABLE lent.t TO lent.old, lent.u TO lent.t")
+        assert asker.n() == 77
+        assert asker.lent().n() == 77
+
+
+@contextlib.contextmanager
+def as_reader(server):
+    server.query("CREATE OR REPLACE USER reader IDENTIFIED BY 'of these tests'")
+    server.query("GRANT SELECT ON lent.t TO reader")
+    user, password = server.user, server.password
+    server.user, server.password = "reader", "of these tests"
+    try:
+        asker = Asker(server)
+    finally:
+        server.user, server.password = user, password
+    with asker:
+        yield asker.lent()
+
+
+def test_a_right_that_is_revoked(server):
+    with as_reader(server) as asker:
+        server.query("REVOKE SELECT ON lent.t FROM reader")
+        with pytest.raises(ServerError) as raised:
+            asker.n()
+        assert raised.value.errno == 1142
+
+
+def test_a_row_policy_that_is_new(server):
+    with as_reader(server) as asker:
+        server.query("CREATE POLICY some ON lent.t USING (id > 1)")
+        asker.lent()
+        server.query("ALTER TABLE lent.t ENABLE ROW LEVEL SECURITY")
+        assert {len(asker.run(1)) for _ in range(100)} == {0}
+
+
+@pytest.mark.parametrize("text", [b"\xc3", b"\xe0\x80\x80", b"\xed\xa0\x80", b"\xf4\x90\x80\x80", b"\xf0\x8f\xbf\xbf", b"\x80"])
+def test_bytes_that_are_no_text_are_left_to_the_loop(server, text):
+    class Texts(Asker):
+        def packet(self, argument):
+            payload = b"\x17" + self.number + b"\0\1\0\0\0" + b"\0\1\xfd\0" + bytes([len(argument)]) + argument
+            return struct.pack("<I", len(payload)) + payload
+
+    server.query("CREATE TABLE lent.names (name VARCHAR(9) PRIMARY KEY) SELECT 'Zoë😀' AS name")
+    with Texts(server, "SELECT name FROM lent.names WHERE name = ?").lent("ZOE😀".encode()) as asker:
+        assert asker.run("zoé😀".encode()) == [b"\x08" + "Zoë😀".encode()]
+        before = status(server, ON_LOAN)
+        assert asker.run(text) == []
+        assert status(server, ON_LOAN) == before
+
+
+def test_kill(server):
+    with Asker(server).lent() as asker:
+        server.query(f"KILL QUERY {asker.connection_id}")
+        assert asker.n() == 0
+        server.query(f"KILL {asker.connection_id}")
+        with pytest.raises((ConnectionError, ServerError)):
+            asker.n()
+
+
+def test_what_is_too_much_for_a_thread(server):
+    with Asker(server, "SELECT wide FROM lent.t WHERE id <= ?") as asker:
+        for rows in (400, 501, ROWS):  # too many bytes, and rows
+            assert len(asker.lent().run(rows)) == rows
+    with Asker(server, "SELECT COUNT(*) FROM lent.t a JOIN lent.t b ON b.id <= a.id WHERE a.id <= ?").lent() as asker:
+        assert asker.n(2000) == 2000 * 2001 // 2
+
+
+def test_commands_that_come_together_or_in_pieces(server):
+    with Asker(server, "SELECT id FROM lent.t WHERE id = ?").lent() as asker:
+        asker.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        asker.socket.sendall(b"".join(asker.packet(key) for key in range(1, 2001)))
+        assert [asker.answer() for _ in range(2000)] == [[struct.pack("<I", key)] for key in range(1, 2001)]
+        for byte in asker.lent().packet(5):
+            asker.socket.sendall(bytes([byte]))
+        assert asker.answer() == [struct.pack("<I", 5)]
+
+
+def test_a_client_that_does_not_read(server):
+    """Each command comes alone, until its socket is full; no other client waits for it."""
+    with Asker(server, "SELECT wide FROM lent.t WHERE id <= ?").lent() as asker, server.connect() as other:
+        asker.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        for rows in range(150, 250):
+            asker.socket.sendall(asker.packet(rows))
+            other.query("SELECT COUNT(*) FROM lent.t WHERE n = 0")
+        assert [len(asker.answer()) for _ in range(100)] == list(range(150, 250))
+
+
+def test_clients_that_vanish(server):
+    files = f"/proc/{server.pid}/fd"
+    with Asker(server).lent(), Asker(server).lent():  # so that the threads have their files
+        pass
+    connected, before = status(server, "Threads_connected"), len(os.listdir(files))
+    askers = [Asker(server) for _ in range(40)]
+    for asker in askers:
+        for _ in range(2 * STREAK_MIN):
+            asker.n()
+    for number, asker in enumerate(askers):
+        asker.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", number % 2, 0))
+        asker.socket.sendall(asker.packet(1)[: number % 3 * 20])
+        asker.socket.close()
+    deadline = time.monotonic() + 60
+    while status(server, "Threads_connected") > connected:
+        assert time.monotonic() < deadline
+    assert len(os.listdir(files)) < before + 5 * len(os.sched_getaffinity(0)) + 10
+
+
+def test_wait_timeout(server):
+    with Asker(server) as asker:
+        asker.text("SET wait_timeout = 1")
+        assert asker.lent().reply(protocol.COM_PING) == CLOSED
+
+
+def test_the_log_is_started_over_and_the_server_ends(tmp_path):
+    """A thread that has read last keeps its transaction; it is in the way of neither."""
+    with faunadb.start(data=tmp_path / "data") as server, Asker(fill(server)).lent() as asker:
+        with server.connect(autocommit=True) as writer:
+            for turn in range(60):  # 200 MB in all
+                writer.query(f"UPDATE lent.t SET wide = REPEAT('{turn % 10}', 1000), n = n + 1")
+                assert turn > 5 or asker.n() == turn + 1
+        assert max(log.stat().st_size for log in (tmp_path / "data").glob("*-wal")) < 150 << 20
+        asker.lent()
+        assert server.stop() == 0
+        assert asker.reply(protocol.COM_PING) == CLOSED
+
+
+def test_a_further_shard(tmp_path):
+    with faunadb.start(data=tmp_path / "data") as server:
+        fill(server).query("UPDATE lent.t SET n = id")
+        with Asker(server).lent() as asker:
+            server.query("CALL fauna.shards_add(1)")
+            assert [asker.n(key) for key in range(1, 200)] == list(range(1, 200))
