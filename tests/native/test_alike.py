@@ -238,6 +238,16 @@ def test_a_text_after_what_is_none(servers: tuple[Server, Server], first: bytes,
     both.close()
 
 
+def test_the_same_rows_are_looked_at(servers: tuple[Server, Server]) -> None:
+    """Each of them warns, and the first ones are found in the order of two keys."""
+    fill(servers)
+    with contextlib.closing(Both(servers, 0)) as both:
+        both.query(f"USE {DATABASE}")
+        joined = "SELECT t.id, k.b FROM t LEFT JOIN k ON k.a = t.id"
+        reply = both.query(f"{joined} WHERE CONCAT(t.id, 'x') ORDER BY t.id, k.a, k.b LIMIT 3")
+        assert 0 < int.from_bytes(reply[-4:-2], "little") < 10
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("part", range(PARTS))
 def test_many_conversations(servers: tuple[Server, Server], part: int) -> None:

@@ -195,7 +195,7 @@ class Emitter:
         """One term of an ORDER BY of which only the first rows are wanted: most rows are compared once, with the last of them,
         which takes C less than to make a key."""
         node = key.expr
-        if not isinstance(node, ColumnRef) or node.table is None or indexed(node) or native.compiled() is None:
+        if not isinstance(node, ColumnRef) or node.table is None or indexed(node):
             return self.key(key)
         return f"{self.expr(node)} COLLATE {key.collation}{' DESC' if key.descending else ''}" if key.collation else self.key(key)
 
@@ -346,7 +346,10 @@ class Emitter:
         text = ""
         if query.order_by:
             first = query.limit is not None and isinstance(query, BoundSelect) and not (query.group_by or query.distinct)
-            text += " ORDER BY " + ", ".join(self._compared(k) if first else self.key(k) for k in query.order_by)
+            terms = [self._compared(key) if first else self.key(key) for key in query.order_by]
+            if native.compiled() is None:  # Python compares slowly.  The later terms stay, and with them the plan
+                terms[0] = self.key(query.order_by[0])
+            text += " ORDER BY " + ", ".join(terms)
         if query.limit is not None:
             text += f" LIMIT {self.expr(query.limit)}"
             if query.offset is not None:
