@@ -45,7 +45,8 @@ MODULES = [
     chain/encoding chain/merkle plan/context plan/distribution plan/needs plan/parameters plan/placement plan/plan plan/query
     plan/references plan/steps plan/writing coordinator/local_decisions coordinator/decision_records
     coordinator/local_rows coordinator/local_file
-    shard/watch shard/keyed_change shard/deadlines shard/write_lock shard/row_locks shard/conflict shard/memory_rows
+    shard/watch shard/start_gate shard/keyed_change shard/deadlines shard/write_lock shard/row_locks
+    shard/conflict shard/memory_rows
     txn/growth txn/recorded_commits txn/committer txn/spread
     execute/run execute/inserting execute/triggered_inserting execute/row_numbering execute/writing
     execute/point_writes execute/short_sort
@@ -54,7 +55,8 @@ MODULES = [
     session/run_plans session/next_transaction session/transactions session/session session/xa
     session/statement session/diagnostics session/plan_scope session/binding session/lifted_plans session/supplies
     session/embedded_shards session/security_context session/prepared_statement session/prepared_statements session/packet_read
-    session/packet_statement session/packet_write session/lone_insert session/state_changes session/statements
+    session/packet_statement session/packet_write session/lone_insert session/lone_select
+    session/state_changes session/statements
     session/transaction_statements session/sequences session/audit/rules txn/storage
     shard/engines/sqlite/settings shard/engines/sqlite/shard_parts
     shard/engines/sqlite/branch shard/engines/sqlite/connection shard/engines/sqlite/group_commit shard/engines/sqlite/captured

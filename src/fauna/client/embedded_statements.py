@@ -18,11 +18,13 @@ from fauna.link.placeholders import arrange, statement_of
 from fauna.link.stored_values import TYPE_CODES, Bound, Decode, bind, decoder
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.lone_insert import insert_again, kept_insert
+from fauna.session.lone_select import KeptSelect, kept_select, select_again
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.session import Session
 
 SHAPES_MAX: Final = 1024
 INSERTS_MAX: Final = 64
+SELECTS_MAX: Final = 256
 INFILE_BATCH_BYTES: Final = 1 << 16
 
 _Read = Callable[[Result, bool, Iterator[Answer] | None], Answer]
@@ -45,6 +47,7 @@ class EmbeddedStatements:
         self._guard = Guard()
         self._decodings: dict[int, _Decoding] = {}
         self._inserts: dict[str, KeyedWrite] = {}  # by text, of rows that can be written as they are given
+        self._selects: dict[str, KeptSelect] = {}  # likewise
         self._local_infile = local_infile
         self._multi_statements = multi_statements
         self._calls = BlockingCalls()
@@ -63,14 +66,18 @@ class EmbeddedStatements:
                     sql = texts.popleft() if texts else sql
                 result = self.execute(sql)
             else:
-                inserted = self._inserted_again(sql, params)
-                if inserted is not None:
-                    return inserted
+                kept = self._selects.get(sql) if not stream and not as_text else None
+                again = self._inserted_again(sql, params) if kept is None else self._selected_again(kept, params)
+                if again is not None:
+                    return again
                 text, values = arrange(statement_of(sql), params)
                 statement = session.prepared.anonymous(text)
-                result = self._run_prepared(statement, [bind(value) for value in values])
+                bound = [bind(value) for value in values]
+                result = self._run_prepared(statement, bound)
                 if result.columns is None:
                     self._keep_insert(sql, statement)
+                elif values is params and (kept is None or kept.plan is not statement.last_plan):
+                    self._keep_select(sql, kept_select(session, statement, values, bound))
             if result.then is None and not texts:
                 return self._text_answer(result, stream, None) if as_text else self._answer(result, stream, None)
             read = self._text_answer if as_text else self._answer
@@ -99,6 +106,22 @@ class EmbeddedStatements:
         insert_id, durable = done
         durable.wait()
         return Answer(None, [], 1, insert_id, 0)
+
+    def _keep_select(self, sql: str, kept: KeptSelect | None) -> None:
+        if kept is not None:
+            if len(self._selects) >= SELECTS_MAX:
+                self._selects.clear()
+            self._selects[sql] = kept
+
+    def _selected_again(self, kept: KeptSelect, params: Any) -> Answer | None:
+        """None: it is not done."""
+        rows: Any = select_again(self._session, kept, params) if type(params) is tuple or type(params) is list else None
+        if rows is None:
+            return None
+        decoding = self._decoding(kept.plan.columns)
+        if decoding.decode is not None:
+            rows = list(decoding.decode(rows))
+        return Answer(decoding.shape, rows, len(rows), 0, self._session.diagnostics.context.warnings_count)
 
     def _run_prepared(self, statement: PreparedStatement, values: Sequence[Bound]) -> Result:
         try:
@@ -142,9 +165,7 @@ class EmbeddedStatements:
         columns = result.columns
         if columns is None:
             return Answer(None, [], result.affected_rows, result.insert_id, result.warnings, result.info)
-        decoding = self._decodings.get(id(columns))
-        if decoding is None or decoding.columns is not columns:
-            decoding = self._remember(columns)
+        decoding = self._decoding(columns)
         decode = decoding.decode
         rows: Any = result.rows if decode is None else decode(result.rows)
         if stream:
@@ -165,7 +186,10 @@ class EmbeddedStatements:
         listed = list(rows)
         return Answer(shape, listed, len(listed), result.insert_id, result.warnings, result.info)
 
-    def _remember(self, columns: tuple[ResultColumn, ...]) -> _Decoding:
+    def _decoding(self, columns: tuple[ResultColumn, ...]) -> _Decoding:
+        found = self._decodings.get(id(columns))
+        if found is not None and found.columns is columns:
+            return found
         if len(self._decodings) >= SHAPES_MAX:
             self._decodings.clear()
         found = _Decoding(columns, Shape.of([_description(column) for column in columns]), decoder(columns))

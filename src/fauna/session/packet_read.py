@@ -19,7 +19,7 @@ from fauna.answer.packets import PacketQuery, Packets
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.query import QueryPlan
 from fauna.session.failures import failed
-from fauna.session.packet_statement import begin, may_run
+from fauna.session.packet_statement import begin, last_plain_query, may_run, selected
 from fauna.session.tally import ON_LOAN
 from fauna.shard.engine_errors import NoSuchObject, Overflow
 from fauna.shard.shard import TableAccess
@@ -54,10 +54,8 @@ def packet_read(
 ) -> PacketRead | None:
     """For the plan by which the statement has just run.  arguments_of: reads those of a packet, for what a transaction has to
     remember of its reads."""
-    plan = statement.last_plan
-    if type(plan) is not QueryPlan or not plan.in_c or plan.distribution is not None:
-        return None
-    if statement.last_scope != session.scope.key or statement.home != session.scope.home or session.storage.gate is not None:
+    plan = last_plain_query(session, statement)
+    if plan is None:
         return None
     for code, sql_type in zip(query.codes, statement.last_types, strict=False):
         if code in _TEXT_CODES and sql_type.kind not in CHARS:  # it was NULL, or bytes that are no text: C would bind a text
@@ -102,13 +100,8 @@ def answer(session: State, read: PacketRead, packet: bytes) -> Packets | None:
         statement.runs = False
     if packets is None:
         return None
-    session.tally["Com_select"] += 1
-    diagnostics = session.diagnostics
-    diagnostics.row_count = -1
-    diagnostics.found_rows = packets.count
+    selected(session, context, packets.count)
     packets.warnings = context.warnings_count
-    if context.insert_id is not None:
-        diagnostics.last_insert_id = context.insert_id
     return packets
 
 

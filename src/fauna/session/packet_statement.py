@@ -1,4 +1,4 @@
-"""What statements that are run from the client's packet have in common: by which plan they may run, and how they begin."""
+"""What statements that are run from the client's packet have in common: by which plan they may run, how they begin and end."""
 
 from __future__ import annotations
 
@@ -6,12 +6,24 @@ from time import time
 from typing import TYPE_CHECKING, Final
 
 from fauna.plan.needs import Needs
+from fauna.plan.query import QueryPlan
 from fauna.session.statement import Statement
 
 if TYPE_CHECKING:
+    from fauna.plan.context import StatementContext
+    from fauna.session.prepared_statement import PreparedStatement
     from fauna.session.state import State
 
 _NO_PARAMS: Final = ()
+
+
+def last_plain_query(session: State, statement: PreparedStatement) -> QueryPlan | None:
+    """The plan by which it has run last, if that still serves, has no effect and reads the only shard."""
+    plan = statement.last_plan
+    if type(plan) is not QueryPlan or not plan.in_c or plan.distribution is not None or session.storage.gate is not None:
+        return None
+    is_at_home = statement.home is None or statement.home == session.scope.home
+    return plan if is_at_home and statement.last_scope == session.scope.key else None
 
 
 def may_run(session: State, scope_key: int, needs: Needs) -> bool:
@@ -21,6 +33,8 @@ def may_run(session: State, scope_key: int, needs: Needs) -> bool:
         return False
     if security.held_back or security.audited or needs.held_by is not security.rights:
         return False
+    if session.storage.starts.ticket is not None and session.transactions.is_about_to_begin:
+        return False
     return not (session.variables.values["max_statement_time"] or session.hashes.used or session.temporaries.missed)
 
 
@@ -29,3 +43,13 @@ def begin(session: State, text: str) -> Statement:
     statement = session.statement = Statement(text, _NO_PARAMS, True, time())
     session.watch.clear()
     return statement
+
+
+def selected(session: State, context: StatementContext, rows: int) -> None:
+    """It was a query, which has found so many."""
+    session.tally["Com_select"] += 1
+    diagnostics = session.diagnostics
+    diagnostics.row_count = -1
+    diagnostics.found_rows = rows
+    if context.insert_id is not None:
+        diagnostics.last_insert_id = context.insert_id

@@ -154,6 +154,9 @@ class Session(State):
         noted.left(self, done if committed else ROLLED_BACK)
 
     def _begin(self, text: str, params: Params, inline: bool) -> None:
+        held = self.storage.starts.ticket
+        if held is not None and self.transactions.is_about_to_begin:
+            raise MustWait(held)
         if self.security.held_back:
             again, self.called_again = self.called_again, False
             must_go_on(self, text, again=again)

@@ -166,6 +166,11 @@ class Transactions:
     def autocommit(self) -> bool:
         return bool(self._variables.values["autocommit"])
 
+    @property
+    def is_about_to_begin(self) -> bool:
+        """Whether a statement would open one that lasts beyond it."""
+        return self.current is None and (self.explicit or not self.autocommit)
+
     def for_reading(self, *, tables: bool = True) -> Transaction | None:
         """The transaction a query runs in; None: the latest state, outside any transaction.  tables: it reads some."""
         if self.current is not None and not self.current.is_open:

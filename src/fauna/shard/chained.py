@@ -11,6 +11,7 @@ from fauna.answer.loan import LentRead, LentSocket, Loan
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
 from fauna.shard.shard import Homes, Shard
+from fauna.shard.start_gate import StartGate
 from fauna.shard.write_lock import WriteQueue
 
 
@@ -18,12 +19,14 @@ class ChainedShard(Shard, Protocol):
     """homes     set when there are several shards
     path      of its file
     queue     of those that want to write
+    starts    where new transactions may have to wait; the same for all shards of a node
     """
 
     number: int
     path: Path
     homes: Homes | None
     queue: WriteQueue
+    starts: StartGate
 
     def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> Loan | None:
         """Have a thread answer these queries on a client's socket from the latest state, while all grounds hold.  None: no

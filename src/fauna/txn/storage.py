@@ -53,6 +53,7 @@ class Storage:
         self._homes = CatalogHomes(lambda: self.catalog)
         self._open = open_shard
         self.shards: list[ChainedShard] = [open_shard(0)]
+        self.starts: Final = self.shards[0].starts
         try:
             decide_chain(self.shards[0], chain)
             self.database = name_database(self.shards[0])  # before the first block, which rests on it

@@ -52,7 +52,7 @@ class Lending:
         self._streak_end = 0  # the number of its last command
 
     def is_earned(self) -> bool:
-        """The command that has just been answered is one that a thread could have answered: whether there were enough in a row."""
+        """A thread could have answered the last command: whether there were enough of these in a row."""
         command = self._incoming.commands
         self._streak = self._streak + 1 if command == self._streak_end + 1 else 1
         self._streak_end = command

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -49,6 +49,7 @@ from fauna.shard.engines.sqlite.writer import Writer
 from fauna.shard.lock_report import LockWait
 from fauna.shard.row_locks import RowLocks
 from fauna.shard.shard import Counted, Homes, Params, RowChange, Siblings, Terms, locked
+from fauna.shard.start_gate import StartGate
 from fauna.shard.watch import Watch
 from fauna.shard.write_lock import WriteQueue
 
@@ -79,6 +80,7 @@ class NodeParts:
     clock: HybridClock
     grown: Callable[[], None] | None = None
     foundation: Foundation | None = None
+    starts: StartGate = field(default_factory=StartGate)
 
 
 class SqliteShard(ShardParts):
@@ -106,6 +108,7 @@ class SqliteShard(ShardParts):
         self._refusal = ""  # why nothing is written any more
         self.recent_commits = RecentCommits(self.settings)
         node = node or NodeParts(WaitGraph(), HybridClock())
+        self.starts = node.starts
         self.queue = WriteQueue(timer=threads, waits=node.waits)
         self.row_locks = RowLocks(timer=threads, waits=node.waits)
         writer = self._open_writer(self.path)
@@ -113,8 +116,9 @@ class SqliteShard(ShardParts):
         self._group = GroupCommit(log, sync, node.foundation, threads=threads)
         checkpointing = open_connection(self.path, lambda connection: None, self.settings, writer=True)
         self._checkpointer = WalCheckpointer(
-            checkpointing, self.queue, self._group, LogRoom(log), self.settings, threads=threads
-        )
+            checkpointing, self.queue, self._group, LogRoom(log), self.settings,
+            recent_commits=self.recent_commits, starts=self.starts, threads=threads,
+        )  # fmt: skip
         self._committed: Handle | None = None
         self._sealer: Sealer | None = None
         if self.settings.chain:

@@ -2,7 +2,8 @@
 
 Passive checkpoints wait for nobody and nobody waits for them.  While there are always further commits they never copy all of
 the log, and it would grow: so the write lock is taken from time to time, readers get a little while to leave the log, and it is
-started over; those that come then read the file.
+started over; those that come then read the file.  Where transactions have snapshots, new ones first wait at the `StartGate` until
+those have ended.  For a reader that stays in the log nobody is stopped twice.
 SQLite puts the file on disk only when a checkpoint has copied all of the log, which would be with the write lock held, and takes
 50 ms for thousands of pages.  So that is done before; without the compiled module writers wait for it.
 """
@@ -22,11 +23,15 @@ from fauna.shard.engines.sqlite.connection import Handle
 from fauna.shard.engines.sqlite.group_commit import GroupCommit
 from fauna.shard.engines.sqlite.lasting_reads import LastingReads
 from fauna.shard.engines.sqlite.log_room import LogRoom
+from fauna.shard.engines.sqlite.recent_commits import RecentCommits
 from fauna.shard.engines.sqlite.settings import EngineSettings
+from fauna.shard.start_gate import StartGate
 from fauna.shard.write_lock import LockTicket, WriteQueue
 
 # How long readers are waited for, with the write lock held, when the log has grown large.
 _READERS_LEAVE_MS: Final = 100
+# How long new transactions wait for open ones to end: the first time, and when that has not been enough.
+_SNAPSHOTS_END_S: Final = (0.1, 1.0)
 _LOCK_WAIT_S: Final = 60.0
 # How often the file is put on disk before the log is started over: each time there is less left for when the lock is held.
 _SYNCS_AHEAD: Final = 3
@@ -37,7 +42,7 @@ _PAGES_MANY: Final = 64
 class WalCheckpointer:
     def __init__(
         self, handle: Handle, queue: WriteQueue, group: GroupCommit, room: LogRoom, settings: EngineSettings, *,
-        threads: bool = True,
+        recent_commits: RecentCommits, starts: StartGate, threads: bool = True,
     ) -> None:  # fmt: skip
         """threads: False: only `checkpoint` moves anything."""
         self._connection = handle.connection
@@ -45,6 +50,8 @@ class WalCheckpointer:
         self._group = group
         self._room = room
         self._settings = settings
+        self._recent_commits = recent_commits
+        self._starts = starts
         self._wanted = threading.Event()
         self._stopping = False
         # Makes the writing connection leave the log; called with the write lock held.
@@ -53,6 +60,9 @@ class WalCheckpointer:
         self._ticket: LockTicket | None = None
         self._pages = 0
         self._done_pages = 0
+        self._moved_pages = 0  # of the log, by the last checkpoint
+        self._left_pages = 0
+        self._has_tried = False  # to start this log over
         self._start_over_at = min(settings.restart_pages, settings.truncate_pages)
         # What went wrong last, for whoever asks; a full disk passes, and the log holds everything meanwhile.
         self.failed: str = ""
@@ -66,6 +76,7 @@ class WalCheckpointer:
         """A commit was made, `pages` are in the log now."""
         if pages < self._pages:  # it has been started over
             self._done_pages = 0
+            self._has_tried = False
             self._start_over_at = min(self._settings.restart_pages, self._settings.truncate_pages)
         few = pages - self._pages < _PAGES_MANY
         self._pages = pages
@@ -98,8 +109,10 @@ class WalCheckpointer:
             self._wanted.clear()
             if self._stopping:
                 return
+            moved_before = self._moved_pages
             self.checkpoint()
-            if self._pages >= self._start_over_at:
+            reader_stays = self._left_pages and self._moved_pages == moved_before
+            if self._pages >= self._start_over_at and not reader_stays:
                 self._sync_ahead()
                 self._start_over()
 
@@ -116,9 +129,18 @@ class WalCheckpointer:
             self.checkpoint()
 
     def _start_over(self) -> None:
-        # A reader that stays for long must not make everybody stop again and again.
+        # Readers that take long must not make everybody stop again and again.
         self._start_over_at = self._pages + self._settings.truncate_pages
-        self._ticket = self._queue.enqueue(_LOCK_WAIT_S)
+        patience_s, self._has_tried = _SNAPSHOTS_END_S[self._has_tried], True
+        if self._recent_commits.open_snapshots <= self._recent_commits.watches:
+            self._restart(_LOCK_WAIT_S)
+            return
+        with self._starts.closed():
+            self._recent_commits.wait_for_snapshots(patience_s)
+            self._restart(patience_s)
+
+    def _restart(self, lock_wait_s: float) -> None:
+        self._ticket = self._queue.enqueue(lock_wait_s)
         if self._stopping:
             self._ticket.interrupt()
         try:
@@ -144,7 +166,8 @@ class WalCheckpointer:
         try:
             if self.reads is not None:
                 self.reads.end()
-            self._connection.wal_checkpoint(mode=mode)
+            pages, self._moved_pages = self._connection.wal_checkpoint(mode=mode)
+            self._left_pages = pages - self._moved_pages
             if self.reads is not None:
                 self.reads.end()  # those that begin now read the file, and the log can be started over
             self.failed = ""
