@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import random
 import struct
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Final
 
@@ -15,7 +15,7 @@ import pytest
 from fauna import native
 from fauna.session.tally import ON_LOAN
 from fauna.wire import protocol
-from fauna.wire.lending import STREAK_MIN
+from fauna.wire.lending import STREAK_MIN, WORTH_IT
 from tests.native.conversation import CLOSED, Both, Different
 from tests.native.questions import CLIENT_SETS, SETTINGS, Question, Questions, any_value, execution, filling, usual_execution
 from tests.servers import Server, faunadb
@@ -154,6 +154,18 @@ class Client:
             self._send(protocol.COM_STMT_EXECUTE, self._spoil(body, kept=4) if is_lent else body)
         self._ask(dice.choice(("SHOW WARNINGS", "SELECT FOUND_ROWS(), ROW_COUNT(), @@warning_count")))
 
+    def repeat_text(self) -> None:
+        """The same as texts."""
+        dice, question = self._dice, self._questions.short_read()
+        if dice.random() < 0.4:
+            self._set()
+        first, end = question.written(dice), dice.choice(("", "", ";", " \n"))
+        for _ in range(STREAK_MIN + 2):
+            self._send(protocol.COM_QUERY, (first + end).encode(self._codec, "replace"))
+        for _ in range(2 * STREAK_MIN):
+            self._ask(question.written(dice) + end)
+        self._ask(dice.choice(("SHOW WARNINGS", "SELECT FOUND_ROWS(), ROW_COUNT(), @@warning_count")))
+
     def close(self) -> None:
         self._both.close()
 
@@ -206,16 +218,53 @@ def test_spoiled_packets(servers: tuple[Server, Server]) -> None:
     converse(servers, 20261224, 200, 0.4)
 
 
-@pytest.mark.parametrize("clients", [150, pytest.param(5000, marks=pytest.mark.long)])
-def test_selects_in_a_row(servers: tuple[Server, Server], clients: int) -> None:
+@pytest.mark.parametrize("clients", [120, pytest.param(3000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("repeat", [Client.repeat, Client.repeat_text], ids=["prepared", "texts"])
+def test_selects_in_a_row(servers: tuple[Server, Server], clients: int, repeat: Callable[[Client], None]) -> None:
     fill(servers)
     ((_, before),) = servers[0].query(f"SHOW GLOBAL STATUS LIKE '{ON_LOAN}'")
     for seed in range(clients):
         dice = random.Random(seed)
         with contextlib.closing(Client(servers, Questions(dice), dice, dice.choice((0.0, 0.0, 0.3)))) as client:
-            client.repeat()
+            repeat(client)
     ((_, after),) = servers[0].query(f"SHOW GLOBAL STATUS LIKE '{ON_LOAN}'")
     assert int(after) - int(before) > clients
+
+
+NUMBERS: Final = (
+    "7", "007", "0", "2147483647", "2147483648", "99999999999", "1e1", "1.", "1.5", "0x1", "0b1", "1a", "-1", "1 OR 1", "1 -- ", "'1'", "",
+)  # fmt: skip
+STRINGS: Final = (
+    "'two'", "'TWO '", "''", "'пять'", "'😀'", "'o''ne'", "'on\\e'", "'one' 'x'", "'one' OR 'a'='a'", "'one", "'/*! 1 */'", "'a;b'",
+    "'-- #'", '"one"', "'\x01'", "'\udcff'", "N'one'", "1",
+)  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("text", "usual", "others"),
+    [
+        ("SELECT id, i FROM t WHERE id = {}", "1", NUMBERS),
+        ("SELECT id FROM t WHERE id >= {} ORDER BY id LIMIT 2", "1", NUMBERS),
+        ("SELECT id FROM t WHERE id >= 1 ORDER BY id LIMIT {}", "1", NUMBERS),
+        ("SELECT id, i FROM t WHERE id < 4 ORDER BY {}", "1", ("2", "3")),
+        ("SELECT {}, id FROM t WHERE id = 1", "1", NUMBERS),
+        ("SELECT t FROM `s` /* 1 */ WHERE name = {} AND t < 100;", "'one'", STRINGS),
+        ("SELECT {}, t FROM s WHERE t = 1", "'one'", STRINGS),
+        ("SELECT id FROM t WHERE la = {}", "'a'", STRINGS),
+    ],
+)
+@pytest.mark.parametrize("names", ["utf8mb4", "gbk"])
+def test_a_text_that_is_nearly_the_same(
+    servers: tuple[Server, Server], names: str, text: str, usual: str, others: tuple[str, ...]
+) -> None:
+    """Each time a reader thread has the socket, if it ever gets it."""
+    fill(servers)
+    with contextlib.closing(Both(servers, protocol.CLIENT_MULTI_STATEMENTS | protocol.CLIENT_MULTI_RESULTS)) as both:
+        both.query(f"USE {DATABASE}; SET NAMES {names}")
+        for other in others:
+            for _ in range(STREAK_MIN + WORTH_IT + 1):
+                both.query(text.format(usual))
+            both.ask(protocol.COM_QUERY, text.format(other).encode("utf-8", "surrogateescape"))
 
 
 @pytest.mark.parametrize("first", [b"\x00\x01\xfe\x00\x02\xff\xfe", b"\x01\x01\xfe\x00"], ids=["bytes", "NULL"])

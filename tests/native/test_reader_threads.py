@@ -1,4 +1,4 @@
-"""A client that sends prepared SELECTs in a row is answered by a reader thread, and cannot tell."""
+"""A client that sends short SELECTs in a row is answered by a reader thread, and cannot tell."""
 
 from __future__ import annotations
 
@@ -127,6 +127,24 @@ def test_every_statement_is_counted(server):
         assert statements == [100, 100, 101]
         assert 50 < on_loan < 100
         assert b"\x0aCom_select\x03100" in asker.text("SHOW SESSION STATUS LIKE 'Com_select'")
+
+
+@pytest.mark.parametrize("end", ["", ";"])
+def test_texts_of_an_ordinary_driver(server, end):
+    server.query("UPDATE lent.t SET n = id")
+    server.query("CREATE TABLE lent.names (name VARCHAR(9) PRIMARY KEY, n INT) SELECT CONCAT('é', id) AS name, n FROM lent.t")
+    before = [status(server, name) for name in (ON_LOAN, "Com_stmt_execute")]
+    with server.connect(database="lent", autocommit=True) as connection, connection.cursor() as cursor:
+        for key in range(1, 101):
+            cursor.execute(f"SELECT n FROM t WHERE id = %s LIMIT 21{end}", (key,))
+            assert cursor.fetchall() == ((key,),)
+            cursor.execute(f"SELECT n FROM names WHERE name = %s{end}", (f"É{key}",))
+            assert cursor.fetchall() == ((key,),)
+        assert status(server, ON_LOAN) > before[0] + 100
+        assert status(server, "Com_stmt_execute") == before[1]
+        server.query("ALTER TABLE lent.t MODIFY n VARCHAR(9)")
+        cursor.execute(f"SELECT n FROM t WHERE id = 5 LIMIT 21{end}")
+        assert cursor.fetchall() == (("5",),)
 
 
 def test_found_rows_are_those_of_the_last_statement(server):

@@ -1,4 +1,4 @@
-"""A client's socket in the hands of a reader thread, which answers its prepared SELECTs without the event loop."""
+"""A client's socket in the hands of a reader thread, which answers its SELECTs without the event loop."""
 
 from __future__ import annotations
 
@@ -19,12 +19,22 @@ class LentSocket(NamedTuple):
 
 
 class LentRead(NamedTuple):
-    """A prepared SELECT.  head, end: the packets before its rows and the one after them, whose id is set each time."""
+    """A prepared SELECT, or with a `template` the texts that fit it.
+
+    head, end  the packets before its rows and the one after them, whose id is set each time"""
 
     statement_id: int
+    template: bytes
     query: PacketQuery
     head: bytes
     end: bytes
+
+
+class Answered(NamedTuple):
+    """By reader threads: so many SELECTs, of which so many were prepared."""
+
+    selects: int = 0
+    prepared: int = 0
 
 
 class Loan(Protocol):
@@ -34,8 +44,8 @@ class Loan(Protocol):
         """Whether something has come that the thread does not answer."""
         ...
 
-    def take_count(self) -> tuple[int, int]:
-        """The statements that were answered since the last call, and the rows of the last one."""
+    def take_count(self) -> tuple[int, int, int]:
+        """What was `Answered` since the last call, and the rows of the last one."""
         ...
 
     def take_back(self) -> tuple[bytes, bytes]:

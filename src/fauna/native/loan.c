@@ -1,6 +1,8 @@
 #include "loan.h"
 
-enum { COM_STMT_EXECUTE = 0x17, EXECUTE_HEAD_BYTES = 10, SEQUENCE_AT = 3 };
+#include "text_arguments.h"
+
+enum { COM_QUERY = 3, COM_STMT_EXECUTE = 0x17, EXECUTE_HEAD_BYTES = 10, SEQUENCE_AT = 3 };
 
 static int is_wrong(const char *what) {
   PyErr_SetString(PyExc_ValueError, what);
@@ -12,10 +14,11 @@ static int read_lent_read(LentRead *self, PyObject *given, long long rows_max, P
   Py_ssize_t types_size;
   unsigned sequence;
   if (!PyTuple_Check(given)) return is_wrong("a read is a tuple");
-  if (!PyArg_ParseTuple(given, "Is#y#y#O!IOy#y#", &self->id, &self->sql, &self->sql_size, &self->codes, &self->parameters, &self->types,
-                        &types_size, FormatType, &format, &sequence, &sort, &self->head, &self->head_size, &self->end, &self->end_size))
+  if (!PyArg_ParseTuple(given, "Iy#s#y#y#O!IOy#y#", &self->id, &self->template, &self->template_size, &self->sql, &self->sql_size,
+                        &self->codes, &self->parameters, &self->types, &types_size, FormatType, &format, &sequence, &sort, &self->head,
+                        &self->head_size, &self->end, &self->end_size))
     return 0;
-  if (types_size != 2 * self->parameters || self->end_size <= SEQUENCE_AT || self->sql_size > INT32_MAX)
+  if ((!self->template_size && types_size != 2 * self->parameters) || self->end_size <= SEQUENCE_AT || self->sql_size > INT32_MAX)
     return is_wrong("two bytes of type for each code, and a packet for the end");
   if (sort != Py_None && !PyObject_TypeCheck(sort, SortType)) return is_wrong("a Sort is wanted, or None");
   self->format = *(Format *)format;
@@ -52,16 +55,36 @@ static uint32_t four_bytes(const unsigned char *at) {
   return at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
 }
 
+/* Whether the text in a COM_QUERY fits the template.  Its literals are bound to the statement, if there is one. */
+static int fits(const LentRead *read, const char *payload, size_t size, sqlite3_stmt *statement) {
+  TextArguments arguments = {read->template, read->template + read->template_size, payload + 1, payload + size};
+  Argument argument;
+  for (int i = 0; i < read->parameters; i++) {
+    if (next_text_argument(&arguments, &argument) != HAS_ARGUMENT) return 0;
+    if (statement != NULL && !bind_argument(statement, i + 1, read->codes[i], &argument)) return 0;
+  }
+  return next_text_argument(&arguments, &argument) == ENDS;
+}
+
+static int is_asked_for(const LentRead *read, const unsigned char *payload, size_t size) {
+  if (read->template_size) return payload[0] == COM_QUERY && fits(read, (const char *)payload, size, NULL);
+  /* Its flags ask for no cursor. */
+  return payload[0] == COM_STMT_EXECUTE && size >= EXECUTE_HEAD_BYTES && payload[5] == 0 && four_bytes(payload + 1) == read->id;
+}
+
 LentRead *read_asked_for(Loan *self, const unsigned char *bytes, size_t size) {
-  const unsigned char *payload = bytes + HEADER_BYTES;
-  if (size < HEADER_BYTES + EXECUTE_HEAD_BYTES || size - HEADER_BYTES > self->payload_bytes_max) return NULL;
-  /* With the length goes the packet's id, which is 0; the flags ask for no cursor. */
-  if (four_bytes(bytes) != size - HEADER_BYTES || payload[0] != COM_STMT_EXECUTE || payload[5] != 0) return NULL;
+  if (size <= HEADER_BYTES || size - HEADER_BYTES > self->payload_bytes_max) return NULL;
+  if (four_bytes(bytes) != size - HEADER_BYTES) return NULL; /* with the length goes the packet's id, which is 0 */
   for (Py_ssize_t i = 0; i < self->ground_count; i++)
     if (self->grounds[i].generation->number != self->grounds[i].number) return NULL;
   for (Py_ssize_t i = 0; i < self->read_count; i++)
-    if (self->reads[i].id == four_bytes(payload + 1)) return &self->reads[i];
+    if (is_asked_for(&self->reads[i], bytes + HEADER_BYTES, size - HEADER_BYTES)) return &self->reads[i];
   return NULL;
+}
+
+static int is_bound(LentRead *read, const char *payload, size_t size) {
+  if (read->template_size) return fits(read, payload, size, read->statement);
+  return bind_packet(read->statement, payload, size, read->codes, read->types, (size_t)read->parameters);
 }
 
 /* One that calls a function of Python's cannot be: this connection has none. */
@@ -73,8 +96,7 @@ static int is_prepared(LentRead *read, sqlite3 *database) {
 
 int write_reply(LentRead *read, sqlite3 *database, const unsigned char *bytes, size_t size, ShortResult *result, Buffer *reply) {
   if (!is_prepared(read, database)) return 0;
-  const char *payload = (const char *)bytes + HEADER_BYTES;
-  int done = bind_packet(read->statement, payload, size - HEADER_BYTES, read->codes, read->types, (size_t)read->parameters) &&
+  int done = is_bound(read, (const char *)bytes + HEADER_BYTES, size - HEADER_BYTES) &&
              read_result(result, read->statement, &read->wanted);
   sqlite3_reset(read->statement);
   reply->size = 0;

@@ -1,4 +1,4 @@
-/* A client's socket that an event loop has lent to a reader thread, with the prepared SELECTs that the thread may answer on it.
+/* A client's socket that an event loop has lent to a reader thread, with the SELECTs that the thread may answer on it.
    What is here is the thread's, without Python's lock, from the loan's beginning until it is over. */
 #ifndef FAUNA_LOAN_H
 #define FAUNA_LOAN_H
@@ -8,11 +8,11 @@
 
 enum { GROUNDS_MAX = 4 };
 
-/* One prepared SELECT.  Its pointers lead into the loan's `terms`. */
+/* A prepared SELECT, or the texts that fit a template.  Its pointers lead into the loan's `terms`. */
 typedef struct {
   uint32_t id;
-  const char *sql, *codes, *types, *head, *end;
-  Py_ssize_t sql_size, parameters, head_size, end_size;
+  const char *template, *sql, *codes, *types, *head, *end;
+  Py_ssize_t template_size, sql_size, parameters, head_size, end_size;
   Format format; /* a copy without encoders */
   Wanted wanted;
   sqlite3_stmt *statement; /* prepared when it is first asked for */
@@ -37,13 +37,13 @@ typedef struct {
   Py_ssize_t ground_count;
   Buffer unsent, unanswered; /* what the loop has to go on with */
   _Atomic int is_over;
-  _Atomic long long answered, found_rows; /* how many statements, and the rows of the last one */
+  _Atomic long long queried, executed, found_rows; /* how many texts and prepared statements; the rows of the last one */
 } Loan;
 
 /* From the arguments of `ReaderThread.lend`; 0 with an exception set. */
 int read_terms(Loan *self, PyObject *terms);
 
-/* The SELECT that these bytes ask for, if they are one whole COM_STMT_EXECUTE that the thread may answer now; else NULL. */
+/* The SELECT that these bytes ask for, if they are one whole command that the thread may answer now; else NULL. */
 LentRead *read_asked_for(Loan *self, const unsigned char *bytes, size_t size);
 
 /* All of its reply in `reply`; 0: the loop has to answer.  The caller has the connection's mutex. */

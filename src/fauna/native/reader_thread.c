@@ -1,4 +1,4 @@
-/* A thread that answers prepared SELECTs on the sockets that are lent to it, by a connection of its own and without Python's lock.
+/* A thread that answers SELECTs on the sockets that are lent to it, by a connection of its own and without Python's lock.
 
    Whatever else comes on a socket, and whatever it cannot answer in a moment, ends that loan: the bytes are left for the event loop,
    whose bell is rung.  So no error is ever told from here, and nothing is done twice but a read.
@@ -43,7 +43,7 @@ typedef struct {
   int looks_left;
   _Atomic int may_last; /* the transaction, from one statement to the next */
   /* The thread's: */
-  _Atomic long long answered;
+  _Atomic long long queried, executed;
   ShortResult result;
   Buffer reply;
   unsigned char command[COMMAND_BYTES_MAX];
@@ -105,8 +105,8 @@ static int serve(ReaderThread *self, Loan *loan) {
     return 0;
   }
   loan->found_rows = self->result.count;
-  loan->answered++; /* before the client can ask anybody how many there were */
-  self->answered++;
+  ++*(read->template_size ? &loan->queried : &loan->executed); /* before the client can ask anybody how many there were */
+  ++*(read->template_size ? &self->queried : &self->executed);
   ssize_t sent = send(loan->descriptor, self->reply.data, self->reply.size, MSG_DONTWAIT | MSG_NOSIGNAL);
   size_t gone = sent > 0 ? (size_t)sent : 0;
   if (gone < self->reply.size) leave_to_loop(loan, &loan->unsent, self->reply.data + gone, self->reply.size - gone);
@@ -182,8 +182,8 @@ static PyObject *Loan_take_back(PyObject *object, PyObject *nothing) {
 static PyObject *Loan_take_count(PyObject *object, PyObject *nothing) {
   (void)nothing;
   Loan *self = (Loan *)object;
-  long long answered = atomic_exchange(&self->answered, 0);
-  return Py_BuildValue("LL", answered, (long long)self->found_rows);
+  long long executed = atomic_exchange(&self->executed, 0), queried = atomic_exchange(&self->queried, 0);
+  return Py_BuildValue("LLL", queried + executed, executed, (long long)self->found_rows);
 }
 
 static PyObject *Loan_is_over(PyObject *object, PyObject *nothing) {
@@ -204,7 +204,7 @@ static void Loan_dealloc(PyObject *object) {
 
 static PyMethodDef Loan_methods[] = {
     {"is_over", Loan_is_over, METH_NOARGS, "Whether the thread has left the socket to the loop."},
-    {"take_count", Loan_take_count, METH_NOARGS, "The statements answered since the last call, and the rows of the last one."},
+    {"take_count", Loan_take_count, METH_NOARGS, "Since the last call: statements, prepared ones of them, and the last one's rows."},
     {"take_back", Loan_take_back, METH_NOARGS, "The socket is the loop's again: what is yet to be sent, and to be answered."},
     {NULL, NULL, 0, NULL},
 };
@@ -266,7 +266,9 @@ static PyObject *ReaderThread_loans(PyObject *object, PyObject *nothing) {
 
 static PyObject *ReaderThread_answered(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  return PyLong_FromLongLong(((ReaderThread *)object)->answered);
+  ReaderThread *self = (ReaderThread *)object;
+  long long executed = self->executed;
+  return Py_BuildValue("LL", self->queried + executed, executed);
 }
 
 /* Without Python's lock.  Loans that are left are over. */
@@ -359,7 +361,7 @@ static void ReaderThread_dealloc(PyObject *object) {
 static PyMethodDef ReaderThread_methods[] = {
     {"lend", ReaderThread_lend, METH_VARARGS, "A Loan; None: it takes no more."},
     {"loans", ReaderThread_loans, METH_NOARGS, "How many are not taken back."},
-    {"answered", ReaderThread_answered, METH_NOARGS, "How many statements, of all loans ever."},
+    {"answered", ReaderThread_answered, METH_NOARGS, "Of all loans ever: statements, and prepared ones of them."},
     {"end_reading", ReaderThread_end_reading, METH_NOARGS, "End the transaction that is open; it waits for a statement that runs."},
     {"let_last", ReaderThread_let_last, METH_O, "Whether a transaction may stay open after a statement."},
     {"close", ReaderThread_close, METH_NOARGS, "The thread ends, and its connection can be closed."},

@@ -1,7 +1,5 @@
 #include "short_result.h"
 
-#include "packet_arguments.h"
-
 enum { KEPT_BYTES_MAX = 64 * 1024 };
 
 int has_columns(sqlite3_stmt *statement, const Wanted *wanted) {
@@ -24,7 +22,7 @@ static int is_utf8(const unsigned char *text, size_t size) {
   return 1;
 }
 
-static int bind_argument(sqlite3_stmt *statement, int number, char code, const Argument *argument) {
+int bind_argument(sqlite3_stmt *statement, int number, char code, const Argument *argument) {
   const unsigned char *text = (const unsigned char *)argument->text;
   switch (argument->kind) {
     case IS_NULL: /* the type of a text's NULL is another */
@@ -32,7 +30,7 @@ static int bind_argument(sqlite3_stmt *statement, int number, char code, const A
     case IS_INTEGER: return sqlite3_bind_int64(statement, number, argument->integer) == SQLITE_OK;
     case IS_REAL: return sqlite3_bind_double(statement, number, argument->real) == SQLITE_OK;
     default:
-      if (!is_ascii(text, argument->size) && !is_utf8(text, argument->size)) return 0;
+      if (!is_ascii(text, argument->size) && (code != 't' || !is_utf8(text, argument->size))) return 0;
       return sqlite3_bind_text64(statement, number, argument->text, argument->size, SQLITE_TRANSIENT, SQLITE_UTF8) == SQLITE_OK;
   }
 }

@@ -3,6 +3,7 @@
 #ifndef FAUNA_SHORT_RESULT_H
 #define FAUNA_SHORT_RESULT_H
 
+#include "packet_arguments.h"
 #include "sorting.h"
 
 typedef struct {
@@ -22,6 +23,9 @@ typedef struct {
 
 /* Whether a statement has the columns that are wanted. */
 int has_columns(sqlite3_stmt *statement, const Wanted *wanted);
+
+/* 0: its value is another than the code is for. */
+int bind_argument(sqlite3_stmt *statement, int number, char code, const Argument *argument);
 
 /* Bind the `count` arguments in a COM_STMT_EXECUTE; 0: they are others than these codes and types are for. */
 int bind_packet(sqlite3_stmt *statement, const char *packet, size_t size, const char *codes, const char *types, size_t count);

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
+from fauna.answer.loan import Answered
 from fauna.errors import error
 
 NEVER: Final = tuple(
@@ -36,7 +37,7 @@ class Counters:
     """
 
     questions: int = 0
-    on_loan: Callable[[], int] = lambda: 0
+    on_loan: Callable[[], Answered] = Answered
     connections: int = 0
     connections_max: int = 0
     aborted_connects: int = 0

@@ -32,7 +32,7 @@ from fauna.session.node import Node
 from fauna.session.open_transactions import open_transactions, waiting_count, with_waits
 from fauna.session.row_sight import is_held
 from fauna.session.state import State
-from fauna.session.tally import ON_LOAN, shown
+from fauna.session.tally import shown
 from fauna.session.variables import SERVER_VERSION
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import Shard
@@ -213,9 +213,9 @@ def _status(session: State, scope: str) -> list[tuple[str, str]]:
     counters = sessions.counters
     received, sent = counters.traffic()
     on_loan = counters.on_loan()
-    questions = str(counters.questions + on_loan)
+    questions = str(counters.questions + on_loan.selects)
     return [
-        *(shown([session.tally], session.tally.get(ON_LOAN, 0)) if scope == "SESSION" else shown(sessions.tallies(), on_loan)),
+        *(shown([session.tally], session.tally.on_loan) if scope == "SESSION" else shown(sessions.tallies(), on_loan)),
         *[(name, "0") for name in NEVER],
         ("Aborted_clients", str(counters.aborted_clients)),
         ("Aborted_connects", str(counters.aborted_connects)),

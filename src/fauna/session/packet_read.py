@@ -2,25 +2,21 @@
 
 `packet_read` makes what is kept for the statement once it has run by a plan that C may run and that takes its arguments as they
 are.  `answer` runs it as long as nothing has changed that the plan or the right to run it depends on, and leaves the session as
-the usual way does; else it says None, and the usual way does the same and finds out more.  `lend` has a reader
-thread do as `answer` does.
+the usual way does; else it says None, and the usual way does the same and finds out more.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from time import time
 from typing import TYPE_CHECKING, Final
 
 from fauna.answer import CHARS, MustMove, Stored
-from fauna.answer.loan import LentRead, LentSocket, Loan
 from fauna.answer.packets import PacketQuery, Packets
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.query import QueryPlan
 from fauna.session.failures import failed
 from fauna.session.packet_statement import begin, last_plain_query, may_run, selected
-from fauna.session.tally import ON_LOAN
 from fauna.shard.engine_errors import NoSuchObject, Overflow
 from fauna.shard.shard import TableAccess
 from fauna.sql.narrow import NarrowOverflow
@@ -60,14 +56,19 @@ def packet_read(
     for code, sql_type in zip(query.codes, statement.last_types, strict=False):
         if code in _TEXT_CODES and sql_type.kind not in CHARS:  # it was NULL, or bytes that are no text: C would bind a text
             return None
+    if run_by(plan, query) not in (0, statement.param_count):
+        return None
+    query.reads = partial(_reads, session, plan, arguments_of)
+    return PacketRead(statement.text, plan, statement.last_scope, query)
+
+
+def run_by(plan: QueryPlan, query: PacketQuery) -> int:
+    """Have C run the plan.  How many arguments it takes, from the first on and as they are; -1: it takes them otherwise."""
     runs, sort = plan.statement, plan.short_sort
     if sort is not None and sort.in_c is not None:
         runs, query.form.sort = sort.statement, sort.in_c
-    if runs.params.as_given != statement.param_count and runs.params.sources:
-        return None
     query.sql = runs.sql
-    query.reads = partial(_reads, session, plan, arguments_of)
-    return PacketRead(statement.text, plan, statement.last_scope, query)
+    return runs.params.as_given
 
 
 def _reads(session: State, plan: QueryPlan, arguments_of: ArgumentsOf, packet: bytes) -> Sequence[TableAccess]:
@@ -103,22 +104,3 @@ def answer(session: State, read: PacketRead, packet: bytes) -> Packets | None:
     selected(session, context, packets.count)
     packets.warnings = context.warnings_count
     return packets
-
-
-def lend(session: State, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> Loan | None:
-    """Right after `answer` has answered without a warning, which is how each of the thread's statements leaves the session.
-
-    Until the loan is taken back the session changes only from outside: by another catalog, or by its rights."""
-    storage, transactions = session.storage, session.transactions
-    grounds = [(each, each.number()) for each in (storage.catalogs, session.asked)]  # before what they stand for is looked at
-    if transactions.explicit or not transactions.autocommit or storage.gate is not None:
-        return None
-    lent = [as_lent for read, as_lent in reads if may_run(session, read.scope_key, read.plan.needs)]
-    return storage.shards[SINGLE_SHARD].lend(socket, lent, grounds) if lent else None
-
-
-def answered_on_loan(session: State, statements: int, rows: int) -> None:
-    """A reader thread has answered so many more, the last one with so many rows."""
-    session.tally[ON_LOAN] += statements
-    session.diagnostics.found_rows = rows
-    session.statement.started_s = time()

@@ -54,11 +54,16 @@ class PlanCache:
 
     def find(self, shape: str, scope: int, literals: Sequence[object]) -> Plan | None:
         """The plan that serves a text of this shape with these literals."""
+        cached = self.kept(shape, scope, literals)
+        return cached.plan if cached is not None else None
+
+    def kept(self, shape: str, scope: int, literals: Sequence[object]) -> CachedPlan | None:
+        """The same with what it depends on."""
         variants = self._plans.get((shape, scope))
         if variants is not None:
             for cached in variants:
                 if not cached.pinned or cached.serves(literals):
-                    return cached.plan
+                    return cached
         return None
 
     def find_past(self, shape: str, scope: int) -> Sequence[CachedPlan]:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, cast
 from fauna.access.hashes import HashesWanted
 from fauna.access.privileges import Need
 from fauna.answer import MustMove, MustWait, ResultColumn, SqlType, Stored
-from fauna.answer.loan import LentRead, LentSocket, Loan
+from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
 from fauna.answer.packets import PacketForms, PacketQuery, Packets
 from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError, error
@@ -33,9 +33,10 @@ from fauna.session.ddl import lost_temporary_tables, run_ddl
 from fauna.session.embedded_shards import EmbeddedShards
 from fauna.session.failures import discreet, failed
 from fauna.session.held_back import must_be_free, must_go_on
+from fauna.session.lent_session import answered_on_loan, lend, text_read
 from fauna.session.lifted_plans import TogetherOnly, insert_plans, literals_at, plan_of
 from fauna.session.listed_rows import CHARACTERS_MIN, plain_rows
-from fauna.session.packet_read import ArgumentsOf, PacketRead, answer, answered_on_loan, lend, packet_read
+from fauna.session.packet_read import ArgumentsOf, PacketRead, answer, packet_read
 from fauna.session.packet_write import packet_write, write
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
@@ -323,12 +324,16 @@ class Session(State):
         """Run a query with the arguments in a COM_STMT_EXECUTE.  None: nothing was done, `execute_prepared` is to be called."""
         return answer(self, read, packet)
 
+    def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[PacketRead, str] | None:
+        """What `lend` takes for texts like this one, which was answered with these columns, and their template."""
+        return text_read(self, text, columns, query)
+
     def lend(self, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> Loan | None:
         """Have a reader thread answer these on the client's socket.  None: it stays with the loop."""
         return lend(self, reads, socket)
 
-    def answered_on_loan(self, statements: int, rows: int) -> None:
-        answered_on_loan(self, statements, rows)
+    def answered_on_loan(self, answered: Answered, rows: int) -> None:
+        answered_on_loan(self, answered, rows)
 
     def packet_write(self, statement_id: int, types: bytes, codes: bytes) -> KeyedWrite | None:
         """What `write` takes, for a statement that has just run; None: it cannot be run so."""

@@ -14,6 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final
 
+from fauna.answer.loan import Answered
 from fauna.execute.run import Counts
 from fauna.plan.writing import InsertPlan
 from fauna.sql import ast
@@ -23,7 +24,8 @@ from fauna.sql.ast import routines as routine_ast
 from fauna.sql.ast import triggers as trigger_ast
 
 ON_LOAN: Final = "Fauna_reader_thread_selects"
-"""Prepared SELECTs that reader threads have answered.  They are part of the counters of such statements only when shown."""
+"""SELECTs that reader threads have answered.  They are part of the counters of such statements only when shown."""
+_PREPARED_ON_LOAN: Final = "of these prepared"
 
 
 class Tally(defaultdict[str, int]):
@@ -41,6 +43,14 @@ class Tally(defaultdict[str, int]):
         com, changed = _CHANGES[word]
         self[com] += 1
         self[changed] += rows
+
+    def add_on_loan(self, answered: Answered) -> None:
+        self[ON_LOAN] += answered.selects
+        self[_PREPARED_ON_LOAN] += answered.prepared
+
+    @property
+    def on_loan(self) -> Answered:
+        return Answered(self.get(ON_LOAN, 0), self.get(_PREPARED_ON_LOAN, 0))
 
     def waited_for_row(self, waited_s: float) -> None:
         self["Innodb_row_lock_waits"] += 1
@@ -131,13 +141,13 @@ _NAMES: Final = frozenset(
 )
 
 
-def shown(tallies: Iterable[Mapping[str, int]], on_loan: int) -> list[tuple[str, str]]:
+def shown(tallies: Iterable[Mapping[str, int]], on_loan: Answered) -> list[tuple[str, str]]:
     """Each counter there is, summed up.  on_loan: the statements of these sessions that reader threads have answered."""
     total = Tally()
     for each in tallies:
         total.add(each)
-    total.add({"Com_select": on_loan, "Com_stmt_execute": on_loan})
+    total.add({"Com_select": on_loan.selects, "Com_stmt_execute": on_loan.prepared})
     rows = [(name, str(total.get(name, 0))) for name in _NAMES]
-    rows.append((ON_LOAN, str(on_loan)))
+    rows.append((ON_LOAN, str(on_loan.selects)))
     rows.append(("Innodb_row_lock_time_avg", str(total["Innodb_row_lock_time"] // (total["Innodb_row_lock_waits"] or 1))))
     return rows + [(handler, str(total.get(name, 0))) for name, handler in _OF_ROWS.items()]

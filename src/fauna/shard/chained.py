@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Protocol
 
 from fauna import native
-from fauna.answer.loan import LentRead, LentSocket, Loan
+from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
 from fauna.shard.shard import Homes, Shard
@@ -34,7 +34,7 @@ class ChainedShard(Shard, Protocol):
         ...
 
     @property
-    def answered_on_loan(self) -> int:
+    def answered_on_loan(self) -> Answered:
         """How many statements such threads have answered."""
         ...
 

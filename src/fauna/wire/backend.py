@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from typing import Any, Protocol
 
 from fauna.answer import ResultColumn, SqlType, Stored
-from fauna.answer.loan import LentRead, LentSocket, Loan
+from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
 from fauna.answer.packets import PacketForms, PacketQuery, Packets
 from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError
@@ -97,11 +97,15 @@ class Session(Protocol):
         """Run a query with the arguments in a COM_STMT_EXECUTE.  None: nothing was done, `execute_prepared` is to be called."""
         ...
 
+    def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[object, str] | None:
+        """The same as `packet_read` for a text that was answered with these columns, and the `text_template` of those like it."""
+        ...
+
     def lend(self, reads: Sequence[tuple[Any, LentRead]], socket: LentSocket) -> Loan | None:
         """Have a reader thread answer these on the client's socket, each with what `answer` takes.  None: it stays here."""
         ...
 
-    def answered_on_loan(self, statements: int, rows: int) -> None:
+    def answered_on_loan(self, answered: Answered, rows: int) -> None:
         """That thread has answered so many more, the last one with so many rows."""
         ...
 

@@ -25,6 +25,7 @@ from fauna.wire.cursors import Cursors
 from fauna.wire.execution import Execution
 from fauna.wire.framing import malformed
 from fauna.wire.incoming import Phase
+from fauna.wire.lent_reads import LentReads
 from fauna.wire.prepared_statements import PreparedStatements
 from fauna.wire.protocol import (
     CLIENT_LOCAL_FILES,
@@ -58,9 +59,10 @@ class CommandPhase(Phase):
         session.answer_in(execution)
         self._infile = execution.infile
         multi_statements = bool(capabilities & CLIENT_MULTI_STATEMENTS)
-        self._texts = TextStatements(reply, charsets, execution, counters, multi_statements=multi_statements)
+        lent = LentReads(reply, charsets)
+        self._texts = TextStatements(reply, charsets, execution, counters, lent, multi_statements=multi_statements)
         self._prepared = PreparedStatements(
-            reply, charsets, execution, cursors, counters,
+            reply, charsets, execution, cursors, counters, lent,
             bulk_operations=bool(capabilities & MARIADB_CLIENT_STMT_BULK_OPERATIONS),
         )  # fmt: skip
         self._simple = SimpleCommands(reply, charsets, self._texts)

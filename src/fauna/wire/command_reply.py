@@ -54,6 +54,10 @@ class CommandReply(LoopDriver):
         self._charsets = charsets
         self._end_session = end_session
 
+    def first_row(self, sequence: int, columns: int) -> int:
+        """The id of the first row's packet, in a result of so many columns that begins with the id `sequence`."""
+        return sequence + 1 + columns + (0 if self.deprecate_eof else 1)
+
     # --- short replies -----------------------------------------------------------------------------------------------
 
     def ok(self, _: object = None) -> None:

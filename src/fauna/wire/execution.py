@@ -45,8 +45,7 @@ class Execution:
         format = self.formats.of(columns).native()
         if format is None:
             return None
-        definitions_end = 0 if self._reply.deprecate_eof else 1
-        return PacketForm(format, self._reply.sequence + 1 + len(columns) + definitions_end)
+        return PacketForm(format, self._reply.first_row(self._reply.sequence, len(columns)))
 
     def run(self, execute: Callable[..., Result | LocalInfile]) -> None:
         """Run `execute(inline=…)` wherever it can run, and tell its result."""

@@ -1,6 +1,6 @@
 """When a client's socket is lent to a reader thread, and how it comes back.
 
-A client that sends one prepared SELECT after another, outside any transaction, is lent: the thread answers it on another
+A client that sends one short SELECT after another, outside any transaction, is lent: the thread answers it on another
 processor and without Python.  Its first other command brings it back, as does a second of silence.  To lend and take back costs
 as much as a few statements, so a client whose loans are short has to go on for longer each time before the next one.
 """
@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Callable
 from typing import Final
 
-from fauna.answer.loan import LentSocket, Loan
+from fauna.answer.loan import Answered, LentSocket, Loan
 from fauna.serving.loans import Loans
 from fauna.serving.outlets import Outlet
 from fauna.wire.incoming import Incoming
@@ -20,7 +20,7 @@ STREAK_MIN: Final = 8
 STREAK_MAX: Final = 2048
 WORTH_IT: Final = 32
 """So many statements pay for a loan."""
-Counted = Callable[[int, int], None]
+Counted = Callable[[Answered, int], None]
 """Is told how many statements the thread has answered, and the rows of the last one."""
 
 
@@ -29,7 +29,7 @@ def next_streak(streak: int, answered: int) -> int:
     return STREAK_MIN if answered >= WORTH_IT else min(streak * 4, STREAK_MAX)
 
 
-def _uncounted(statements: int, rows: int) -> None: ...
+def _uncounted(answered: Answered, rows: int) -> None: ...
 
 
 class Lending:
@@ -102,9 +102,9 @@ class Lending:
         return unanswered
 
     def _count(self, loan: Loan) -> int:
-        statements, rows = loan.take_count()
+        statements, prepared, rows = loan.take_count()
         if statements:
             self._answered += statements
             self._incoming.commands += statements
-            self._counted(statements, rows)
+            self._counted(Answered(statements, prepared), rows)
         return statements

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from fauna import native
 from fauna.answer import INTEGERS, Kind, SqlType
 from fauna.session.charset import Charset
+from fauna.sql.shape import INT32, STRING
 from fauna.wire.protocol import (
     MYSQL_TYPE_DOUBLE,
     MYSQL_TYPE_INT24,
@@ -78,6 +79,14 @@ def argument_codes(types: bytes, charset: Charset) -> bytes | None:
         else:
             return None
     return "".join(codes).encode()
+
+
+def template_codes(template: str, charset: Charset) -> bytes | None:
+    """The same for the holes of a `text_template`."""
+    if charset.name == "binary" or not _keeps_ascii(charset.codec):
+        return None
+    codes = {INT32: b"i", STRING: b"t" if charset.codec == "utf-8" else b"a"}
+    return b"".join([codes[character] for character in template if character in codes])
 
 
 @lru_cache(maxsize=128)

@@ -82,6 +82,10 @@ class PreparedStatement:
         self._charset: Charset | None = None  # that `decoder` is for
         self._long_data: dict[int, list[bytes]] = {}  # by parameter, in the pieces that came
 
+    def is_plain(self, kept_for: Charset, spoken: Charset) -> bool:
+        """Whether a packet is all there is to an execution, from a client that still speaks as when something was kept."""
+        return kept_for is spoken and not self.long_bytes and self.cursor is None
+
     def params(self, payload: bytes, charset: Charset, long_bytes_max: int) -> list[Param]:
         """The arguments in a COM_STMT_EXECUTE, and those that came before it."""
         count = self.param_count

@@ -7,7 +7,6 @@ from functools import partial
 from typing import Final
 
 from fauna.answer import MustMove, MustWait, Stored
-from fauna.answer.loan import LentRead
 from fauna.answer.packets import PacketForm, PacketQuery
 from fauna.answer.result import Result
 from fauna.errors import error
@@ -19,15 +18,12 @@ from fauna.wire.client_charsets import ClientCharsets, may_set
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.cursors import Cursors
 from fauna.wire.execution import Execution
+from fauna.wire.lent_reads import LentReads
 from fauna.wire.native_format import argument_codes
 from fauna.wire.prepared_statement import KeptAnswer, KeptWrite, PreparedStatement
 from fauna.wire.values import Param
 
 PREPARED_INLINE_BYTES_MAX: Final = 4096
-LENT_MAX: Final = 64
-"""Statements of one client that a reader thread answers."""
-_OF_TRANSACTIONS: Final = protocol.SERVER_STATUS_AUTOCOMMIT | protocol.SERVER_STATUS_IN_TRANS
-
 _UPDATED: Final = "Rows matched: %d  Changed: %d  Warnings: 0"
 
 
@@ -45,6 +41,7 @@ class PreparedStatements:
         execution: Execution,
         cursors: Cursors,
         counters: Counters,
+        lent: LentReads,
         *,
         bulk_operations: bool,
     ) -> None:
@@ -59,13 +56,13 @@ class PreparedStatements:
         self._bulk_operations = bulk_operations
         self._statements: dict[int, PreparedStatement] = {}
         self._last: PreparedStatement | None = None
-        self._lending = reply.connection.lending
-        self._lendable: set[int] = set()  # those that were lately answered from the packet, outside any transaction
+        self._lent = lent
 
     def forget(self) -> None:
         """The session has none any more."""
         for statement in self._statements.values():
             statement.reset()
+            self._lent.closed(statement.statement_id)
         self._statements.clear()
         self._last = None
 
@@ -156,10 +153,7 @@ class PreparedStatements:
             execution.tell(result)
 
     def _is_plain(self, statement: PreparedStatement, client: Charset) -> bool:
-        """Whether the packet is all there is to an execution, from a client that still speaks `client`."""
-        if client is not self._charsets.client or statement.long_bytes:
-            return False
-        return self._reply.sequence == 1 and statement.cursor is None
+        return self._reply.sequence == 1 and statement.is_plain(client, self._charsets.client)
 
     def _answered(self, statement: PreparedStatement, kept: KeptAnswer, payload: bytes) -> bool:
         """Whether it could be answered from the packet."""
@@ -178,35 +172,9 @@ class PreparedStatements:
         reply.connection.write(b"".join((kept.head, kept.between, packets.data, kept.end)))
         if not reply.incoming.idle:
             reply.end()
-        elif status & _OF_TRANSACTIONS == protocol.SERVER_STATUS_AUTOCOMMIT and not warnings:
-            self._may_lend(statement.statement_id)
+        elif not warnings:
+            self._lent.executed(statement, status)
         return True
-
-    def _may_lend(self, statement_id: int) -> None:
-        """A reader thread could have answered that execution: after enough of them in a row one does."""
-        if self._reply.connection.layers.unwrap is not None:  # TLS and compression are done in Python
-            return
-        if statement_id not in self._lendable:
-            if len(self._lendable) >= LENT_MAX:
-                self._lendable.clear()
-            self._lendable.add(statement_id)
-        if self._lending.is_earned():
-            self._lending.lend(partial(self._session.lend, self._to_lend()), self._session.answered_on_loan)
-
-    def _to_lend(self) -> list[tuple[object, LentRead]]:
-        """The statements that `_answered` would answer now."""
-        found: list[tuple[object, LentRead]] = []
-        status, deprecate_eof = self._session.status, self._reply.deprecate_eof
-        end = replies.eof(0, status, 0, deprecate_eof)
-        for statement_id in self._lendable:
-            statement = self._statements.get(statement_id)
-            kept = statement.kept if statement is not None else None
-            if statement is None or kept is None or kept.formats is not self._charsets.binary:
-                continue
-            if self._is_plain(statement, kept.client):
-                between = b"" if deprecate_eof else replies.eof(kept.query.form.sequence - 1, status, 0, False)
-                found.append((kept.read, LentRead(statement_id, kept.query, kept.head + between, end)))
-        return found
 
     def _has_written(self, statement: PreparedStatement, kept: KeptWrite, payload: bytes) -> bool:
         """Whether a row could be changed from the packet."""
@@ -246,8 +214,7 @@ class PreparedStatements:
         format = formats.native()
         if codes is None or format is None:
             return
-        first = 1 + 1 + len(columns) + (0 if self._reply.deprecate_eof else 1)
-        query = PacketQuery(statement.types, codes, PacketForm(format, first))
+        query = PacketQuery(statement.types, codes, PacketForm(format, self._reply.first_row(1, len(columns))))
         if statement.decoder is not None:
             arguments_of: Callable[[bytes], Sequence[Stored]] = partial(statement.arguments, statement.decoder, charsets.client)
         else:
@@ -314,4 +281,5 @@ class PreparedStatements:
             self._last = None
         statement.reset()
         del self._statements[statement.statement_id]
+        self._lent.closed(statement.statement_id)
         self._session.close_prepared(statement.statement_id)

@@ -5,25 +5,29 @@ from __future__ import annotations
 from functools import partial
 
 from fauna.answer import MustMove, MustWait
+from fauna.answer.result import Result
 from fauna.session.charset import LONG_BYTES
 from fauna.session.counters import Counters
 from fauna.wire.client_charsets import NEVER_SET, ClientCharsets, may_set
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.execution import Execution
+from fauna.wire.lent_reads import LentReads
 
 
 class TextStatements:
     """multi_statements  a text may have several"""
 
     def __init__(
-        self, reply: CommandReply, charsets: ClientCharsets, execution: Execution, counters: Counters, *, multi_statements: bool
-    ) -> None:
+        self, reply: CommandReply, charsets: ClientCharsets, execution: Execution, counters: Counters, lent: LentReads, *,
+        multi_statements: bool,
+    ) -> None:  # fmt: skip
         self.multi_statements = multi_statements
         self._reply = reply
         self._session = reply.session
         self._charsets = charsets
         self._execution = execution
         self._counters = counters
+        self._lent = lent
 
     def com_query(self, payload: bytes) -> None:
         """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_query.html"""
@@ -41,6 +45,7 @@ class TextStatements:
                 text = payload[1:].decode("utf-8", "surrogateescape")
         else:
             text = charsets.client.decode(payload[1:])
+        whole = text
         if self.multi_statements and ";" in text:
             texts = self._session.split(text)
             if len(texts) > 1:
@@ -57,6 +62,8 @@ class TextStatements:
             self._reply.wait_for(wait.ticket, self.run, text)
         else:
             execution.tell(result)
+            if type(result) is Result and result.packets is not None and result.columns and not result.warnings:
+                self._lent.queried(whole, result.columns, result.status)
 
     def _read_long(self, payload: bytes) -> list[str]:
         """In a worker: the statements of a long text."""

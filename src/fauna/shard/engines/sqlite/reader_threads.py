@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 import apsw
 
 from fauna import native
-from fauna.answer.loan import LentRead, LentSocket, Loan
+from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
 from fauna.shard.engines.sqlite.packet_reader import PACKETS_BYTES_MAX
 from fauna.shard.engines.sqlite.settings import EngineSettings
 
@@ -43,8 +43,8 @@ class ReaderThreads:
         if not self._threads:
             return None
         terms = tuple(
-            (number, query.sql, query.codes, query.types, query.form.format, query.form.sequence, query.form.sort, head, end)
-            for number, query, head, end in reads
+            (number, text, each.sql, each.codes, each.types, each.form.format, each.form.sequence, each.form.sort, head, end)
+            for number, text, each, head, end in reads
         )
         thread = min(self._threads, key=lambda each: each.loans())
         return thread.lend(*socket, terms, tuple(grounds), self._settings.inline_rows, PACKETS_BYTES_MAX)
@@ -66,9 +66,9 @@ class ReaderThreads:
         thread.let_last(self._may_last)  # once it is listed: `let_last` may be called at any time
 
     @property
-    def answered(self) -> int:
-        """How many statements they have answered."""
-        return sum(thread.answered() for thread in self._threads)
+    def answered(self) -> Answered:
+        """By all of them, ever."""
+        return Answered(*map(sum, zip(*[thread.answered() for thread in self._threads], strict=True)))
 
     def let_last(self, may: bool) -> None:
         """Whether their read transactions may stay open from one statement to the next."""

@@ -14,7 +14,7 @@ import apsw
 
 from fauna import native
 from fauna.answer import Row, Ticket
-from fauna.answer.loan import LentRead, LentSocket, Loan
+from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
 from fauna.answer.packets import PacketForm, PacketQuery, Packets
 from fauna.chain.encoding import decode_header
 from fauna.clock import HybridClock
@@ -200,7 +200,7 @@ class SqliteShard(ShardParts):
         return self._reader_threads.lend(socket, reads, grounds)
 
     @property
-    def answered_on_loan(self) -> int:
+    def answered_on_loan(self) -> Answered:
         return self._reader_threads.answered
 
     def packet_source(self, sql: str, params: Params, form: PacketForm, watch: Watch | None) -> PacketStream | None:

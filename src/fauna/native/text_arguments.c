@@ -1,0 +1,33 @@
+#include "text_arguments.h"
+
+enum { NUMBER = 1, STRING = 7, DIGITS_MAX = 10 };
+
+static TextOutcome read_number(TextArguments *self, Argument *argument) {
+  const char *first = self->text;
+  *argument = (Argument){.kind = IS_INTEGER};
+  for (; self->text < self->text_end && *self->text >= '0' && *self->text <= '9'; self->text++) {
+    if (self->text - first == DIGITS_MAX) return DIFFERS;
+    argument->integer = 10 * argument->integer + (*self->text - '0');
+  }
+  return self->text > first && argument->integer <= INT32_MAX ? HAS_ARGUMENT : DIFFERS;
+}
+
+static TextOutcome read_string(TextArguments *self, Argument *argument) {
+  if (self->text == self->text_end || *self->text != '\'') return DIFFERS;
+  const char *first = ++self->text;
+  for (; self->text < self->text_end && *self->text != '\''; self->text++)
+    if ((unsigned char)*self->text < ' ' || *self->text == '\\' || (*self->text == '*' && self->text[-1] == '/')) return DIFFERS;
+  if (self->text == self->text_end) return DIFFERS;
+  *argument = (Argument){.kind = IS_TEXT, .text = first, .size = (size_t)(self->text++ - first)};
+  return HAS_ARGUMENT;
+}
+
+TextOutcome next_text_argument(TextArguments *self, Argument *argument) {
+  while (self->template < self->template_end) {
+    char wanted = *self->template++;
+    if (wanted == NUMBER) return read_number(self, argument);
+    if (wanted == STRING) return read_string(self, argument);
+    if (self->text == self->text_end || *self->text++ != wanted) return DIFFERS;
+  }
+  return self->text == self->text_end ? ENDS : DIFFERS;
+}

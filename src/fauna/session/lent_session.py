@@ -1,0 +1,56 @@
+"""A session whose socket is lent to a reader thread: what that may answer, and what the session learns of it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from time import time
+from typing import TYPE_CHECKING
+
+from fauna.answer import ResultColumn
+from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
+from fauna.answer.packets import PacketQuery
+from fauna.catalog.placement import SINGLE_SHARD
+from fauna.plan.query import QueryPlan
+from fauna.session.packet_read import PacketRead, run_by
+from fauna.session.packet_statement import may_run
+from fauna.sql.shape import lift
+from fauna.sql.text_template import text_template
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[PacketRead, str] | None:
+    """For texts that differ from this one only in literals which its plan takes as they are; and their template."""
+    scope = session.scope
+    lifted = lift(text, scope.flags)
+    cached = session.node.plans.kept(lifted.shape, scope.key, lifted.literals) if lifted is not None else None
+    if lifted is None or cached is None:
+        return None
+    plan = cached.plan
+    if type(plan) is not QueryPlan or plan.columns is not columns or not plan.in_c or plan.distribution is not None:
+        return None
+    holes = run_by(plan, query)
+    if holes < 0 or any(place < holes for place, _ in cached.pinned):
+        return None
+    template = text_template(text, lifted, holes)
+    return (PacketRead(text, plan, scope.key, query), template) if template is not None else None
+
+
+def lend(session: State, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> Loan | None:
+    """Right after C has answered a query without a warning, which is how each of the thread's statements leaves the session.
+
+    Until the loan is taken back the session changes only from outside: by another catalog, or by its rights."""
+    storage, transactions = session.storage, session.transactions
+    grounds = [(each, each.number()) for each in (storage.catalogs, session.asked)]  # before what they stand for is looked at
+    if transactions.explicit or not transactions.autocommit or storage.gate is not None:
+        return None
+    lent = [as_lent for read, as_lent in reads if may_run(session, read.scope_key, read.plan.needs)]
+    return storage.shards[SINGLE_SHARD].lend(socket, lent, grounds) if lent else None
+
+
+def answered_on_loan(session: State, answered: Answered, rows: int) -> None:
+    """A reader thread has answered so many more, the last one with so many rows."""
+    session.tally.add_on_loan(answered)
+    session.diagnostics.found_rows = rows
+    session.statement.started_s = time()
