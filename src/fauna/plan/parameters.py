@@ -87,6 +87,8 @@ def _conditional(maker: BuildOne, args: Sequence[Stored], supply: Supply) -> Any
     except SqlError as problem:
         raise ConstantRefused(problem) from None
     if context.warnings_count != said:
+        del context.warnings[said:]  # they are said again if the value is wanted
+        context.warnings_count = said
         raise ConstantRefused(error("TRUNCATED_WRONG_VALUE", "constant", args))
     return value
 

@@ -295,6 +295,13 @@ NOT: Final = Logic("NOT")
 
 
 @dataclass(frozen=True, slots=True)
+class InTurn(Operation):
+    """AND or OR whose operands are computed from the left, and only until one decides."""
+
+    operator: str
+
+
+@dataclass(frozen=True, slots=True)
 class Is(Operation):
     """what: NULL, TRUE, FALSE."""
 

@@ -94,7 +94,11 @@ def _chain(binder: Binder, node: ast.Binary) -> Typed:
             stack.extend((item.right, item.left))
         else:
             terms.append(item)
-    bound = [to_boolean(binder.scalar(t)) for t in terms]
+    statement = binder.context.statement
+    if isinstance(statement, ast.QueryStatement) and statement.is_value:  # of a body: a variable may be guarded by the first
+        bound = [to_boolean(each) for each in (binder.scalar(terms[0]), *binder.conditional(terms[1:]))]
+    else:
+        bound = [to_boolean(binder.scalar(t)) for t in terms]
     return any_of(bound) if node.op == "OR" else all_of(bound)
 
 

@@ -12,6 +12,7 @@ from typing import Final
 from fauna import native
 from fauna.answer import CHARS, Kind, SqlType
 from fauna.catalog.sqlite_secrets import looked_for, revealed
+from fauna.shard.engines.sqlite.compile.deciding import as_value
 from fauna.shard.engines.sqlite.compile.distinct import counts_texts, few_doubles
 from fauna.shard.engines.sqlite.compile.past_rows import past_rows
 from fauna.shard.engines.sqlite.compile.secrets import by_column, known, referring, searched
@@ -126,6 +127,10 @@ class Emitter:
         if isinstance(node, QueryOp):
             return self._query_op(node)
         raise AssertionError(type(node).__name__)
+
+    def value(self, node: Typed) -> str:
+        """Of what is shown or stored, and is no condition."""
+        return self.expr(as_value(node))
 
     def _looked_for(self, column: ColumnRef, args: tuple[Typed, ...]) -> list[str]:
         """Of a column whose values are compared as they are stored."""
@@ -357,7 +362,7 @@ class Emitter:
         return text
 
     def _output(self, output: OutputColumn, distinct: bool) -> str:
-        text = self._collated(output.expr) if distinct else self.expr(output.expr)
+        text = self._collated(as_value(output.expr)) if distinct else self.value(output.expr)
         return f"{text} AS {output.alias}"
 
     def _member(self, query: BoundQuery) -> str:
@@ -407,10 +412,10 @@ class Emitter:
         first, *rest = query.rows
         if len(rest) >= COMPOUND_MAX:
             columns = ", ".join([f"column{i} AS {name}" for i, name in enumerate(names, 1)])
-            rows = ", ".join([f"({', '.join([self.expr(v) for v in row])})" for row in query.rows])
+            rows = ", ".join([f"({', '.join([self.value(v) for v in row])})" for row in query.rows])
             return f"SELECT {columns} FROM (VALUES {rows})" + self._tail(query)
-        texts = ["SELECT " + ", ".join(f"{self.expr(v)} AS {n}" for v, n in zip(first, names, strict=True))]
-        texts += ["SELECT " + ", ".join(self.expr(v) for v in row) for row in rest]
+        texts = ["SELECT " + ", ".join(f"{self.value(v)} AS {n}" for v, n in zip(first, names, strict=True))]
+        texts += ["SELECT " + ", ".join(self.value(v) for v in row) for row in rest]
         return " UNION ALL ".join(texts) + self._tail(query)
 
     def _rollup(self, select: BoundSelect) -> str:

@@ -6,7 +6,16 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from fauna.shard import operations as o
-from fauna.shard.engines.sqlite.compile import aggregates, arithmetic, conditions, conversions, fulltext, functions, subqueries
+from fauna.shard.engines.sqlite.compile import (
+    aggregates,
+    arithmetic,
+    conditions,
+    conversions,
+    deciding,
+    fulltext,
+    functions,
+    subqueries,
+)
 
 # Operands are given as text.
 EXPRESSIONS: Final[dict[type[o.Operation], Callable[[Any, Sequence[str]], str]]] = {
@@ -39,6 +48,7 @@ EXPRESSIONS: Final[dict[type[o.Operation], Callable[[Any, Sequence[str]], str]]]
     o.Among: conditions.among,
     o.Like: conditions.like,
     o.Logic: conditions.logic,
+    o.InTurn: deciding.in_turn,
     o.Is: conditions.is_test,
     o.NotZero: conditions.not_zero,
     o.Tied: conditions.tied,

@@ -17,7 +17,7 @@ from fauna.shard.typed import Op, Typed
 
 
 def computed(emitter: Emitter, statement: s.Computed) -> str:
-    return f"SELECT {emitter.expr(statement.value)}"
+    return f"SELECT {emitter.value(statement.value)}"
 
 
 def matching(emitter: Emitter, statement: s.Matching) -> str:
@@ -38,7 +38,7 @@ def named(emitter: Emitter, statement: s.Named) -> str:
 
 def update(emitter: Emitter, statement: s.Update) -> str:
     source, sets = statement.source, statement.sets
-    settings = assignments(source.table, {column.physical: emitter.expr(value) for column, value in sets}, f"{source.alias}.")
+    settings = assignments(source.table, {column.physical: emitter.value(value) for column, value in sets}, f"{source.alias}.")
     condition = f"({emitter.expr(statement.where)}) AND " if statement.where is not None else ""
     if any(_converts(value) for _, value in sets):
         condition += "um_row() AND "
@@ -47,7 +47,7 @@ def update(emitter: Emitter, statement: s.Update) -> str:
 
 
 def new_values(emitter: Emitter, statement: s.NewValues) -> str:
-    source, values = statement.source, ", ".join([emitter.expr(value) for value in statement.values])
+    source, values = statement.source, ", ".join([emitter.value(value) for value in statement.values])
     text = f"SELECT {source.alias}._rowid_, {values} FROM {source.table.physical} AS {source.alias}"
     if statement.where is not None:
         text += f" WHERE {emitter.expr(statement.where)}"
@@ -57,7 +57,7 @@ def new_values(emitter: Emitter, statement: s.NewValues) -> str:
 def changed_row(emitter: Emitter, statement: s.ChangedRow) -> str:
     source, sets = statement.source, statement.sets
     changes = _changes(emitter, source.table, source.alias, sets)
-    values = ", ".join(emitter.expr(value) for _, value in sets)
+    values = ", ".join(emitter.value(value) for _, value in sets)
     condition = emitter.expr(statement.where) + if_long(source.table, source.alias)
     return f"SELECT {changes}, {values} FROM {source.table.physical} AS {source.alias} WHERE {condition}"
 
@@ -68,7 +68,7 @@ def _changes(emitter: Emitter, table: Table, alias: str, sets: s.Sets) -> str:
     for column, value in sets:
         if not is_on_update(value):
             collate = " COLLATE BINARY" if column.sql_type.kind in CHARS else ""
-            tests.append(f"{decrypted(table, column, f'{alias}.')} IS NOT {emitter.expr(value)}{collate}")
+            tests.append(f"{decrypted(table, column, f'{alias}.')} IS NOT {emitter.value(value)}{collate}")
     return " OR ".join(tests) or "0"
 
 
@@ -102,7 +102,7 @@ def upsert(emitter: Emitter, statement: s.Upsert) -> str:
     inserted, sets = statement.insert, statement.sets
     emitter.given = inserted.width
     matched = _matched(emitter, inserted.table, "a0", sets)
-    settings = assignments(inserted.table, {column.physical: emitter.expr(value) for column, value in sets}, "a0.")
+    settings = assignments(inserted.table, {column.physical: emitter.value(value) for column, value in sets}, "a0.")
     returning = _returning(inserted.returning)
     return f"{_inserted(inserted)} ON CONFLICT DO UPDATE SET {settings} WHERE {matched}{returning}"
 
@@ -110,7 +110,7 @@ def upsert(emitter: Emitter, statement: s.Upsert) -> str:
 def upsert_values(emitter: Emitter, statement: s.UpsertValues) -> str:
     inserted = statement.insert
     emitter.given = inserted.width + 1
-    values = ", ".join([emitter.expr(value) for _, value in statement.sets])
+    values = ", ".join([emitter.value(value) for _, value in statement.sets])
     given = ", ".join([f"?{i + 1} AS {column.physical}" for i, column in enumerate(inserted.columns)])
     source = f"{inserted.table.physical} AS a0, (SELECT {given}) AS excluded"
     return f"SELECT {values} FROM {source} WHERE a0._rowid_ = ?{emitter.given}"
@@ -139,7 +139,7 @@ def read_returned(statement: ReadReturned) -> str:
 
 def _returned(values: Sequence[Typed]) -> str:
     emitter = Emitter()
-    texts = [emitter.expr(value) for value in values]
+    texts = [emitter.value(value) for value in values]
     if emitter.params:  # those of the statement are the row's
         raise unsupported("an expression with parameters in RETURNING")
     return ", ".join(texts)
