@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.access.hashed_text import Cost, hash_of
-from fauna.answer import Kind, SqlType, Stored
+from fauna.answer import BYTES, CHARS, FLOATS, Kind, SqlType, Stored
 from fauna.catalog import sqlite_schema
 from fauna.catalog.expressions import rename_columns
 from fauna.catalog.foreign_keys import at_query_node, is_self_reference
@@ -256,9 +256,11 @@ def _encrypted_value(work: DdlWork, old: Table, new: Table, column: Column, befo
 def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previous: Column | None) -> str:
     if previous is None:
         return _added_value(work, old, new, column)
-    text = decrypted(old, previous)
+    text, source = decrypted(old, previous), previous.sql_type
+    if source.kind in FLOATS and column.sql_type.kind in CHARS | BYTES and not previous.is_encrypted:  # as it was shown
+        text, source = work.context.compile_expression(old, work.context.parse_expression(f"CONCAT({quote_name(previous.name)})"))
     if not keeps_values(previous.sql_type, column.sql_type):
-        text = work.context.store_expression(previous.sql_type, column.sql_type, text, column.name)
+        text = work.context.store_expression(source, column.sql_type, text, column.name)
     if column.is_hashed and not previous.is_hashed:  # values that are hashes already are taken for those of its passwords
         text = f"hash_of({text}, {sqlite_literal(quote_name(column.name))}, 1)"
         work.hashes = True

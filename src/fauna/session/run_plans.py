@@ -25,7 +25,7 @@ from fauna.plan.steps import ON_FIRST, OnOneShard, ReadStep, WriteOnShards, to_r
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseDeletePlan, RowwisePlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.session import locking_reads, reading, system_time
 from fauna.session.audit import noted
-from fauna.session.ddl.table_expressions import compile_expression, parse_expression
+from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.lone_insert import insert_alone
 from fauna.session.packet_rows import PacketRows
@@ -491,7 +491,7 @@ def _key_value(session: State, table: Table, name: str, given: dict[str, Stored]
     column = table.column(name)
     if column is None or not column.generated or name in given:
         return given.get(name)
-    text, _ = compile_expression(session, table, parse_expression(column.generated))
+    text, held = compile_generated(session, table, column)
     known = [(c, given[c.name.lower()]) for c in table.columns if c.name.lower() in given]
     source = ", ".join(f"?{i + 1} AS {c.physical}" for i, (c, _) in enumerate(known))
     try:
@@ -499,4 +499,4 @@ def _key_value(session: State, table: Table, name: str, given: dict[str, Stored]
         rows = list(session.storage.shards[SINGLE_SHARD].autocommit_query(computed, [v for _, v in known], inline=False))
     except (EngineError, SqlError):
         return None
-    return rows[0][0]
+    return held(rows[0][0])

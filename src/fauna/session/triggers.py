@@ -16,7 +16,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.triggers import Trigger, of
 from fauna.errors import SqlError
 from fauna.execute.triggers import RowValues
-from fauna.session.ddl.table_expressions import compile_expression, parse_expression
+from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.definers import must_exist
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked, Surroundings
@@ -67,13 +67,13 @@ class Firing:
     def _computed(self, table: Table, column: Column, row: RowValues) -> Stored:
         """A generated column of a row that is not written yet."""
         session = self._session
-        text, _ = compile_expression(session, table, parse_expression(column.generated))
+        text, held = compile_generated(session, table, column)
         known = [(each, row[each.name.lower()]) for each in table.columns if each.name.lower() in row]
         source = ", ".join([f"?{i + 1} AS {each.physical}" for i, (each, _) in enumerate(known)])
         values = [value for _, value in known]
         sql = f"SELECT {text} FROM (SELECT {source})"
         rows = list(session.node.means.without_tables.query(sql, values, inline=False, watch=session.watch))
-        return rows[0][0]
+        return held(rows[0][0])
 
 
 def _shown(column: Column, value: Stored, zone: str) -> Stored:

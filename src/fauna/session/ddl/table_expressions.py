@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -13,10 +14,12 @@ from fauna.session.binding import bind_context
 from fauna.shard.typed import ColumnRef, Const, SessionValue, Typed
 from fauna.sql import ast
 from fauna.sql.bind.assignment import stored
+from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext, SlotTypes
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
+from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.parse import parse
 from fauna.sql.parse.deparse import deparse
 
@@ -46,11 +49,24 @@ def compile_expression(session: State, table: Table, expr: ast.Expr) -> tuple[st
     ]
     scope.add(ScopeSource(table.name, table.schema, "", columns))
     with using(replace(current(), muted=True)):  # nothing is left for a run to say
-        bound = ExpressionBinder(context, scope, QueryBinder(context).subquery).scalar(expr)
+        bound = unrounded(ExpressionBinder(context, scope, QueryBinder(context).subquery).scalar(expr))
     text = context.compiler.expression(bound)
     if text is None:
         raise error("GENERATED_FUNCTION_NOT_ALLOWED", deparse(expr), "CHECK or GENERATED ALWAYS AS", table.name)
     return text, bound.type
+
+
+def compile_generated(session: State, table: Table, column: Column) -> tuple[str, Callable[[Stored], Stored]]:
+    """SQLite text of a generated column's expression, and what makes of its value the column's.  That says nothing of what
+    does not fit: the writing of the row does."""
+    text, source = compile_expression(session, table, parse_expression(column.generated))
+    convert = store_conversion(source, column.sql_type, StoreLabel("", "", column.name))
+
+    def held(value: Stored) -> Stored:
+        with using(replace(current(), muted=True, strict=False)):
+            return value if convert is None else convert(value)
+
+    return text, held
 
 
 def convert_constant(session: State, expr: ast.Expr, sql_type: SqlType, name: str) -> Stored:

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from fauna.answer import SqlType, Stored
+from fauna.answer import Kind, SqlType, Stored, varchar
+from fauna.catalog.values import text_of
 from fauna.ddl.column_definition import define_type
 from fauna.ddl.planned import Notes
 from fauna.session.ddl.ddl_context import ddl_context
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.sql import ast
+from fauna.sql.bind.assignment import is_stored_as_shown
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.routines.code import Code, Expression
@@ -19,6 +21,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))  # one of its own: sql_select_limit is not for this
+_SHOWN: Final = varchar(64)
 Convert = Callable[[Any], Any] | None
 
 
@@ -78,6 +81,8 @@ class Linked:
         """A value as a variable of this type holds it."""
         if value is None or source is target:
             return value
+        if source.kind is Kind.FLOAT and is_stored_as_shown(source, target):
+            source, value = _SHOWN, text_of(source)(value)
         key = source, target, name
         try:
             convert = self._conversions[key]

@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from fauna.answer import BYTES, FLOATS, INTEGERS, NUMERIC, TEMPORAL, Kind, SqlType, Stored, integer_range, to_wide
+from fauna.answer import BLOBS, BYTES, FLOATS, INTEGERS, NUMERIC, TEMPORAL, TEXTS, Kind, SqlType, Stored, integer_range, to_wide
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError, error
 from fauna.plan.context import current
 from fauna.shard.operations import SAME, Converted, NeverNull, Ours
-from fauna.shard.typed import Const, Op, SessionValue, Slot, Typed, Unchanged
-from fauna.sql.bind.coerce import hex_to_store, is_hex, mapped, retyped, shown
+from fauna.shard.typed import ColumnRef, Const, Op, SessionValue, Slot, Typed, Unchanged
+from fauna.sql.bind.coerce import hex_to_store, is_hex, mapped, retyped, to_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import in_bytes
 from fauna.sql.bind.hashed import stored_hash
@@ -24,11 +24,13 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     """`node` converted as an assignment to `column` converts, with that assignment's errors and warnings."""
     if column.is_hashed:
         return _hashed(context, node, table, column, insert=insert)
-    given = node = shown(node)
+    given = node = unrounded(node)
     target = column.sql_type
     label = StoreLabel(table.schema, table.name, column.name)
     if is_hex(node) and holds_numbers(column):
         node = hex_to_store(node)
+    if is_stored_as_shown(node.type, target) and (isinstance(node, ColumnRef) or isinstance(node, Slot) and node.declared):
+        node = to_text(node, context.scope.collation)
     if target.kind in BYTES:
         node = in_bytes(node)
     if column.declared in TEXTUAL and node.type.kind in BYTES:
@@ -56,6 +58,11 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     if isinstance(given, Slot) and isinstance(node, Slot) and not given.convert:
         return replace(node, unchanged=_unchanged(given.type, column, len(node.convert)))
     return node
+
+
+def is_stored_as_shown(source: SqlType, target: SqlType) -> bool:
+    """Of a column or a variable: a FLOAT is 61.3 in a TEXT, and 61.29999923706055 in a VARCHAR."""
+    return source.kind in FLOATS and (target.kind in TEXTS or target.kind in BLOBS)
 
 
 def _unchanged(given: SqlType, column: Column, steps: int) -> Unchanged | None:

@@ -172,7 +172,7 @@ def _native(source: SqlType, target: SqlType, mode: Mode) -> Operation | None:
 
 
 def shown(node: Typed) -> Typed:
-    """A DECIMAL rounded to its declared scale: what a client, a column or a text conversion sees."""
+    """A DECIMAL rounded to its declared scale: what a client or a text conversion sees."""
     extra = extra_scale(node)
     if not extra:
         return node
@@ -180,7 +180,7 @@ def shown(node: Typed) -> Typed:
 
 
 def unrounded(node: Typed) -> Typed:
-    """A DECIMAL with all the digits that a division has computed: what a variable is given."""
+    """A DECIMAL with all the digits that a division has computed: what a variable or a column is given."""
     if not extra_scale(node):
         return node
     scale = min(runtime_scale(node), DECIMAL_SCALE_MAX)

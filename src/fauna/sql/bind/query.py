@@ -245,13 +245,17 @@ class QueryBinder:
             if item.alias is None and isinstance(item.expr, (ast.Literal, ast.Unary, ast.Binary, ast.Call, ast.Case, ast.Cast)):
                 pin_all(item.expr, binder)
             bound = binder.scalar(item.expr)
-            expr = unrounded(bound) if self._goes_to_variables(items) else shown(bound)
+            expr = unrounded(bound) if self._is_stored(items) else shown(bound)
             name = item.alias if item.alias is not None else _headed(scope, bound) or _column_name(item)
             outputs.append(OutputColumn(name, f"k{len(outputs) + 1}", expr))
         return outputs
 
-    def _goes_to_variables(self, items: tuple[ast.SelectItem, ...]) -> bool:
+    def _is_stored(self, items: tuple[ast.SelectItem, ...]) -> bool:
+        """Whether these go straight to variables or to columns, which round a quotient to their own digits."""
         statement = self.context.statement
+        if isinstance(statement, ast.Insert):
+            rows = statement.query
+            return isinstance(rows, ast.Select) and rows.items is items and not rows.group_by and not rows.distinct
         if not isinstance(statement, ast.QueryStatement) or not (statement.is_value or statement.is_into):
             return False
         query = statement.query

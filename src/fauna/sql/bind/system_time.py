@@ -20,7 +20,7 @@ from fauna.shard.statements import Computed
 from fauna.shard.typed import ColumnRef, Const, Op, PastRows, PastVersions, SessionValue, Slot, Typed, has_query
 from fauna.sql import ast
 from fauna.sql.bind.binder import BindQuery
-from fauna.sql.bind.coerce import converted
+from fauna.sql.bind.coerce import converted, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.needed import Needed
@@ -259,7 +259,7 @@ def generated_value(context: BindContext, table: Table, column: Column, scope: S
     query = context.parse_view(f"SELECT {column.generated}")
     assert isinstance(query, ast.Select)
     own = replace(context, slots=type(context.slots)(), needed=Needed())
-    node = ExpressionBinder(own, scope, _no_query).scalar(query.items[0].expr)
+    node = unrounded(ExpressionBinder(own, scope, _no_query).scalar(query.items[0].expr))
     label = StoreLabel("", "", column.name)
     fits = store_conversion(node.type, column.sql_type, label) is None
     rule = "" if fits else spec(node.type, column.sql_type, Mode.STORE, label)
