@@ -38,6 +38,9 @@ _POSIX: Final = {
 _INSIDE: Final = {"alpha": "A-Za-z\\u00c0-\\u024f\\u0370-\\uffdc", "alnum": "0-9A-Za-z\\u00c0-\\u024f\\u0370-\\uffdc"}
 _ALONE = re.compile(r"\[\[:(\w+):\]\]")
 _POSIX_CLASS = re.compile(r"\[:(\w+):\]")
+_COMMENT = re.compile(r"\(\?#[^)]*\)")
+_AT_START = re.compile(r"(?:\(\?[imsx]+\))+")
+_OPTIONS = re.compile(r"\(\?([imsx]*-[imsx]+|[imsx]+)\)")
 _ESCAPES: Final = {
     "\\h": "[ \\t\\xa0]",
     "\\R": "(?:\\r\\n|[\\n\\v\\f\\r])",
@@ -64,6 +67,7 @@ class _Translation:
     def __init__(self, pattern: str) -> None:
         self.pattern, self.pos = pattern, 0
         self.out: list[str] = []
+        self.options: list[list[str]] = [[]]  # of each group that is open: the `(?-i:` that hold to its end
 
     def run(self) -> str:
         pattern, size = self.pattern, len(self.pattern)
@@ -73,11 +77,30 @@ class _Translation:
                 self.escape()
             elif char == "[":
                 self.bracket()
-            elif pattern.startswith("(?<", self.pos) and pattern[self.pos + 3 : self.pos + 4].isidentifier():
-                self.add("(?P<", 3)
+            elif char == "(":
+                self.group()
+            elif char == "|":
+                self.add(")" * len(self.options[-1]) + "|" + "".join(self.options[-1]), 1)
+            elif char == ")" and len(self.options) > 1:
+                self.add(")" * len(self.options.pop()) + ")", 1)
+            elif char == ")" and self.options[0]:
+                raise error("REGEXP", f"unmatched closing parenthesis at offset {self.pos}")
             else:
                 self.add(char, 1)
-        return "".join(self.out)
+        return "".join(self.out) + ")" * len(self.options[0])
+
+    def group(self) -> None:
+        """`(?-i)` holds for the rest of its group, in the alternatives that follow too; `re` knows that only at the start."""
+        pattern = self.pattern
+        if whole := _COMMENT.match(pattern, self.pos) or (_AT_START.match(pattern) if self.pos == 0 else None):
+            self.add(whole[0], len(whole[0]))
+        elif options := _OPTIONS.match(pattern, self.pos):
+            self.options[-1].append(f"(?{options[1]}:")
+            self.add(self.options[-1][-1], len(options[0]))
+        else:
+            self.options.append([])
+            named = pattern.startswith("(?<", self.pos) and pattern[self.pos + 3 : self.pos + 4].isidentifier()
+            self.add(*(("(?P<", 3) if named else ("(", 1)))
 
     def add(self, text: str, length: int) -> None:
         self.out.append(text)
