@@ -36,11 +36,11 @@ def evaluate(session: State, expr: ast.Expr) -> tuple[SqlType, Stored]:
 
 
 def evaluated_text(session: State, expr: ast.Expr) -> str:
-    """The text that an expression gives, '' for NULL; a byte string is in the character set of the connection."""
+    """The text that an expression gives, 'NULL' for NULL; a byte string is in the character set of the connection."""
     _, value = evaluate(session, expr)
     if isinstance(value, bytes):
         return of_statement(value, string_codec(session.current_scope().settings.collation))
-    return "" if value is None else str(value)
+    return "NULL" if value is None else str(value)
 
 
 def _evaluated(session: State, expr: ast.Expr) -> tuple[SqlType, Stored]:

@@ -322,7 +322,7 @@ def _jump_unless(run: Running, frame: Frame, it: code.JumpUnless) -> int | None:
 
 
 def _fail(run: Running, frame: Frame, it: code.Fail) -> None:
-    raise error(it.condition)
+    raise error(it.condition, *it.words)
 
 
 def _return(run: Running, frame: Frame, it: code.Return) -> int:

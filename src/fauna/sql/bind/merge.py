@@ -26,6 +26,7 @@ from fauna.answer import (
     time_type,
 )
 from fauna.errors import error
+from fauna.shard.operations import Ours
 from fauna.shard.typed import AggregateOp, ColumnRef, Const, Op, QueryOp, SessionValue, Slot, Typed, WindowOp
 
 _TEXT_ORDER = (Kind.VARCHAR, Kind.TINYTEXT, Kind.TEXT, Kind.MEDIUMTEXT, Kind.LONGTEXT)
@@ -203,6 +204,8 @@ def coercibility(node: Typed) -> int:
             return EXPLICIT
         if node.name in OWN_LETTERS or node.name in ("JSON_QUOTE", "JSON_UNQUOTE"):
             return LITERAL
+        if isinstance(node.operation, Ours) and node.operation.name == "routine_":  # its type says it, not its arguments
+            return LITERAL
         if node.name == AS_BINARY:
             return IMPLICIT
         if node.name in _MAKE_BYTES and node.type.kind in BYTES:
@@ -248,7 +251,7 @@ def _stronger(a: tuple[int, str], b: tuple[int, str], operation: str) -> tuple[i
     if a[0] == LITERAL:
         if _charset(a[1]) == _charset(b[1]) and b[1].endswith("_bin"):
             return b
-        return a if not _is_wider(b, a) else b
+        return b if b[1].startswith("utf8") and not a[1].startswith("utf8") else a
     if a[0] != EXPLICIT:
         if _charset(a[1]) == _charset(b[1]):
             for one in (a, b):

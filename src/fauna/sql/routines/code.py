@@ -264,11 +264,12 @@ class Diagnose(Instruction):
 class Fail(Instruction):
     """An error of CONDITIONS."""
 
-    __slots__ = ("condition",)
+    __slots__ = ("condition", "words")
 
-    def __init__(self, condition: str) -> None:
+    def __init__(self, condition: str, *words: str) -> None:
         super().__init__()
         self.condition = condition
+        self.words = words
 
 
 class Row:

@@ -331,6 +331,8 @@ class _Compiler:
         integer = ast.TypeName("BIGINT")
         self._add(to.Declare(slot, node.variable, integer, high if node.reverse else low))
         self._add(to.Declare(last, "[upper_bound]", integer, low if node.reverse else high))
+        self._must_have_value(slot, node.variable)
+        self._must_have_value(last, "[target_bound]")
         over = self._add(to.Jump())
         next_round = self._here
         label = names.begin_label(node.label, next_round)
@@ -345,6 +347,11 @@ class _Compiler:
         self._land(test)
         self._leave_to_here(names.end_label())
         del label
+
+    def _must_have_value(self, slot: int, name: str) -> None:
+        has_one = self._add(to.JumpUnless(Expression(ast.IsTest(ast.Marker(0), "NULL", False), (slot,))))
+        self._add(to.Fail("BAD_NULL", name))
+        self._land(has_one)
 
     def _for_rows(self, node: tree.ForRows, names: Names) -> None:
         """The variable has a field for each column."""

@@ -91,8 +91,8 @@ def body_of(trigger: Trigger) -> Body:
 
 
 def check_columns(table: Table, body: Body) -> None:
-    """Error 1054 for a column that the table does not have, 1235 for one that keeps a secret."""
-    for row, name, slot in body.given:
+    """Error 1054 for a column that the table does not have, 1235 for one that keeps a secret; of the first that is named."""
+    for row, name, slot in sorted(body.given, key=lambda each: each[2]):
         column = table.column(name)
         if column is None:
             raise error("BAD_FIELD", body.code.names[slot], row)
