@@ -29,6 +29,14 @@ def interval_text(value: object, letter: str, unit: str) -> str:
     return f"'{text}'"
 
 
+def interval_number(event: Event) -> int:
+    """As `mysql.event` has it: in the smallest part of its unit, weeks in days and quarters in months."""
+    months, microseconds = interval_of(event.interval.strip("'"), "s", event.unit) or (0, 0)
+    if event.unit in COMPOUND and not months:
+        return microseconds // COMPOUND[event.unit][-1]
+    return _whole(months, microseconds, {"WEEK": "DAY", "QUARTER": "MONTH", "YEAR_MONTH": "MONTH"}.get(event.unit, event.unit))
+
+
 def _separator(before: str, unit: str) -> str:
     return " " if unit.startswith("DAY") and " " not in before else ":"
 

@@ -160,6 +160,7 @@ def test_events(tmp_path: Path) -> None:
         until(lambda: [row[1] for row in db.query("SHOW EVENTS")] == ["kept", "often"])
         until(lambda: db.query("SELECT status FROM information_schema.events WHERE event_name = 'kept'")[0][0] == "DISABLED")
         assert db.query("SELECT last_executed IS NOT NULL FROM information_schema.events WHERE event_name = 'often'")[0][0]
+        assert db.query("SELECT last_executed >= starts FROM mysql.event WHERE name = 'often'")[0][0]
         assert db.query("SELECT who FROM t WHERE a = 1")[0][0] == "root@localhost"
         db.execute("SET GLOBAL event_scheduler = OFF")
     with opened(tmp_path / "data") as db:

@@ -102,9 +102,9 @@ _ROWS: Final[dict[str, Callable[[InfoContext], Iterable[Row]]]] = {
 TABLES: Final[dict[str, InfoTable]] = {
     name: InfoTable(name, columns, _ROWS.get(name, server.nothing)) for name, columns in _COLUMNS.items()
 }
+_MYSQL_ROWS: Final = {**mysql_tables.ROWS, "proc": routines.proc, "event": triggers.event_rows}
 MYSQL_TABLES: Final[dict[str, InfoTable]] = {
-    name: InfoTable(name, columns, routines.proc if name == "proc" else mysql_tables.ROWS[name])
-    for name, columns in mysql_tables.COLUMNS.items()
+    name: InfoTable(name, columns, _MYSQL_ROWS[name]) for name, columns in mysql_tables.COLUMNS.items()
 }
 """Those of `mysql`."""
 _BY_FOLDED: Final = {name.upper(): table for name, table in TABLES.items()}

@@ -1,17 +1,24 @@
-"""TRIGGERS and EVENTS."""
+"""TRIGGERS and EVENTS, and `mysql.event`."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from fauna.access.privileges import Need
 from fauna.answer import Row
 from fauna.catalog.events import Event
 from fauna.catalog.schema import Table
 from fauna.catalog.triggers import in_turn
-from fauna.sql.event_times import local
+from fauna.sql.event_times import interval_number, local
 from fauna.sql.information_schema.info_context import InfoContext
+from fauna.sql.information_schema.mysql_tables import COLUMNS
 from fauna.sql.information_schema.objects import CATALOG, databases, relations
+from fauna.sql.sql_modes import bits_of
+
+_MEMBERS: Final = {column.name: column.sql_type.members for column in COLUMNS["event"]}
+_UNITS: Final = _MEMBERS["interval_field"]
+_STATES: Final = _MEMBERS["status"]
 
 
 def triggers(context: InfoContext) -> Iterator[Row]:
@@ -28,10 +35,14 @@ def triggers(context: InfoContext) -> Iterator[Row]:
 
 
 def events(context: InfoContext) -> Iterator[Row]:
+    return (_event(context, event) for event in _known(context))
+
+
+def _known(context: InfoContext) -> Iterator[Event]:
+    """Of the databases in which one may have some."""
     for database in databases(context):
         if database.events and may_know(context, "EVENT", database.name):
-            for key in sorted(database.events):
-                yield _event(context, database.events[key])
+            yield from [database.events[key] for key in sorted(database.events)]
 
 
 def _event(context: InfoContext, event: Event) -> Row:
@@ -42,6 +53,19 @@ def _event(context: InfoContext, event: Event) -> Row:
         "PRESERVE" if event.preserve else "NOT PRESERVE", event.created, event.altered, context.last_executed(event),
         event.comment, 1, event.character_set_client, event.collation_connection, event.database_collation,
     )  # fmt: skip
+
+
+def event_rows(context: InfoContext) -> Iterator[Row]:
+    """`mysql.event`: its times are in UTC, and its ENUMs by their positions."""
+    for event in _known(context):
+        body = event.body.encode()
+        every = (interval_number(event), _UNITS.index(event.unit) + 1) if event.unit else (None, None)
+        yield (
+            event.schema, event.name, body, event.definer, event.execute_at or None, *every, event.created, event.altered,
+            context.last_executed(event), event.starts or None, event.ends or None,
+            _STATES.index(event.status) + 1, 2 if event.preserve else 1, bits_of(event.sql_mode), event.comment, 1,
+            event.time_zone, event.character_set_client, event.collation_connection, event.database_collation, body,
+        )  # fmt: skip
 
 
 def may_know(context: InfoContext, privilege: str, schema: str, table: str = "") -> bool:
