@@ -234,12 +234,15 @@ Relation = Table | View | Sequence
 
 @dataclass(frozen=True, slots=True)
 class Parameter:
-    """Of a routine; text is its type as written.  mode: 'IN', 'OUT' or 'INOUT'."""
+    """Of a routine; text is its type as written.  mode: 'IN', 'OUT' or 'INOUT'.
+
+    type_of: [database.]table.column, whose type it has at each call; its own is then that of NULL."""
 
     name: str
     sql_type: SqlType
     text: str
     mode: str = "IN"
+    type_of: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

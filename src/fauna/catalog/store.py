@@ -148,7 +148,7 @@ def _procedure_json(procedure: Procedure) -> dict[str, Any]:
 
 def _parameter_json(parameter: Parameter) -> list[Any]:
     saved = [parameter.name, _type_json(parameter.sql_type), parameter.text]
-    return saved if parameter.mode == "IN" else [*saved, parameter.mode]
+    return saved if parameter.mode == "IN" and not parameter.type_of else [*saved, parameter.mode, *parameter.type_of]
 
 
 _ROUTINES: Final[tuple[OneOf["PROCEDURE", "FUNCTION"], ...]] = ("PROCEDURE", "FUNCTION")
@@ -310,8 +310,8 @@ def _procedure(schema: str, saved: dict[str, Any]) -> Procedure:
 
 
 def _parameter(saved: list[Any]) -> Parameter:
-    name, sql_type, text, *mode = saved
-    return Parameter(name, _type(sql_type), text, *mode)
+    name, sql_type, text, *more = saved
+    return Parameter(name, _type(sql_type), text, more[0] if more else "IN", tuple(more[1:]))
 
 
 def _type(saved: dict[str, Any]) -> SqlType:

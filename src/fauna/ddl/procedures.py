@@ -6,6 +6,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Literal as OneOf
 
+from fauna.answer import NULL_TYPE
 from fauna.catalog.schema import Database, Parameter, Procedure
 from fauna.ddl.column_definition import NAME_MAX, define_type
 from fauna.ddl.ddl_work import DdlWork
@@ -53,6 +54,8 @@ def create_routine(work: DdlWork, statement: ast.CreateProcedure) -> None:
 
 
 def _parameter(work: DdlWork, database: Database, parameter: ast.ProcedureParameter) -> Parameter:
+    if isinstance(parameter.type, tuple):
+        return Parameter(parameter.name, NULL_TYPE, parameter.text, parameter.mode, parameter.type)
     sql_type = define_type(parameter.type, parameter.name, database.collation, work.context, work.notes)
     return Parameter(parameter.name, sql_type, parameter.text, parameter.mode)
 

@@ -6,9 +6,10 @@ from dataclasses import replace
 
 import pytest
 
+from fauna.answer import BIGINT_TYPE, NULL_TYPE
 from fauna.catalog import store
 from fauna.catalog.events import Event
-from fauna.catalog.schema import Catalog
+from fauna.catalog.schema import Catalog, Parameter, Procedure
 from fauna.catalog.triggers import Trigger
 from fauna.errors import StartError
 from tests.unit.catalog.ddl_harness import Server
@@ -52,6 +53,18 @@ def test_triggers_and_events_are_kept(server: Server) -> None:
     assert after.event("d", "E") == event
     gone = after.with_database(replace(after.databases["d"], events={}))
     assert [params[:3] for sql, params in store.save_statements(after, gone) if sql.startswith("DELETE")] == [("event", "d", "e")]
+
+
+def test_parameters_are_kept(server: Server) -> None:
+    parameters = (
+        Parameter("a", BIGINT_TYPE, "BIGINT"),
+        Parameter("b", BIGINT_TYPE, "BIGINT", "OUT"),
+        Parameter("c", NULL_TYPE, "TYPE OF p.id", "IN", ("p", "id")),
+    )
+    procedures = {"q": Procedure("d", "q", parameters, "DO 1")}
+    before = server.catalog.with_database(replace(server.catalog.databases["d"], procedures=procedures))
+    rows = [(*params[:3], params[3]) for sql, params in store.save_statements(Catalog(), before) if sql.startswith("INSERT")]
+    assert store.load((before.version, before.next_id), rows) == before
 
 
 def test_only_changes_are_written(server: Server) -> None:

@@ -61,7 +61,7 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
     found = linked(session, function)
     if found.code.is_aggregate:
         return _of_group(session, function, types, rows_in(values[0]), label)
-    first = _parameters(found, function, types, values)
+    first = _parameters(session, found, function, types, values)
     if len(found.code.instructions) == 1 and not targets:
         value = _at_once(found, first)
         if value is not SLOWLY:
@@ -75,9 +75,11 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
     return returned[1]
 
 
-def _parameters(found: Linked, function: Procedure, types: Sequence[SqlType], values: Sequence[Stored]) -> list[Value]:
+def _parameters(
+    session: State, found: Linked, function: Procedure, types: Sequence[SqlType], values: Sequence[Stored]
+) -> list[Value]:
     return [
-        parameter_value(found, parameter, (sql_type, None if parameter.mode == "OUT" else value))
+        parameter_value(session, found, parameter, (sql_type, value))
         for parameter, sql_type, value in zip(function.parameters, types, values, strict=True)
     ]
 
@@ -87,8 +89,8 @@ def _of_group(session: State, function: Procedure, types: Sequence[SqlType], row
     found, first = linked(session, function), next(rows, None)
     if first is None:
         return None
-    frame = Frame(found, _parameters(found, function, types, first))
-    frame.group = (_parameters(found, function, types, row) for row in chain([first], rows))
+    frame = Frame(found, _parameters(session, found, function, types, first))
+    frame.group = (_parameters(session, found, function, types, row) for row in chain([first], rows))
     _, returned = run_within(session, frame, "function", label)
     assert returned is not None
     return returned[1]

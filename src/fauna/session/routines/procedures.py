@@ -10,6 +10,7 @@ from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.errors import error
 from fauna.session.rights import must_hold
+from fauna.session.routines.anchors import column_type
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked, Surroundings
 from fauna.sql import ast
@@ -100,8 +101,7 @@ def called(
     for number, (parameter, target, value) in enumerate(zip(procedure.parameters, targets, values, strict=True), 1):
         if parameter.mode != "IN" and target is None:
             raise error("SP_NOT_VAR_ARG", number, full_name)
-        own = variable_type(parameter.sql_type)
-        given.append((own, None) if parameter.mode == "OUT" else parameter_value(found, parameter, value))
+        given.append(parameter_value(session, found, parameter, value))
     return Called(found, given, procedure.parameters, targets)
 
 
@@ -115,7 +115,10 @@ def _must_not_be_too_deep(session: State, called: Linked) -> None:
         raise error("SP_RECURSION_LIMIT", most, called.name)
 
 
-def parameter_value(found: Linked, parameter: Parameter, value: Value) -> Value:
-    """Converted as an assignment would."""
-    sql_type = variable_type(parameter.sql_type)
-    return sql_type, found.stored(value[0], sql_type, parameter.name, value[1])
+def parameter_value(session: State, found: Linked, parameter: Parameter, value: Value) -> Value:
+    """Converted as an assignment would; an OUT parameter begins as NULL."""
+    if parameter.type_of:
+        sql_type = column_type(session.catalog, found.surroundings.database or "", parameter.type_of)
+    else:
+        sql_type = variable_type(parameter.sql_type)
+    return sql_type, None if parameter.mode == "OUT" else found.stored(value[0], sql_type, parameter.name, value[1])

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fauna.answer import MustMove, MustWait, ResultColumn, Row, SqlType, Ticket
 from fauna.answer.result import LocalInfile, Result
-from fauna.catalog.schema import Table, View
 from fauna.errors import SqlError, error, unsupported
 from fauna.plan.context import StatementContext, this_thread
 from fauna.session.failures import failed
 from fauna.session.routines import signals
+from fauna.session.routines.anchors import column_type, column_types
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
 from fauna.session.routines.cursors import OpenCursor
 from fauna.session.routines.frame import Frame, Value
@@ -21,7 +21,6 @@ from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin
 from fauna.shard.postponed import Postponed
 from fauna.sql import ast
 from fauna.sql.ast.routines import TypeOf
-from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.routines import code
 from fauna.sql.routines.allowed import must_fit_within
 
@@ -228,32 +227,13 @@ def _type_of(session: State, frame: Frame, it: code.Declare) -> SqlType:
     if isinstance(it.type, int):
         return frame.values[it.type][0]
     if isinstance(it.type, TypeOf):
-        *schema, table, column = it.type.name
-        return _column_type(session, ast.TableName(table, schema[0] if schema else None), column)
+        return column_type(session.catalog, session.database or "", it.type.name)
     assert isinstance(it.type, ast.TypeName)
     return frame.linked.type(session, it.type, it.name)
 
 
-def _columns_of(session: State, table: ast.TableName) -> dict[str, SqlType]:
-    """Types by lower-case name."""
-    schema = table.schema or session.database or ""
-    relation = session.catalog.relation(schema, table.name)
-    if isinstance(relation, View):
-        return {column.name.lower(): variable_type(column.sql_type) for column in relation.result_columns}
-    if not isinstance(relation, Table):
-        raise error("NO_SUCH_TABLE", schema, table.name)
-    return {column.name.lower(): variable_type(column.sql_type) for column in relation.columns}
-
-
-def _column_type(session: State, table: ast.TableName, name: str) -> SqlType:
-    found = _columns_of(session, table).get(name.lower())
-    if found is None:
-        raise error("BAD_FIELD", name, table.name)
-    return found
-
-
 def _declare_row(run: Running, frame: Frame, it: code.DeclareRow) -> None:
-    columns = _columns_of(run.session, it.like)
+    columns = column_types(run.session.catalog, it.like.schema or run.session.database or "", it.like.name)
     frame.fields[it.row] = tuple(columns)
     for name, slot in it.row.fields.items():
         if name not in columns:

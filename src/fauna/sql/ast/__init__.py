@@ -913,10 +913,10 @@ class DropSequence(Statement):
 
 @dataclass(frozen=True, slots=True)
 class ProcedureParameter:
-    """text is its type as written."""
+    """text is its type as written.  type: or the parts of the name behind TYPE OF."""
 
     name: str
-    type: TypeName
+    type: TypeName | tuple[str, ...]
     text: str
     mode: OneOf["IN", "OUT", "INOUT"] = "IN"
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from fauna.answer import Row
+from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Parameter, Procedure
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.objects import CATALOG, column_row, databases
@@ -36,6 +37,8 @@ def routines(context: InfoContext) -> Iterator[Row]:
 
 def _typed(parameter: Parameter, at: int) -> Row:
     """What is said of its type."""
+    if parameter.type_of:
+        return ("TYPE OF", *(None,) * 7, "TYPE OF " + ".".join(map(quote_name, parameter.type_of)))
     return column_row("", "", at, Column(parameter.name, at, parameter.sql_type), "")[7:16]
 
 

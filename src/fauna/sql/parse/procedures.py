@@ -10,7 +10,7 @@ from fauna.errors import unsupported
 from fauna.sql.ast import Characteristics, CreateProcedure, DropProcedure, ProcedureParameter
 from fauna.sql.ast.routines import AlterRoutine, Compound
 from fauna.sql.parse.core import Stream
-from fauna.sql.parse.names import identifier, table_name
+from fauna.sql.parse.names import identifier, identifier_after_dot, table_name
 from fauna.sql.parse.routine_bodies import body
 from fauna.sql.parse.types import type_name
 
@@ -43,11 +43,19 @@ def create_routine(p: Stream, or_replace: bool) -> CreateProcedure:
 def _parameter(p: Stream) -> ProcedureParameter:
     mode = _MODES[p.accept_any("IN", "OUT", "INOUT") or "IN"]
     name = identifier(p)
-    if p.at("ROW") or p.at_words("TYPE", "OF"):
-        raise unsupported("ROW and TYPE OF as the type of a parameter")
+    if p.at("ROW"):
+        raise unsupported("ROW as the type of a parameter")
     start = p.token.start
-    type_ = type_name(p)
+    type_ = _column(p) if p.accept_words("TYPE", "OF") else type_name(p)
     return ProcedureParameter(name, type_, p.source(start), mode)
+
+
+def _column(p: Stream) -> tuple[str, ...]:
+    """[database.]table.column"""
+    first = identifier(p)
+    p.expect(".")
+    parts = first, identifier_after_dot(p)
+    return (*parts, identifier_after_dot(p)) if p.accept(".") else parts
 
 
 def _returns(p: Stream) -> ProcedureParameter:

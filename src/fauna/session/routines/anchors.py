@@ -1,0 +1,27 @@
+"""TYPE OF and ROW TYPE OF: the types that a table's columns have when a variable or a parameter comes into being."""
+
+from __future__ import annotations
+
+from fauna.answer import SqlType
+from fauna.catalog.schema import Catalog, Table, View
+from fauna.errors import error
+from fauna.sql.bind.stored_functions import variable_type
+
+
+def column_types(catalog: Catalog, schema: str, table: str) -> dict[str, SqlType]:
+    """Of a table or a view, by lower-case name."""
+    relation = catalog.relation(schema, table)
+    if isinstance(relation, View):
+        return {column.name.lower(): variable_type(column.sql_type) for column in relation.result_columns}
+    if not isinstance(relation, Table):
+        raise error("NO_SUCH_TABLE", schema, table)
+    return {column.name.lower(): variable_type(column.sql_type) for column in relation.columns}
+
+
+def column_type(catalog: Catalog, database: str, name: tuple[str, ...]) -> SqlType:
+    """name: [database.]table.column"""
+    *schema, table, column = name
+    found = column_types(catalog, schema[0] if schema else database, table).get(column.lower())
+    if found is None:
+        raise error("BAD_FIELD", column, table)
+    return found
