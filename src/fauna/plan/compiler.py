@@ -21,3 +21,19 @@ class Compiler:
         """Ready to run any number of times; its parameters come from each run's arguments."""
         text, sources = self._dialect.statement(statement)
         return ShardStatement(text, parameters(sources))
+
+    def noting(self) -> NotingCompiler:
+        return NotingCompiler(self._dialect)
+
+
+class NotingCompiler(Compiler):
+    """For the planning of one statement that is explained.  written: what each text was made of"""
+
+    def __init__(self, dialect: Dialect) -> None:
+        super().__init__(dialect)
+        self.written: Final[dict[str, Statement]] = {}
+
+    def statement(self, statement: Statement) -> ShardStatement:
+        made = super().statement(statement)
+        self.written[made.sql] = statement
+        return made

@@ -9,7 +9,8 @@ from fauna.catalog.schema import Table
 
 @dataclass(slots=True)
 class Access:
-    """How a table is read.  name: in the statement; alias: in the engine's; used: the parts of the key that are searched by."""
+    """How a table is read.  name: in the statement; alias: in the engine's; used: the parts of the key that are searched by;
+    ref: what each of them is compared with."""
 
     name: str | None
     access: str | None
@@ -18,6 +19,7 @@ class Access:
     alias: str = ""
     table: Table | None = None
     used: tuple[str, ...] = ()
+    ref: tuple[str, ...] = ()
 
 
 @dataclass(slots=True)

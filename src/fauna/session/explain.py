@@ -1,7 +1,7 @@
 """EXPLAIN: SQLite's plan in MySQL's columns, with the names that the statement gives its tables.
 
 SQLite tells a tree of steps: `SEARCH a1 USING INDEX i7_2 (c2=?)`, `CO-ROUTINE a3`, `USE TEMP B-TREE FOR ORDER BY`. What it
-does not tell (ref, and rows of a part of a table) is NULL.
+does not tell (the rows of a part of a table) is NULL.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import re
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 from fauna.answer import Kind, ResultColumn, Row, SqlType, varchar
 from fauna.answer.result import Result
@@ -26,11 +26,13 @@ from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan, Rowwis
 from fauna.session import analyze, explain_json, reading
 from fauna.session.access_paths import Access, Select
 from fauna.session.binding import bind_context, planned
+from fauna.session.compared_with import note_refs
 from fauna.session.explained_partitions import COLUMN as PARTITIONS
 from fauna.session.explained_partitions import with_partitions
 from fauna.session.information import info_context
 from fauna.session.rights import may_explain
 from fauna.session.state import State
+from fauna.shard.statements import Statement
 from fauna.sql import ast
 from fauna.sql.bind.context import SlotTypes
 
@@ -52,6 +54,7 @@ ANALYZE_COLUMNS: Final = (
     ResultColumn("r_filtered", _SHARE), EXPLAIN_COLUMNS[9],
 )  # fmt: skip
 _FILTERED: Final = ANALYZE_COLUMNS[10]
+_ALL_LEFT: Final = float(explain_json.FILTERED)
 _ACCESS: Final = re.compile(r"(?P<verb>SCAN|SEARCH) (?P<source>\S+)(?: USING (?P<how>.*))?")
 _INDEX: Final = re.compile(r"(?P<covering>COVERING )?INDEX (?P<name>\S+)(?: \((?P<tests>.*)\))?")
 # Start of a step -> select_type of what is below it.
@@ -78,9 +81,16 @@ class Step:
     detail: str
 
 
-def explained(steps: Sequence[Step], tables: Tables, size: explain_json.Rows) -> list[Row]:
+class Bound(NamedTuple):
+    """What planning has found of the statement.  written: what each text of the engine was made of"""
+
+    tables: Tables
+    written: Mapping[str, Statement]
+
+
+def explained(selects: Sequence[Select], size: explain_json.Rows) -> list[Row]:
     """The rows of EXPLAIN."""
-    return [row for select in selects_of(steps, tables) for row in _rows(select, size)]
+    return [row for select in selects for row in _rows(select, size)]
 
 
 def selects_of(steps: Sequence[Step], tables: Tables) -> list[Select]:
@@ -171,8 +181,7 @@ def _rows(select: Select, size: explain_json.Rows) -> list[Row]:
     return [
         (
             select.number, select.kind, row.name, row.access, None if row.access == "index" else row.key, row.key,
-            explain_json.key_length(row), "const" if row.access == "const" else None, _shown(explain_json.estimate(row, size)),
-            extra,
+            explain_json.key_length(row), ",".join(row.ref) or None, _shown(explain_json.estimate(row, size)), extra,
         )
         for row, extra in zip(rows, extras, strict=True)
     ]  # fmt: skip
@@ -227,7 +236,9 @@ def explain(session: State, statement: ast.Explain) -> Result:
         raise unsupported(f"{'ANALYZE' if statement.analyze else 'EXPLAIN'} FORMAT={statement.format}")
     context = bind_context(session, SlotTypes())
     context.measured = statement.analyze and statement.format != ""
+    compiler = context.compiler = context.compiler.noting()
     plan = planned(session, context, statement.statement)
+    bound = Bound(context.tables, compiler.written)
     may_explain(session, plan.needs)
     if not isinstance(plan, QueryPlan) or plan.tables:
         session.transactions.must_open_tables()
@@ -242,18 +253,18 @@ def explain(session: State, statement: ast.Explain) -> Result:
     source = getattr(reads, "statement", None) or getattr(reads, "select", None)
     distribution: Distribution | None = getattr(reads, "distribution", None)
     if statement.format == "JSON" or times is not None:
-        return _in_detail(session, plan, context.tables, source, distribution, times, in_json=statement.format == "JSON")
+        return _in_detail(session, plan, bound, source, distribution, times, in_json=statement.format == "JSON")
     shards = session.scope.slots.shards
     step = to_read(distribution, (), session.supply, shards)
     if isinstance(step, GatherAndFinish):
         rows = [
             (number, *row[1:])
             for number, placed in enumerate(step.gathers, 1)
-            for row in _explained_gather(session, placed, context.tables)
+            for row in _explained_gather(session, placed, bound)
         ]
         rows.append(merge_row(step))
     else:
-        rows = explained(_steps(session, source, step.shard), context.tables, _sizes(session))
+        rows = explained(_selects(session, source, step.shard, bound), _sizes(session))
         if distribution is not None and shards > 1:
             rows = noted(rows, _where((step.shard,)))
         elif isinstance(plan, (UpdatePlan, DeletePlan)) and plan.spread:
@@ -263,8 +274,9 @@ def explain(session: State, statement: ast.Explain) -> Result:
 
 def _told(session: State, statement: ast.Explain, rows: Sequence[Row], tables: Tables) -> Result:
     columns: tuple[ResultColumn, ...] = EXPLAIN_COLUMNS
-    if statement.extended:  # the engine does not say how much a condition will leave
-        columns, rows = (*columns[:-1], _FILTERED, columns[-1]), [(*row[:-1], None, row[-1]) for row in rows]
+    if statement.extended:
+        columns = (*columns[:-1], _FILTERED, columns[-1])
+        rows = [(*row[:-1], _ALL_LEFT if row[3] is not None else None, row[-1]) for row in rows]
     if statement.partitions:
         rows = with_partitions(session, statement.statement, rows, tables.values())
         columns = (*columns[:3], PARTITIONS, *columns[3:])
@@ -272,7 +284,7 @@ def _told(session: State, statement: ast.Explain, rows: Sequence[Row], tables: T
 
 
 def _in_detail(
-    session: State, plan: Plan, tables: Tables, source: ShardStatement | None, distribution: Distribution | None,
+    session: State, plan: Plan, bound: Bound, source: ShardStatement | None, distribution: Distribution | None,
     times: analyze.Measured | None, *, in_json: bool,
 ) -> Result:  # fmt: skip
     """EXPLAIN FORMAT=JSON, and ANALYZE: how many rows there are, how many were read, and how long it took."""
@@ -281,7 +293,7 @@ def _in_detail(
         gathers: list[tuple[ShardStatement | None, int]] = [(each.gather.statement, each.shards[0]) for each in step.gathers]
     else:
         gathers = [(source, step.shard)]
-    selects = [select for text, shard in gathers for select in selects_of(_steps(session, text, shard), tables)]
+    selects = [select for text, shard in gathers for select in _selects(session, text, shard, bound)]
     for number, select in enumerate(selects, 1):
         select.number = number
     sizes = _sizes(session)
@@ -292,7 +304,7 @@ def _in_detail(
         return _text(session, text, analyzed=times is not None)
     assert times is not None
     rows = [
-        (*row[:9], _shown(read.read, ".2f"), 100.0, read.left, row[9])
+        (*row[:9], _shown(read.read, ".2f"), _ALL_LEFT, read.left, row[9])
         for select in selects
         for row, read in zip(_rows(select, sizes), explain_json.rows_read(select, sizes, times), strict=True)
     ]
@@ -304,6 +316,13 @@ def _text(session: State, text: str, *, analyzed: bool = False) -> Result:
     return Result((ResultColumn(name, SqlType(Kind.LONGTEXT)),), iter([(text,)]), status=session.status, ready=True)
 
 
+def _selects(session: State, source: ShardStatement | None, shard: int, bound: Bound) -> list[Select]:
+    selects = selects_of(_steps(session, source, shard), bound.tables)
+    if source is not None and source.sql in bound.written:
+        note_refs(selects, bound.written[source.sql])
+    return selects
+
+
 def _steps(session: State, source: ShardStatement | None, shard: int) -> list[Step]:
     if source is None:
         return []
@@ -312,9 +331,9 @@ def _steps(session: State, source: ShardStatement | None, shard: int) -> list[St
     return [Step(int(number), int(parent), str(detail)) for number, parent, _, detail in found]  # type: ignore[arg-type]
 
 
-def _explained_gather(session: State, placed: GatherFrom, tables: Tables) -> list[Row]:
+def _explained_gather(session: State, placed: GatherFrom, bound: Bound) -> list[Row]:
     gather, shards = placed.gather, placed.shards
-    rows = explained(_steps(session, gather.statement, shards[0]), tables, _sizes(session))
+    rows = explained(_selects(session, gather.statement, shards[0], bound), _sizes(session))
     return noted(rows, _where(shards) + (f"; pushed: {gather.shows}" if gather.shows else ""))
 
 

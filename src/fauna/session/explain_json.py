@@ -1,6 +1,7 @@
 """EXPLAIN FORMAT=JSON and ANALYZE FORMAT=JSON: a plan as the document that MariaDB makes of one.
 
-What the engine does not tell is left out: how much of a table a condition is expected to leave, and what a key is compared with.
+What the engine does not tell is left out.  It does not guess how much of a table a condition will leave: `filtered` is 100, as in
+MariaDB of columns without statistics.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from fauna.session.analyze import Measured
 
 Rows = Callable[[Table], int]
+FILTERED: Final = 100
 _ONE_ROW: Final = frozenset({"const", "eq_ref"})
 _WHOLE: Final = frozenset({"ALL", "index"})
 _MEMBERS: Final = frozenset({"UNION", "EXCEPT", "INTERSECT"})
@@ -143,9 +145,11 @@ def _table(access: Access, read: RowsRead) -> dict[str, Any]:
         "key": key,
         "key_length": key_length(access),
         "used_key_parts": list(access.used) or None,
+        "ref": list(access.ref) or None,
         "r_loops": read.loops,
         "rows": read.estimate,
         "r_rows": read.read,
+        "filtered": FILTERED,
         "r_filtered": read.left,
         "using_index": True if access.extra == "Using index" else None,
     }

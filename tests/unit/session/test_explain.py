@@ -71,7 +71,7 @@ def test_a_plan_in_json(shop: Session) -> None:
     assert block["select_id"] == 1
     assert table == {
         "table_name": "c", "access_type": "const", "possible_keys": ["PRIMARY"], "key": "PRIMARY", "key_length": "4",
-        "used_key_parts": ["id"], "rows": 1,
+        "used_key_parts": ["id"], "ref": ["const"], "rows": 1, "filtered": 100,
     }  # fmt: skip
     assert block["subqueries"][0]["query_block"]["nested_loop"][0]["table"]["table_name"]
 
@@ -122,7 +122,31 @@ def test_set_operations_in_json(shop: Session) -> None:
 def test_what_is_known_of_keys_and_rows_is_told(filled: Session) -> None:
     assert rows(filled, "EXPLAIN SELECT * FROM o WHERE t = 5")[0][6:9] == (None, None, "5")
     assert rows(filled, "EXPLAIN SELECT * FROM o WHERE id = 5")[0][6:9] == ("4", "const", "1")
-    assert rows(filled, "ANALYZE SELECT * FROM o WHERE c_id = 1")[0][6:10] == ("5", None, None, "3.00")
+    assert rows(filled, "ANALYZE SELECT * FROM o WHERE c_id = 1")[0][6:10] == ("5", "const", None, "3.00")
+
+
+@pytest.mark.parametrize(
+    ("statement", "expected"),
+    [
+        ("SELECT * FROM c AS x JOIN o ON o.c_id = x.id WHERE x.name = 'a'", ["const", "{}.x.id"]),
+        ("SELECT * FROM o LEFT JOIN c ON c.id = o.c_id + 1", [None, "func"]),
+        ("SELECT * FROM o LEFT JOIN pair ON a = o.t AND 3 = b", [None, "{}.o.t,const"]),
+        ("SELECT * FROM (SELECT c_id, SUM(t) FROM o GROUP BY c_id) d JOIN c ON c.id = d.c_id", [None, "d.c_id", None]),
+        ("SELECT (SELECT MAX(t) FROM o WHERE c_id = c.n) FROM c WHERE id > 1", [None, "{}.c.n"]),
+        ("SELECT * FROM o WHERE c_id IN (1, 2)", [None]),
+        ("UPDATE c SET n = 5 WHERE name = 'x'", ["const"]),
+        ("DELETE FROM o WHERE id = 1", ["const"]),
+    ],
+)
+def test_what_a_key_is_compared_with(shop: Session, statement: str, expected: list[str | None]) -> None:
+    run_on(shop, "CREATE TABLE pair (a INT, b INT, v INT, PRIMARY KEY (a, b))")
+    assert [row[7] for row in rows(shop, f"EXPLAIN {statement}")] == [each and each.format(shop.database) for each in expected]
+
+
+def test_no_share_of_rows_is_guessed(filled: Session) -> None:
+    assert rows(filled, "EXPLAIN EXTENDED SELECT * FROM o WHERE t = 5")[0][9] == 100.0
+    table = analyzed(filled, "SELECT * FROM o WHERE c_id = 1 AND t > 5")["nested_loop"][0]["table"]
+    assert (table["ref"], table["filtered"], round(table["r_filtered"])) == (["const"], 100, 67)
 
 
 def test_the_engine_s_own_queries_are_not_told(shop: Session) -> None:
