@@ -47,6 +47,7 @@ NOT_COMPARED = {
         [name for name in script.names() if name.startswith("transactions/xa")], "clients' XA is error 1235 on a cluster"
     ),
     "ddl/partition_by_key": _ONE_SHARD,
+    "programs/events_as_rows": "the database `mysql` is the query node's own, which keeps no events",
     "triggers/rights": "triggers run with all rights on a cluster: who may not do everything makes none",
     **{
         name: "a body goes to the server as it is, like that of the others"

@@ -158,8 +158,9 @@ class InsertPlan:
 
     @property
     def into(self) -> Into | None:
-        """What `insert` does, if it only writes a row."""
-        if self.returning is not None or any(column.secret for column in self.columns):
+        """What `insert` does, if it only writes a row, and nothing else is written between two: a function may, while it is asked
+        for the next."""
+        if self.returning is not None or self.needs.calls or any(column.secret for column in self.columns):
             return None
         names = [column.physical for column in self.columns]
         return Into(self.table.physical, (*names, ROWID) if self.numbers_rows else tuple(names))

@@ -16,6 +16,7 @@ from fauna.catalog.schema import Table
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.ddl.planned import DdlPlan
 from fauna.errors import SqlError, error
+from fauna.plan.needs import Needs
 from fauna.plan.writing import InsertPlan
 from fauna.session import locking_reads, run_plans
 from fauna.session.audit import noted
@@ -195,6 +196,7 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
     context.locking.collects = True
     insert = binder.bind()
     assert isinstance(insert, InsertPlan)
+    insert = replace(insert, needs=Needs((), (), (), calls=bool(context.needed.functions)))
     must_hold(session, [need for need in context.needed.columns if need.privilege == DECRYPT])
     statement = session.new_context(storing=True)
     for condition, *parts in insert.notes:

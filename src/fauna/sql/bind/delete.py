@@ -23,6 +23,7 @@ from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.references import children_of
 from fauna.sql.bind.returning import returned_columns
 from fauna.sql.bind.scope import Scope
+from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import condition, may_change, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
 from fauna.sql.bind.triggers import matching_alone, meets_triggers
@@ -58,7 +59,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         apart = bool(spread or context.times.moments) and has_query(where)
         # Hashes are compared before anything is locked for long.
         apart = apart or context.needed.hashes.any and not statement.returning
-        apart = apart or meets_triggers(source.table, "DELETE")
+        apart = apart or meets_triggers(source.table, "DELETE") or calls_have_effects(context)
         if not apart and not children_of(context.compiler, context.catalog, source.table):
             route = route_to(context, source, where)
             return DeletePlan(
