@@ -16,7 +16,7 @@ mypyc writes a C file for each module, and as many are compiled at a time as the
 takes three times as long and is no faster to run.  The C is mended before it is compiled: see release_order.py.
 
 What mypyc cannot do: `continue` inside `with`; an attribute like `_thread` or `_inline` (C reads `__thread`); a subclass
-outside MODULES of a class inside.
+outside MODULES of a class inside; a Final tuple of floats, which counts as not set.
 """
 
 from __future__ import annotations

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from fauna.answer.packets import PacketQuery
 
 
 class LentSocket(NamedTuple):
     """descriptor         nobody else reads, writes or closes it until the loan is taken back
-    bell               the descriptor of an eventfd, which is rung when the loan is over
+    bell               a `Bell` of `fauna.native`'s, which is rung when the loan is over
     payload_bytes_max  of a command
     """
 
     descriptor: int
-    bell: int
+    bell: Any
     payload_bytes_max: int
 
 

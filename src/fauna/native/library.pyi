@@ -86,7 +86,7 @@ class ReaderThread:
 
     def __init__(self, connection: apsw.Connection, commits: Any, steps: int, /) -> None: ...
     def lend(
-        self, descriptor: int, bell: int, payload_bytes_max: int,
+        self, descriptor: int, bell: Bell, payload_bytes_max: int,
         reads: tuple[tuple[int, bytes, str, bytes, bytes, Format, int, Sort | None, bytes, bytes], ...],
         grounds: tuple[tuple[Any, int], ...], rows_max: int, bytes_max: int, /
     ) -> Loan | None: ...

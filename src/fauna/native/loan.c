@@ -33,13 +33,14 @@ static int read_ground(Ground *self, PyObject *given) {
 }
 
 int read_terms(Loan *self, PyObject *terms) {
-  PyObject *reads, *grounds;
+  PyObject *bell, *reads, *grounds;
   Py_ssize_t payload_bytes_max, bytes_max;
   long long rows_max;
   self->terms = Py_NewRef(terms);
-  if (!PyArg_ParseTuple(terms, "iinO!O!Ln", &self->descriptor, &self->bell, &payload_bytes_max, &PyTuple_Type, &reads, &PyTuple_Type,
+  if (!PyArg_ParseTuple(terms, "iOnO!O!Ln", &self->descriptor, &bell, &payload_bytes_max, &PyTuple_Type, &reads, &PyTuple_Type,
                         &grounds, &rows_max, &bytes_max))
     return 0;
+  if ((self->bell = PyObject_AsFileDescriptor(bell)) < 0) return 0; /* it is open as long as `terms` has the bell */
   if (PyTuple_Size(grounds) > GROUNDS_MAX) return is_wrong("too many grounds");
   self->payload_bytes_max = (size_t)payload_bytes_max;
   self->reads = calloc((size_t)PyTuple_Size(reads) + 1, sizeof *self->reads);

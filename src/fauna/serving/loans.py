@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from typing import Any
 
 from fauna import native
 from fauna.answer.loan import Loan
@@ -12,17 +13,15 @@ from fauna.answer.loan import Loan
 class Loans:
     """Of one loop, and used in its thread alone.
 
-    bell  the descriptor that threads ring; None: nothing can be lent"""
+    bell  what threads ring; None: nothing can be lent"""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self._open: dict[Loan, Callable[[], None]] = {}
-        self.bell: int | None = None
         library = native.compiled()
-        if library is not None:
-            self._bell = library.Bell()
-            self.bell = self._bell.fileno()
-            loop.add_reader(self._bell.fileno(), self._rung)
+        self.bell: Any = library.Bell() if library is not None else None
+        if self.bell is not None:
+            loop.add_reader(self.bell.fileno(), self._rung)
 
     def add(self, loan: Loan, is_over: Callable[[], None]) -> None:
         """is_over: called when it is, unless it is removed before."""
@@ -32,7 +31,7 @@ class Loans:
         del self._open[loan]
 
     def _rung(self) -> None:
-        self._bell.hush()  # first: what ends from here on rings again
+        self.bell.hush()  # first: what ends from here on rings again
         for loan in [each for each in self._open if each.is_over()]:
             if loan in self._open:  # the command of one before it may have ended this connection
                 self._open[loan]()
@@ -40,5 +39,5 @@ class Loans:
     def close(self) -> None:
         """All have been taken back."""
         if self.bell is not None:
-            self._loop.remove_reader(self.bell)
+            self._loop.remove_reader(self.bell.fileno())
             self.bell = None

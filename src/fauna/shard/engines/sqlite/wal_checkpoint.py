@@ -31,7 +31,8 @@ from fauna.shard.write_lock import LockTicket, WriteQueue
 # How long readers are waited for, with the write lock held, when the log has grown large.
 _READERS_LEAVE_MS: Final = 100
 # How long new transactions wait for open ones to end: the first time, and when that has not been enough.
-_SNAPSHOTS_END_S: Final = (0.1, 1.0)
+_SNAPSHOTS_END_S: Final = 0.1
+_SNAPSHOTS_END_AGAIN_S: Final = 1.0
 _LOCK_WAIT_S: Final = 60.0
 # How often the file is put on disk before the log is started over: each time there is less left for when the lock is held.
 _SYNCS_AHEAD: Final = 3
@@ -131,7 +132,8 @@ class WalCheckpointer:
     def _start_over(self) -> None:
         # Readers that take long must not make everybody stop again and again.
         self._start_over_at = self._pages + self._settings.truncate_pages
-        patience_s, self._has_tried = _SNAPSHOTS_END_S[self._has_tried], True
+        patience_s = _SNAPSHOTS_END_AGAIN_S if self._has_tried else _SNAPSHOTS_END_S
+        self._has_tried = True
         if self._recent_commits.open_snapshots <= self._recent_commits.watches:
             self._restart(_LOCK_WAIT_S)
             return
