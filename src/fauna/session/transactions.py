@@ -157,6 +157,7 @@ class Transactions:
             alone=alone,
             two_phase=self._two_phase,
             user=self._user,
+            gated=not alone,
         )
         if consistent_snapshot and isolation >= Isolation.REPEATABLE_READ:
             transaction.open_snapshot()

@@ -127,6 +127,7 @@ class Terms(NamedTuple):
     two_phase  it may be prepared
     alone      it is one statement, which the caller commits at once
     user       in whose name it is sealed
+    gated      it is of those that wait while the `StartGate` is closed
     """
 
     isolation: Isolation
@@ -136,6 +137,7 @@ class Terms(NamedTuple):
     two_phase: bool = False
     alone: bool = False
     user: str = ""
+    gated: bool = False
 
 
 class Rows(Protocol):

@@ -16,12 +16,31 @@ from fauna.ticket import OneShot
 class StartGate:
     """One for all shards of a node, for a snapshot is of all of them.
 
-    ticket  done when transactions may begin again; None: they may"""
+    ticket     done when transactions may begin again; None: they may
+    snapshots  that are open, of transactions that have come through here: others could not be kept from following each other
+    """
 
     def __init__(self) -> None:
         self.ticket: OneShot | None = None
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()  # the collector may end a forgotten transaction in a thread that has it
+        self.snapshots = 0
         self._closers = 0
+        self._all_ended = threading.Condition(self._lock)
+
+    def snapshot_opened(self) -> None:
+        with self._lock:
+            self.snapshots += 1
+
+    def snapshot_closed(self) -> None:
+        with self._lock:
+            self.snapshots -= 1
+            if self._closers and not self.snapshots:
+                self._all_ended.notify_all()
+
+    def wait_for_snapshots(self, timeout_s: float) -> None:
+        """While it is `closed`: until none is open, or the time is up."""
+        with self._lock:
+            self._all_ended.wait_for(lambda: not self.snapshots, timeout_s)
 
     @contextmanager
     def closed(self) -> Iterator[None]:

@@ -137,10 +137,10 @@ class Storage:
 
     def begin(
         self, isolation: Isolation, *, read_only: bool, lock_wait_timeout_s: float, watch: Watch | None, alone: bool = False,
-        two_phase: bool = False, user: str = "",
+        two_phase: bool = False, user: str = "", gated: bool = False,
     ) -> Transaction:  # fmt: skip
-        """A transaction on this database; two_phase: it may be prepared.  user: in whose name it is sealed."""
-        terms = Terms(isolation, read_only or self.read_only, lock_wait_timeout_s, watch, two_phase, alone, user)
+        """A transaction on this database; see `Terms`."""
+        terms = Terms(isolation, read_only or self.read_only, lock_wait_timeout_s, watch, two_phase, alone, user, gated)
         return self.shards[0].begin(terms) if self._parts is None else SpreadTransaction(self._parts, terms)
 
     def coordinator(self) -> LocalCoordinator:

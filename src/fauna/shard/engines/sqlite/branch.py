@@ -94,7 +94,7 @@ class SqliteBranch:
         self.published: Callable[[], None] | None = None
         self.results = OpenResults(shard.settings, terms.watch)
         self.waiting = Waiting(terms.watch)
-        self.snapshot = Snapshot(shard, self.results, siblings, self.deadlock)
+        self.snapshot = Snapshot(shard, self.results, siblings, self.deadlock, shard.starts if terms.gated else None)
         self.work = Work(shard.writer, shard.queue, shard.settings, pausable=pausable, two_phase=terms.two_phase)
         owner = siblings if siblings is not None else self.waiting
         self.rows = TransactionRowLocks(shard.row_locks, owner, shard.writer, self.give_way, pausable=pausable, alone=terms.alone)

@@ -76,8 +76,6 @@ class RecentCommits:
         self._commits: deque[Commit] = deque()
         self._rows = 0
         self._snapshots: dict[int, int] = {}  # position -> how many are open
-        self.watches = 0  # how many of them are of a `CommitWatch`, which reads no log
-        self._all_ended: threading.Event | None = None  # while somebody waits for that
         self.position = 0
         # True from before a COMMIT until it is in here: a snapshot opened meanwhile may or may not see it.
         self.committing = False
@@ -123,18 +121,6 @@ class RecentCommits:
                 self._snapshots[position] = left
             else:
                 del self._snapshots[position]
-            if self._all_ended is not None and self.open_snapshots <= self.watches:
-                self._all_ended.set()
-
-    def wait_for_snapshots(self, timeout_s: float) -> None:
-        """Until none is open, or the time is up.  One thread at a time."""
-        with self._lock:
-            if self.open_snapshots <= self.watches:
-                return
-            self._all_ended = all_ended = threading.Event()
-        all_ended.wait(timeout_s)
-        with self._lock:
-            self._all_ended = None
 
     def since(self, position: int) -> list[Commit] | None:
         """The commits after `position`; None when they are no longer known."""
@@ -173,7 +159,6 @@ class CommitWatch:
     def __init__(self, recent_commits: RecentCommits) -> None:
         self._recent_commits = recent_commits
         self._position = recent_commits.pin()
-        recent_commits.watches += 1
 
     def news(self) -> dict[str, set[int] | None] | None:
         recent_commits, before = self._recent_commits, self._position
@@ -188,5 +173,4 @@ class CommitWatch:
         return changed
 
     def close(self) -> None:
-        self._recent_commits.watches -= 1
         self._recent_commits.unpin(self._position)

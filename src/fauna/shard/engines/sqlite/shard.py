@@ -116,9 +116,8 @@ class SqliteShard(ShardParts):
         self._group = GroupCommit(log, sync, node.foundation, threads=threads)
         checkpointing = open_connection(self.path, lambda connection: None, self.settings, writer=True)
         self._checkpointer = WalCheckpointer(
-            checkpointing, self.queue, self._group, LogRoom(log), self.settings,
-            recent_commits=self.recent_commits, starts=self.starts, threads=threads,
-        )  # fmt: skip
+            checkpointing, self.queue, self._group, LogRoom(log), self.settings, starts=self.starts, threads=threads
+        )
         self._committed: Handle | None = None
         self._sealer: Sealer | None = None
         if self.settings.chain:

@@ -19,6 +19,7 @@ from fauna.shard.engines.sqlite.shard_past import ShardPast
 from fauna.shard.engines.sqlite.writer import Writer
 from fauna.shard.row_locks import RowLocks
 from fauna.shard.shard import Branch, Homes, Params, Terms
+from fauna.shard.start_gate import StartGate
 from fauna.shard.watch import Watch
 from fauna.shard.write_lock import WriteQueue
 
@@ -32,6 +33,7 @@ class ShardParts:
     homes: Homes | None
     recent_commits: RecentCommits
     queue: WriteQueue
+    starts: StartGate
     row_locks: RowLocks
     writer: Writer
     pool: ReaderPool

@@ -20,6 +20,7 @@ from fauna.shard.engines.sqlite.mixed import MixedMode
 from fauna.shard.engines.sqlite.open_results import OpenResults
 from fauna.shard.engines.sqlite.recent_commits import RecentCommits
 from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess
+from fauna.shard.start_gate import StartGate
 
 if TYPE_CHECKING:
     from fauna.shard.engines.sqlite.shard_parts import ShardParts
@@ -40,17 +41,20 @@ class Snapshot:
 
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_rollback", "_shard", "_siblings", "found_rows", "mixed",
-        "queues", "reader", "_reads", "_read_later",
+        "queues", "reader", "_reads", "_read_later", "_starts",
     )  # fmt: skip
 
     def __init__(
-        self, shard: ShardParts, results: OpenResults, siblings: Siblings | None, rollback: Callable[[], None]
-    ) -> None:
-        """results: of the transaction.  siblings: those that it moves with.  rollback: ends the transaction for a deadlock."""
+        self, shard: ShardParts, results: OpenResults, siblings: Siblings | None, rollback: Callable[[], None],
+        starts: StartGate | None,
+    ) -> None:  # fmt: skip
+        """results: of the transaction.  siblings: those that it moves with.  rollback: ends the transaction for a deadlock.
+        starts: through which the transaction has come, if it has."""
         self._shard = shard
         self._results = results
         self._siblings = siblings
         self._rollback = rollback
+        self._starts = starts
         self.reader: Handle | None = None
         self._reads: ReadSet | None = None
         self._read_later: list[tuple[PacketQuery, bytes]] = []  # what is in `reads` once somebody asks for it
@@ -74,6 +78,8 @@ class Snapshot:
             shard.pool.give(reader)
             raise
         self.reader = reader
+        if self._starts is not None:
+            self._starts.snapshot_opened()
         self._changed = {}
         self._changed_to = self._position
         return reader
@@ -93,6 +99,8 @@ class Snapshot:
         self.mixed = None
         reader, self.reader = self.reader, None
         if reader is not None:
+            if self._starts is not None:
+                self._starts.snapshot_closed()
             if self._results.streams:
                 self._results.detach()
             _end_read(reader)

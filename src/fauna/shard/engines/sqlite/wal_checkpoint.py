@@ -23,7 +23,6 @@ from fauna.shard.engines.sqlite.connection import Handle
 from fauna.shard.engines.sqlite.group_commit import GroupCommit
 from fauna.shard.engines.sqlite.lasting_reads import LastingReads
 from fauna.shard.engines.sqlite.log_room import LogRoom
-from fauna.shard.engines.sqlite.recent_commits import RecentCommits
 from fauna.shard.engines.sqlite.settings import EngineSettings
 from fauna.shard.start_gate import StartGate
 from fauna.shard.write_lock import LockTicket, WriteQueue
@@ -43,7 +42,7 @@ _PAGES_MANY: Final = 64
 class WalCheckpointer:
     def __init__(
         self, handle: Handle, queue: WriteQueue, group: GroupCommit, room: LogRoom, settings: EngineSettings, *,
-        recent_commits: RecentCommits, starts: StartGate, threads: bool = True,
+        starts: StartGate, threads: bool = True,
     ) -> None:  # fmt: skip
         """threads: False: only `checkpoint` moves anything."""
         self._connection = handle.connection
@@ -51,7 +50,6 @@ class WalCheckpointer:
         self._group = group
         self._room = room
         self._settings = settings
-        self._recent_commits = recent_commits
         self._starts = starts
         self._wanted = threading.Event()
         self._stopping = False
@@ -134,11 +132,11 @@ class WalCheckpointer:
         self._start_over_at = self._pages + self._settings.truncate_pages
         patience_s = _SNAPSHOTS_END_AGAIN_S if self._has_tried else _SNAPSHOTS_END_S
         self._has_tried = True
-        if self._recent_commits.open_snapshots <= self._recent_commits.watches:
+        if not self._starts.snapshots:
             self._restart(_LOCK_WAIT_S)
             return
         with self._starts.closed():
-            self._recent_commits.wait_for_snapshots(patience_s)
+            self._starts.wait_for_snapshots(patience_s)
             self._restart(patience_s)
 
     def _restart(self, lock_wait_s: float) -> None:
