@@ -2,7 +2,7 @@
 
 #include "text_arguments.h"
 
-enum { COM_QUERY = 3, COM_STMT_EXECUTE = 0x17, EXECUTE_HEAD_BYTES = 10, SEQUENCE_AT = 3 };
+enum { COM_QUERY = 3, COM_STMT_EXECUTE = 0x17, SEQUENCE_AT = 3 };
 
 static int is_wrong(const char *what) {
   PyErr_SetString(PyExc_ValueError, what);

@@ -2,7 +2,7 @@
 
 #include "rows.h"
 
-enum { TEXT_BYTES_MAX = 16383, EXECUTE_HEAD_BYTES = 10 };
+enum { TEXT_BYTES_MAX = 16383 };
 
 int begin_arguments(Arguments *self, const char *packet, size_t size, const char *codes, const char *types, size_t count) {
   size_t at = EXECUTE_HEAD_BYTES + (count + 7) / 8;

@@ -5,6 +5,8 @@
 
 #include "module.h"
 
+enum { EXECUTE_HEAD_BYTES = 10 };
+
 typedef enum { IS_NULL, IS_INTEGER, IS_REAL, IS_TEXT } ArgumentKind;
 
 /* A text is where it is in the packet, and may be no UTF-8. */

@@ -37,7 +37,7 @@ typedef struct {
   int loan_count;
   const Loan *serving;
   /* With the connection's mutex: */
-  sqlite3 *database; /* NULL once it is closed */
+  sqlite3 *database;
   sqlite3_stmt *begin, *commit;
   unsigned long long reads_at; /* the generation of commits that the open transaction has */
   int looks_left;
@@ -288,7 +288,7 @@ static void stop(ReaderThread *self) {
   if (self->commit != NULL) end_reading(self);
   sqlite3_finalize(self->begin);
   sqlite3_finalize(self->commit);
-  if (self->database != NULL) sqlite3_progress_handler(self->database, 0, NULL, NULL);
+  sqlite3_progress_handler(self->database, 0, NULL, NULL);
 }
 
 static PyObject *ReaderThread_close(PyObject *object, PyObject *nothing) {

@@ -271,11 +271,9 @@ static PyObject *Outlet_flush(PyObject *object, PyObject *nothing) {
 }
 
 static PyObject *Outlet_release(PyObject *object, PyObject *nothing) {
-  (void)nothing;
-  Outlet *self = (Outlet *)object;
-  int failed = settle(self);
-  self->descriptor = -1;
-  return failed ? NULL : Py_NewRef(Py_None);
+  PyObject *flushed = Outlet_flush(object, nothing);
+  ((Outlet *)object)->descriptor = -1;
+  return flushed;
 }
 
 static void Outlet_dealloc(PyObject *object) {

@@ -10,9 +10,8 @@ from fauna.answer import ResultColumn
 from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
 from fauna.answer.packets import PacketQuery
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.plan.query import QueryPlan
 from fauna.session.packet_read import PacketRead, run_by
-from fauna.session.packet_statement import may_run
+from fauna.session.packet_statement import may_run, plain_query
 from fauna.sql.shape import lift
 from fauna.sql.text_template import text_template
 
@@ -27,8 +26,8 @@ def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], quer
     cached = session.node.plans.kept(lifted.shape, scope.key, lifted.literals) if lifted is not None else None
     if lifted is None or cached is None:
         return None
-    plan = cached.plan
-    if type(plan) is not QueryPlan or plan.columns is not columns or not plan.in_c or plan.distribution is not None:
+    plan = plain_query(session, cached.plan)
+    if plan is None or plan.columns is not columns:
         return None
     holes = run_by(plan, query)
     if holes < 0 or any(place < holes for place, _ in cached.pinned):

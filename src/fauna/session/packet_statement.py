@@ -6,6 +6,7 @@ from time import time
 from typing import TYPE_CHECKING, Final
 
 from fauna.plan.needs import Needs
+from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.session.statement import Statement
 
@@ -17,13 +18,17 @@ if TYPE_CHECKING:
 _NO_PARAMS: Final = ()
 
 
-def last_plain_query(session: State, statement: PreparedStatement) -> QueryPlan | None:
-    """The plan by which it has run last, if that still serves, has no effect and reads the only shard."""
-    plan = statement.last_plan
+def plain_query(session: State, plan: Plan | None) -> QueryPlan | None:
+    """The plan, if it has no effect and reads the only shard."""
     if type(plan) is not QueryPlan or not plan.in_c or plan.distribution is not None or session.storage.gate is not None:
         return None
+    return plan
+
+
+def last_plain_query(session: State, statement: PreparedStatement) -> QueryPlan | None:
+    """The same of the plan by which it has run last, if that still serves."""
     is_at_home = statement.home is None or statement.home == session.scope.home
-    return plan if is_at_home and statement.last_scope == session.scope.key else None
+    return plain_query(session, statement.last_plan) if is_at_home and statement.last_scope == session.scope.key else None
 
 
 def may_run(session: State, scope_key: int, needs: Needs) -> bool:

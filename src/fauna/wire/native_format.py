@@ -67,15 +67,15 @@ _FIXED_CODES: Final = {
 @lru_cache(maxsize=1024)
 def argument_codes(types: bytes, charset: Charset) -> bytes | None:
     """How C binds parameters of these types, from a client that speaks `charset`.  None: it does not know one of them."""
-    codes = []
+    codes, text = [], _text_code(charset)
     for wire_type, flags in zip(types[::2], types[1::2], strict=True):
         if wire_type in _FIXED_CODES:
             code = _FIXED_CODES[wire_type]
             codes.append(code.upper() if flags & 0x80 else code)
         elif wire_type == MYSQL_TYPE_DOUBLE:
             codes.append("d")
-        elif wire_type in TEXT_TYPES and charset.name != "binary" and _keeps_ascii(charset.codec):
-            codes.append("t" if charset.codec == "utf-8" else "a")
+        elif wire_type in TEXT_TYPES and text is not None:
+            codes.append(text)
         else:
             return None
     return "".join(codes).encode()
@@ -83,10 +83,18 @@ def argument_codes(types: bytes, charset: Charset) -> bytes | None:
 
 def template_codes(template: str, charset: Charset) -> bytes | None:
     """The same for the holes of a `text_template`."""
+    text = _text_code(charset)
+    if text is None:
+        return None
+    codes = {INT32: "i", STRING: text}
+    return "".join([codes[character] for character in template if character in codes]).encode()
+
+
+def _text_code(charset: Charset) -> str | None:
+    """How C binds a text of this client's: all of UTF-8, or ASCII alone.  None: not at all."""
     if charset.name == "binary" or not _keeps_ascii(charset.codec):
         return None
-    codes = {INT32: b"i", STRING: b"t" if charset.codec == "utf-8" else b"a"}
-    return b"".join([codes[character] for character in template if character in codes])
+    return "t" if charset.codec == "utf-8" else "a"
 
 
 @lru_cache(maxsize=128)

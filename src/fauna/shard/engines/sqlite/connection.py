@@ -238,7 +238,6 @@ def open_for_thread(path: Path, collate: Configure, settings: EngineSettings) ->
         _set_pragmas(connection, settings, writer=False, busy=True)
         connection.execute("PRAGMA query_only = ON")
         connection.limit(apsw.SQLITE_LIMIT_LENGTH, _INLINE_VALUE_BYTES)
-        native.library(connection)
         collate(connection)
         return connection
     except BaseException:
