@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 import threading
 import time
 from collections.abc import Iterator
@@ -15,7 +16,7 @@ from fauna import database
 from fauna.link import hosts
 from fauna.link.exceptions import OperationalError
 from tests.relay.cluster import Cluster
-from tests.servers import Server, free_port
+from tests.servers import Server
 
 
 @pytest.fixture(scope="module")
@@ -65,8 +66,9 @@ def lost_at_commit(group: Cluster, commit: Any, lose: Any) -> OperationalError:
     return lost.value
 
 
-def test_a_dead_host_is_left_alone_and_comes_back(group: Cluster) -> None:
-    dead = free_port()
+def test_a_dead_host_is_left_alone_and_comes_back(group: Cluster, silent_port: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    dead = silent_port
+    monkeypatch.setattr(hosts, "random", random.Random(1))  # it may be chance that the dead one is never tried
     for _ in range(6):
         with database.connect(uri=uri(dead, group.node.port)) as db:
             assert db.query("SELECT 1 AS one")[0].one == 1

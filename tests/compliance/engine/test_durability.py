@@ -11,6 +11,7 @@ import sys
 import textwrap
 import threading
 import time
+from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
@@ -18,6 +19,7 @@ import pytest
 
 from fauna.errors import SqlError
 from fauna.shard.data_directory import DataDirectory
+from fauna.shard.engines.sqlite.settings import EngineSettings
 from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Isolation, Terms
 from tests.compliance.engine.actors import Actor, latest, make_tables, refused, waiting
@@ -272,10 +274,25 @@ class TestDiskFull:
         assert latest(shard) == {1: 12, 2: 20}
 
 
+def until_started_over(wal: Path, times: int) -> Iterator[int]:
+    """Numbers for commits, as many as it takes: how far the checkpoints' thread lags behind them is up to the machine.
+
+    SQLite adds one to the first salt in the log's header each time that it starts the log over."""
+
+    def salt() -> int:
+        with wal.open("rb") as log:
+            return int.from_bytes(log.read(20)[16:], "big")
+
+    first = salt()
+    for number in range(50_000):
+        yield number
+        if (salt() - first) % 2**32 >= times:
+            return
+    raise AssertionError("the log is not started over")
+
+
 class TestCheckpoint:
     def test_log_stays_small_while_readers_come_and_go(self, open_shard: OpenShard, tmp_path: Path) -> None:
-        from fauna.shard.engines.sqlite.settings import EngineSettings
-
         shard = open_shard(EngineSettings(checkpoint_pages=100, truncate_pages=2_000))
         make_tables(shard)
         wal = tmp_path / "data" / "shard-0.db-wal"
@@ -296,7 +313,7 @@ class TestCheckpoint:
             actor = Actor(shard, RC)
             waiting(partial(actor.insert, number + 10, number))
             actor.put(1, number)
-            actor.branch.commit()
+            actor.branch.commit().wait()  # as a client does: a slow disk holds up commits as it does the checkpoints
             largest = max(largest, wal.stat().st_size)
         stop.set()
         for thread in readers:
@@ -306,21 +323,16 @@ class TestCheckpoint:
 
     def test_reads_of_the_latest_state_see_every_commit_and_keep_no_log(self, open_shard: OpenShard, tmp_path: Path) -> None:
         """Their transactions stay open as long as nobody commits."""
-        from fauna.shard.engines.sqlite.settings import EngineSettings
-
         shard = open_shard(EngineSettings(checkpoint_pages=50, truncate_pages=200))
         make_tables(shard)
-        for number in range(1_000):
+        for number in until_started_over(tmp_path / "data" / "shard-0.db-wal", times=5):
             actor = Actor(shard, RC)
             waiting(partial(actor.put, 1, number))
             actor.branch.commit()
             for inline in (True, True, False, False):
                 assert list(shard.autocommit_query("SELECT c1 FROM t1 WHERE c0 = 1", (), inline=inline)) == [(number,)]
-        assert (tmp_path / "data" / "shard-0.db-wal").stat().st_size < 3_000_000
 
     def test_old_reader_does_not_stop_anybody(self, open_shard: OpenShard, tmp_path: Path) -> None:
-        from fauna.shard.engines.sqlite.settings import EngineSettings
-
         shard = open_shard(EngineSettings(checkpoint_pages=50, truncate_pages=200))
         make_tables(shard)
         reader = Actor(shard, Isolation.REPEATABLE_READ)
@@ -331,10 +343,10 @@ class TestCheckpoint:
             actor.branch.commit()
         assert reader.get(1) == 10
         reader.commit()
-        for number in range(200):
+        wal = tmp_path / "data" / "shard-0.db-wal"
+        grown = wal.stat().st_size
+        for number in until_started_over(wal, times=1):
             actor = Actor(shard, RC)
             waiting(partial(actor.put, 1, number))
             actor.branch.commit()
-            time.sleep(0.001)
-        time.sleep(0.1)
-        assert (tmp_path / "data" / "shard-0.db-wal").stat().st_size < 3_000_000
+        assert wal.stat().st_size < 3_000_000 < grown
