@@ -72,7 +72,7 @@ MODULES = [
     shard/engines/sqlite/version_tables shard/engines/sqlite/noted_changes shard/engines/sqlite/prepared_writes
     verification/fold verification/folded_changes verification/indexes verification/sums
     wire/client_charsets wire/commands wire/command_phase wire/command_reply wire/connection wire/cursors wire/execution
-    wire/framing wire/incoming wire/infile wire/layers wire/lending wire/lent_reads
+    wire/framing wire/incoming wire/infile wire/layers wire/lending wire/lent_commands wire/lent_reads
     wire/prepared_statement wire/prepared_statements
     wire/replies wire/row_sender wire/rows wire/short_texts wire/simple_commands wire/text_statements wire/values
     wire/relay/door wire/relay/remembered wire/relay/reply_end wire/relay/routes

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import functools
-import os
 import subprocess
 import sys
 import tempfile
@@ -15,20 +14,24 @@ from pathlib import Path
 
 import pymysql
 
+from fauna.cluster.tls import door_context
 from fauna.cluster.topology import Group, Member, State
 from tests.relay.door import TestDoor
+from tests.servers import faunadb
 from tests.servers.server import PASSWORD, Server, free_port
 
 
 class Cluster:
     """server  MariaDB; node: the query node; door: between them, `slam` and `open_again` are a failover"""
 
-    def __init__(self, server: Server, directory: Path) -> None:
+    def __init__(self, server: Server, directory: Path, certificates: Path | None = None) -> None:
+        """certificates: of the door and of query nodes; None: they speak no TLS."""
+        self._certificates = certificates
         self.server = server
         self.directory = directory
         self._loop = asyncio.new_event_loop()
         threading.Thread(target=self._loop.run_forever, daemon=True).start()
-        self.door = TestDoor((server.host, server.port, "root", PASSWORD))
+        self.door = TestDoor((server.host, server.port, "root", PASSWORD), certificates and door_context(certificates))
         self._port = self._run(self.door.listen())
         self._epoch = 0
         self.publish(State.OPEN)
@@ -55,13 +58,13 @@ class Cluster:
         self.door.open = True
         self.publish(State.OPEN)
 
-    def start_node(self, name: str) -> Server:
+    def start_node(self, name: str, **environment: str) -> Server:
         port = free_port()
-        places = [str(self.directory / "group"), str(self.directory / name), str(port)]
+        places = [str(self.directory / "group"), str(self.directory / name), str(port), str(self._certificates or "")]
         command = [sys.executable, "-m", "tests.relay.node", *places]
         run = functools.partial(
             subprocess.Popen, command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            env=os.environ | {"FAUNADB_ROOT_PASSWORD": PASSWORD},
+            env=faunadb.environment() | environment,
         )  # fmt: skip
         return Server("faunadb", port, run(), self.directory / name, run, _answers).wait_ready()
 
@@ -79,9 +82,9 @@ def _answers(server: Server) -> bool:
 
 
 @contextmanager
-def cluster(server: Server) -> Iterator[Cluster]:
+def cluster(server: Server, certificates: Path | None = None) -> Iterator[Cluster]:
     with tempfile.TemporaryDirectory(prefix="fauna-relay-") as directory:
-        found = Cluster(server, Path(directory))
+        found = Cluster(server, Path(directory), certificates)
         try:
             yield found
         finally:

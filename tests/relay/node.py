@@ -1,4 +1,4 @@
-"""`python -m tests.relay.node GROUP_FILE DATA PORT`: a query node for the group in that file."""
+"""`python -m tests.relay.node GROUP_FILE DATA PORT CERTIFICATES`: a query node for the group in that file; "": without TLS."""
 
 from __future__ import annotations
 
@@ -6,10 +6,12 @@ import sys
 from pathlib import Path
 
 from fauna.cli.query_node import serve
+from fauna.cluster.tls import guest_context
 from fauna.settings import load
 from tests.relay.group_file import GroupFile
 
 if __name__ == "__main__":
-    group, data, port = sys.argv[1:4]
+    group, data, port, certificates = sys.argv[1:5]
     settings = load({"data": data, "port": port, "http_port": "0", "max_connections": "2100"})
-    raise SystemExit(serve(settings, GroupFile(Path(group)), Path(data).name, None))
+    tls = guest_context(Path(certificates)) if certificates else None
+    raise SystemExit(serve(settings, GroupFile(Path(group)), Path(data).name, tls))

@@ -38,3 +38,14 @@ def test_two_thousand_that_have_left_something_behind_do_in_time(group: Cluster)
             time.sleep(0.5)
         for number in range(0, 2000, 10):
             assert run(clients[number], "SELECT @a") == ((number,),)
+
+
+def test_the_last_id_is_a_clients_own_at_any_connection(group: Cluster) -> None:
+    group.node.query("CREATE TABLE relay.t (id INT AUTO_INCREMENT PRIMARY KEY)")
+    with ExitStack() as held:
+        clients = [held.enter_context(group.node.connect(database="relay")) for _ in range(2 * SHARED_MAX + 20)]
+        for client in clients[:SHARED_MAX]:
+            run(client, "INSERT INTO t VALUES ()")
+        for _ in range(3):
+            found = [run(client, "SELECT LAST_INSERT_ID() FROM t LIMIT 1")[0][0] for client in clients]
+            assert found == [*range(1, SHARED_MAX + 1), *[0] * (SHARED_MAX + 20)]

@@ -117,3 +117,10 @@ def test_definitions_keep_them(client: pymysql.Connection, ann: pymysql.Connecti
     with pytest.raises(pymysql.MySQLError, match="denied"):
         run(ann, "DROP POLICY p ON a")
     assert [row[2] for row in run(client, "SHOW POLICIES ON a")] == ["p"]
+
+
+@pytest.mark.parametrize("dropping", ["DROP TABLE t", "DROP DATABASE relay", "CREATE OR REPLACE DATABASE relay"])
+def test_policies_go_with_their_table(client: pymysql.Connection, dropping: str) -> None:
+    run(client, "CREATE TABLE t (a INT)", "CREATE POLICY p ON t USING (a > 1)", dropping)
+    run(client, "CREATE DATABASE IF NOT EXISTS relay", "USE relay", "CREATE TABLE t (a INT)")
+    assert run(client, "SHOW POLICIES") == ()

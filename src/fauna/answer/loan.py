@@ -1,10 +1,13 @@
-"""A client's socket in the hands of a reader thread, which answers its SELECTs without the event loop."""
+"""A client's socket in the hands of a thread in C, which answers it without the event loop."""
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple, Protocol
+from typing import Any, Final, NamedTuple, Protocol
 
 from fauna.answer.packets import PacketQuery
+
+THREADS_MAX: Final = 16
+"""Of each kind, however many processors there are."""
 
 
 class LentSocket(NamedTuple):
@@ -44,10 +47,14 @@ class Loan(Protocol):
         """Whether something has come that the thread does not answer."""
         ...
 
-    def take_count(self) -> tuple[int, int, int]:
-        """What was `Answered` since the last call, and the rows of the last one."""
-        ...
-
     def take_back(self) -> tuple[bytes, bytes]:
         """Once, over or not; it waits for a statement that runs.  The bytes that are yet to be sent, and to be answered."""
+        ...
+
+
+class ReadLoan(Loan, Protocol):
+    """To a reader thread."""
+
+    def take_count(self) -> tuple[int, int, int]:
+        """What was `Answered` since the last call, and the rows of the last one."""
         ...

@@ -8,7 +8,13 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import ssl
-from typing import Any, Final, cast
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from fauna import native
+
+if TYPE_CHECKING:
+    from fauna.native.library import TlsRecords
 
 _HANDSHAKE_S_MAX: Final = 10.0
 _RECORD_BYTES_MAX: Final = 16 * 1024
@@ -36,8 +42,16 @@ def accepted(inner: asyncio.Protocol, tls: ssl.SSLContext) -> asyncio.Protocol:
     return TlsLine(inner, tls.wrap_bio, None)
 
 
+def beneath(transport: Any) -> asyncio.Transport:
+    """The transport whose bytes are the socket's, of one that `connect` has given."""
+    return cast(asyncio.Transport, transport._socket if isinstance(transport, TlsLine) else transport)
+
+
 class TlsLine(asyncio.Protocol):
-    """The socket's protocol, and the transport of `inner`, which begins once both sides know each other."""
+    """The socket's protocol, and the transport of `inner`, which begins once both sides know each other.
+
+    records  by which a thread in C can read and write in its place, while the loop does neither; None: none can
+    """
 
     def __init__(self, inner: asyncio.Protocol, wrap: Any, ready: asyncio.Future[None] | None) -> None:
         """wrap: `SSLContext.wrap_bio`; ready: of who connects, told when `inner` has begun."""
@@ -45,7 +59,11 @@ class TlsLine(asyncio.Protocol):
         self._ready = ready
         self._in = ssl.MemoryBIO()
         self._out = ssl.MemoryBIO()
-        self._tls: ssl.SSLObject = wrap(self._in, self._out, server_side=ready is None)
+        library = native.compiled()
+        make = partial(wrap, self._in, self._out, server_side=ready is None)
+        made = library.with_records(make) if library is not None else (make(), None)
+        self._tls: ssl.SSLObject = made[0]
+        self.records: TlsRecords | None = made[1]
         self._begun = False
         self._open = True
         self._problem: Exception | None = None

@@ -42,9 +42,7 @@ int sha256(unsigned char first, const void *a, size_t a_size, const void *b, siz
   return 1;
 }
 
-/* In a library that is loaded, or one that it has loaded itself. */
-static void look_in(const char *path) {
-  void *library = dlopen(path, RTLD_LAZY | RTLD_NOLOAD);
+static void look_in(void *library) {
   if (library == NULL) return;
   *(void **)&begin = dlsym(library, "SHA256_Init");
   *(void **)&update = dlsym(library, "SHA256_Update");
@@ -55,13 +53,7 @@ static void look_in(const char *path) {
 static PyObject *calls_openssl(PyObject *module, PyObject *asked) {
   (void)module;
   finish = NULL;
-  PyObject *hashlib = PyObject_IsTrue(asked) ? PyImport_ImportModule("_hashlib") : NULL;
-  PyObject *path = hashlib == NULL ? NULL : PyObject_GetAttrString(hashlib, "__file__");
-  const char *text = path == NULL ? NULL : PyUnicode_AsUTF8AndSize(path, NULL);
-  if (text != NULL) look_in(text);
-  PyErr_Clear(); /* there is no such module, or it is a part of Python itself */
-  Py_XDECREF(path);
-  Py_XDECREF(hashlib);
+  if (PyObject_IsTrue(asked)) look_in(library_of("_hashlib"));
   return PyBool_FromLong(finish != NULL);
 }
 

@@ -1,24 +1,19 @@
-/* A client's socket that an event loop has lent to a reader thread, with the SELECTs that the thread may answer on it.
-   What is here is the thread's, without Python's lock, from the loan's beginning until it is over. */
+/* A client's socket that an event loop has lent to a thread in C (`borrower.h`): what every kind of loan begins with.
+   It is the thread's, without Python's lock, from the loan's beginning until it is over. */
 #ifndef FAUNA_LOAN_H
 #define FAUNA_LOAN_H
 
 #include "generation.h"
-#include "short_result.h"
 
-enum { GROUNDS_MAX = 4 };
+enum {
+  GROUNDS_MAX = 4,
+  COMMAND_BYTES_MAX = 16 * 1024, /* a longer one is the loop's */
+  PACKET_HEADER_BYTES = 4,
+  COM_QUERY = 3,
+  COM_STMT_EXECUTE = 0x17
+};
 
-/* A prepared SELECT, or the texts that fit a template.  Its pointers lead into the loan's `terms`. */
-typedef struct {
-  uint32_t id;
-  const char *template, *sql, *codes, *types, *head, *end;
-  Py_ssize_t template_size, sql_size, parameters, head_size, end_size;
-  Format format; /* a copy without encoders */
-  Wanted wanted;
-  sqlite3_stmt *statement; /* prepared when it is first asked for */
-} LentRead;
-
-/* What the plans and the right to run them rest on: they hold while it has this number. */
+/* What the right to run its statements rests on: that holds while this has the number. */
 typedef struct {
   const Generation *generation;
   unsigned long long number;
@@ -26,30 +21,46 @@ typedef struct {
 
 typedef struct {
   PyObject_HEAD
-  PyObject *terms;  /* all that it was made of, which never changes */
-  PyObject *thread; /* the ReaderThread; NULL once it is taken back */
-  int slot;         /* among that one's loans */
-  int descriptor, bell;
+  PyObject *terms;    /* all that it was made of, which never changes */
+  PyObject *borrower; /* NULL once it is taken back */
+  int slot;           /* among that one's loans */
+  int client, bell;
+  int server; /* a second socket that is lent with it, or -1 */
   size_t payload_bytes_max;
-  LentRead *reads;
-  Py_ssize_t read_count;
   Ground grounds[GROUNDS_MAX];
   Py_ssize_t ground_count;
   Buffer unsent, unanswered; /* what the loop has to go on with */
   _Atomic int is_over;
-  _Atomic long long queried, executed, found_rows; /* how many texts and prepared statements; the rows of the last one */
 } Loan;
 
-/* From the arguments of `ReaderThread.lend`; 0 with an exception set. */
-int read_terms(Loan *self, PyObject *terms);
+static inline uint32_t four_bytes(const unsigned char *at) {
+  return at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
+}
 
-/* The SELECT that these bytes ask for, if they are one whole command that the thread may answer now; else NULL. */
-LentRead *read_asked_for(Loan *self, const unsigned char *bytes, size_t size);
+/* 0, with a ValueError. */
+int is_wrong(const char *what);
 
-/* All of its reply in `reply`; 0: the loop has to answer.  The caller has the connection's mutex. */
-int write_reply(LentRead *read, sqlite3 *database, const unsigned char *bytes, size_t size, ShortResult *result, Buffer *reply);
+/* A loan of that type on `terms`, which are a LentSocket, the grounds, and what is the type's own; NULL with an exception set. */
+Loan *new_loan(PyTypeObject *type, PyObject *terms);
 
-/* Nothing of it stays prepared.  It waits for the connection's mutex. */
-void finalize_reads(Loan *self);
+/* The end of a type's own dealloc. */
+void free_loan(Loan *self);
+
+/* Whether these bytes are one whole command, with which the thread may deal now. */
+int is_free_command(const Loan *self, const unsigned char *bytes, size_t size);
+
+/* The number of the statement that a payload executes without a cursor; 0: it does something else. */
+uint32_t statement_executed(const unsigned char *payload, size_t size);
+
+/* Bytes that there is no memory for are lost, and the client with them. */
+void leave_to_loop(Loan *self, Buffer *kept, const unsigned char *bytes, size_t size);
+
+/* 0: the socket has not taken all, and the rest is in `unsent`. */
+int is_sent(Loan *self, int socket, const unsigned char *bytes, size_t size, Buffer *unsent);
+
+PyObject *bytes_of(const Buffer *buffer);
+
+/* A method of every type of loan. */
+PyObject *Loan_is_over(PyObject *object, PyObject *nothing);
 
 #endif

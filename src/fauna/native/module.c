@@ -1,6 +1,8 @@
 /* The module `fauna.native.library`, which is an extension of SQLite's too: loading it as one hands it SQLite's functions. */
 #include "module.h"
 
+#include <dlfcn.h>
+
 const sqlite_function *sqlite_api = NULL;
 
 /* SQLite calls this for `load_extension`. */
@@ -31,6 +33,17 @@ int add_type(PyObject *module, const char *name, PyType_Spec *spec) {
   return added;
 }
 
+void *library_of(const char *module_name) {
+  PyObject *module = PyImport_ImportModule(module_name);
+  PyObject *path = module == NULL ? NULL : PyObject_GetAttrString(module, "__file__");
+  const char *text = path == NULL ? NULL : PyUnicode_AsUTF8AndSize(path, NULL);
+  void *library = text == NULL ? NULL : dlopen(text, RTLD_LAZY | RTLD_NOLOAD);
+  PyErr_Clear(); /* there is no such module, or it is a part of Python itself */
+  Py_XDECREF(path);
+  Py_XDECREF(module);
+  return library;
+}
+
 static int (*const parts[])(PyObject *) = {
     add_blocks,
     add_changes,
@@ -44,15 +57,17 @@ static int (*const parts[])(PyObject *) = {
     add_lines,
     add_log_writes,
     add_noting,
+    add_plain_replies,
     add_queries,
     add_read_transactions,
     add_reader_threads,
-    add_relayed_rows,
+    add_relay_threads,
     add_senders,
     add_sorts,
     add_stores,
     add_stored_arguments,
     add_syncs,
+    add_tls_records,
     add_trees,
     add_values,
 };

@@ -12,6 +12,9 @@
 /* A type that is asked for by its name alone; -1 with an exception set. */
 int add_type(PyObject *module, const char *name, PyType_Spec *spec);
 
+/* For dlsym: one of Python's own compiled modules, with the libraries that it has loaded.  NULL: there is no such file. */
+void *library_of(const char *module_name);
+
 /* Each part adds to the module what it has; -1 with an exception set when it cannot. */
 int add_blocks(PyObject *module);
 int add_changes(PyObject *module);
@@ -33,7 +36,9 @@ int add_trees(PyObject *module);
 int add_values(PyObject *module);
 int add_read_transactions(PyObject *module);
 int add_reader_threads(PyObject *module);
-int add_relayed_rows(PyObject *module);
+int add_plain_replies(PyObject *module);
+int add_relay_threads(PyObject *module);
+int add_tls_records(PyObject *module);
 int add_senders(PyObject *module);
 int add_sorts(PyObject *module);
 

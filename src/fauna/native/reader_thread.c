@@ -1,41 +1,30 @@
-/* A thread that answers SELECTs on the sockets that are lent to it, by a connection of its own and without Python's lock.
+/* A thread that answers SELECTs on the sockets that are lent to it, by a connection of its own.
 
-   Whatever else comes on a socket, and whatever it cannot answer in a moment, ends that loan: the bytes are left for the event loop,
-   whose bell is rung.  So no error is ever told from here, and nothing is done twice but a read.
-
+   What it cannot answer in a moment is left to the event loop: nothing is done twice but a read.
    SQLite may ask Python for a collation while the thread has the connection: who waits for the thread gives up Python's lock. */
+#include "borrower.h"
 #include "callback.h"
-#include "loan.h"
-#include "threads.h"
+#include "lent_read.h"
 
 #include <errno.h>
-#include <sys/epoll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 enum {
-  LOANS_MAX = 256,
-  EVENTS_MAX = 32,
-  COMMAND_BYTES_MAX = 16 * 1024, /* a longer one is the loop's */
-  LOOKS = 2,                     /* that stop a statement, as on the event loop */
-  NOWHERE = 1                    /* a generation that is never one to stay at */
+  LOOKS = 2,  /* that stop a statement, as on the event loop */
+  NOWHERE = 1 /* a generation that is never one to stay at */
 };
 
 typedef struct {
-  PyObject_HEAD
+  Loan loan;
+  LentRead *reads;
+  Py_ssize_t read_count;
+  _Atomic long long queried, executed, found_rows; /* how many texts and prepared statements; the rows of the last one */
+} ReadLoan;
+
+typedef struct {
+  Borrower borrower;
   PyObject *connection;
   const Generation *commits; /* referred to */
-  int poll, knock;           /* knock: among what is polled, to end the thread */
-  pid_t process;
-  /* With the lock, which is never held while a client is served: */
-  pthread_mutex_t lock;
-  pthread_cond_t served;
-  Thread thread;
-  int closed, watchers; /* watchers: so many wait for `served` */
-  Loan *loans[LOANS_MAX]; /* referred to, until they are taken back; written with Python's lock too */
-  int loan_count;
-  const Loan *serving;
   /* With the connection's mutex: */
   sqlite3 *database;
   sqlite3_stmt *begin, *commit;
@@ -49,7 +38,7 @@ typedef struct {
   unsigned char command[COMMAND_BYTES_MAX];
 } ReaderThread;
 
-static PyTypeObject *LoanType;
+static PyTypeObject *ReadLoanType;
 
 /* --- reading, with the connection's mutex ------------------------------------------------------------------------------ */
 
@@ -89,162 +78,95 @@ static int answer(ReaderThread *self, LentRead *read, size_t size) {
 
 /* --- the thread ---------------------------------------------------------------------------------------------------------- */
 
-/* Bytes that there is no memory for are lost, and the client with them. */
-static void leave_to_loop(Loan *loan, Buffer *kept, const unsigned char *bytes, size_t size) {
-  buffer_put(kept, bytes, size);
-  if (kept->failed) shutdown(loan->descriptor, SHUT_RDWR);
+/* The SELECT that these bytes ask for, if the thread may answer it now; else NULL. */
+static LentRead *read_asked_for(ReadLoan *self, const unsigned char *bytes, size_t size) {
+  if (!is_free_command(&self->loan, bytes, size)) return NULL;
+  for (Py_ssize_t i = 0; i < self->read_count; i++)
+    if (is_asked_for(&self->reads[i], bytes + PACKET_HEADER_BYTES, size - PACKET_HEADER_BYTES)) return &self->reads[i];
+  return NULL;
 }
 
-/* One command; 0: the loan is over. */
-static int serve(ReaderThread *self, Loan *loan) {
-  ssize_t size = recv(loan->descriptor, self->command, sizeof self->command, MSG_DONTWAIT);
+/* One command. */
+static int serve(Borrower *borrower, Loan *loan, int socket) {
+  ReaderThread *self = (ReaderThread *)borrower;
+  ReadLoan *lent = (ReadLoan *)loan;
+  ssize_t size = recv(socket, self->command, sizeof self->command, MSG_DONTWAIT);
   if (size <= 0) return size < 0 && errno == EAGAIN; /* else the loop meets its end too */
-  LentRead *read = read_asked_for(loan, self->command, (size_t)size);
+  LentRead *read = read_asked_for(lent, self->command, (size_t)size);
   if (read == NULL || !answer(self, read, (size_t)size)) {
     leave_to_loop(loan, &loan->unanswered, self->command, (size_t)size);
     return 0;
   }
-  loan->found_rows = self->result.count;
-  ++*(read->template_size ? &loan->queried : &loan->executed); /* before the client can ask anybody how many there were */
+  lent->found_rows = self->result.count;
+  ++*(read->template_size ? &lent->queried : &lent->executed); /* before the client can ask anybody how many there were */
   ++*(read->template_size ? &self->queried : &self->executed);
-  ssize_t sent = send(loan->descriptor, self->reply.data, self->reply.size, MSG_DONTWAIT | MSG_NOSIGNAL);
-  size_t gone = sent > 0 ? (size_t)sent : 0;
-  if (gone < self->reply.size) leave_to_loop(loan, &loan->unsent, self->reply.data + gone, self->reply.size - gone);
-  return gone == self->reply.size;
+  return is_sent(loan, socket, self->reply.data, self->reply.size, &loan->unsent);
 }
 
-/* With the lock. */
-static void end_loan(ReaderThread *self, Loan *loan) {
-  if (!loan->is_over) epoll_ctl(self->poll, EPOLL_CTL_DEL, loan->descriptor, NULL);
-  loan->is_over = 1;
-}
-
-/* With the lock, which is free meanwhile.  The slot may have become another loan's since it was polled: that one has nothing to read. */
-static void serve_slot(ReaderThread *self, uint32_t slot) {
-  Loan *loan = slot < LOANS_MAX ? self->loans[slot] : NULL;
-  if (loan == NULL || loan->is_over) return;
-  self->serving = loan;
-  pthread_mutex_unlock(&self->lock);
-  int goes_on = serve(self, loan);
-  if (!goes_on) finalize_reads(loan); /* here, or the loop would wait for the connection */
-  pthread_mutex_lock(&self->lock);
-  self->serving = NULL;
-  if (self->watchers) pthread_cond_broadcast(&self->served);
-  if (goes_on) return;
-  end_loan(self, loan);
-  eventfd_write(loan->bell, 1);
-}
-
-static void *run(void *given) {
-  ReaderThread *self = given;
-  struct epoll_event events[EVENTS_MAX];
-  for (int closed = 0; !closed;) {
-    int count = epoll_wait(self->poll, events, EVENTS_MAX, -1);
-    pthread_mutex_lock(&self->lock);
-    for (int i = 0; i < count; i++) serve_slot(self, events[i].data.u32);
-    closed = self->closed;
-    pthread_mutex_unlock(&self->lock);
+/* Nothing of it stays prepared.  It waits for the connection's mutex. */
+static void leave(Loan *loan) {
+  ReadLoan *self = (ReadLoan *)loan;
+  for (Py_ssize_t i = 0; i < self->read_count; i++) {
+    if (self->reads[i].statement != NULL) sqlite3_finalize(self->reads[i].statement);
+    self->reads[i].statement = NULL;
   }
-  return NULL;
 }
 
-/* --- Loan ---------------------------------------------------------------------------------------------------------------- */
+/* --- ReadLoan ------------------------------------------------------------------------------------------------------------ */
 
-/* The thread does not touch it any more.  Without Python's lock. */
-static void withdraw(ReaderThread *self, Loan *loan) {
-  pthread_mutex_lock(&self->lock);
-  end_loan(self, loan);
-  for (self->watchers++; self->serving == loan;) pthread_cond_wait(&self->served, &self->lock);
-  self->watchers--;
-  pthread_mutex_unlock(&self->lock);
-  finalize_reads(loan);
+static int read_own_terms(ReadLoan *self) {
+  PyObject *socket, *grounds, *reads;
+  Py_ssize_t bytes_max;
+  long long rows_max;
+  if (!PyArg_ParseTuple(self->loan.terms, "OOO!Ln", &socket, &grounds, &PyTuple_Type, &reads, &rows_max, &bytes_max)) return 0;
+  self->reads = calloc((size_t)PyTuple_Size(reads) + 1, sizeof *self->reads);
+  if (self->reads == NULL) return PyErr_NoMemory() != NULL;
+  for (; self->read_count < PyTuple_Size(reads); self->read_count++)
+    if (!read_lent_read(&self->reads[self->read_count], PyTuple_GetItem(reads, self->read_count), rows_max, bytes_max)) return 0;
+  return 1;
 }
 
-static PyObject *Loan_take_back(PyObject *object, PyObject *nothing) {
+static PyObject *ReadLoan_take_back(PyObject *object, PyObject *nothing) {
   (void)nothing;
   Loan *self = (Loan *)object;
-  ReaderThread *thread = (ReaderThread *)self->thread;
-  if (thread == NULL) return PyErr_Format(PyExc_RuntimeError, "it is taken back already");
-  self->thread = NULL;
-  Py_BEGIN_ALLOW_THREADS
-  withdraw(thread, self);
-  Py_END_ALLOW_THREADS
-  pthread_mutex_lock(&thread->lock);
-  thread->loans[self->slot] = NULL;
-  thread->loan_count--;
-  pthread_mutex_unlock(&thread->lock);
-  Py_DECREF(object);
-  Py_DECREF((PyObject *)thread);
-  return Py_BuildValue("y#y#", self->unsent.size ? (char *)self->unsent.data : "", (Py_ssize_t)self->unsent.size,
-                       self->unanswered.size ? (char *)self->unanswered.data : "", (Py_ssize_t)self->unanswered.size);
+  return take_back(self) ? Py_BuildValue("NN", bytes_of(&self->unsent), bytes_of(&self->unanswered)) : NULL;
 }
 
-static PyObject *Loan_take_count(PyObject *object, PyObject *nothing) {
+static PyObject *ReadLoan_take_count(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  Loan *self = (Loan *)object;
+  ReadLoan *self = (ReadLoan *)object;
   long long executed = atomic_exchange(&self->executed, 0), queried = atomic_exchange(&self->queried, 0);
   return Py_BuildValue("LLL", queried + executed, executed, (long long)self->found_rows);
 }
 
-static PyObject *Loan_is_over(PyObject *object, PyObject *nothing) {
-  (void)nothing;
-  return PyBool_FromLong(((Loan *)object)->is_over);
+static void ReadLoan_dealloc(PyObject *object) {
+  free(((ReadLoan *)object)->reads);
+  free_loan((Loan *)object);
 }
 
-static void Loan_dealloc(PyObject *object) {
-  Loan *self = (Loan *)object;
-  PyTypeObject *type = Py_TYPE(object);
-  free(self->reads);
-  buffer_free(&self->unsent);
-  buffer_free(&self->unanswered);
-  Py_XDECREF(self->terms);
-  PyObject_Free(object);
-  Py_DECREF(type);
-}
-
-static PyMethodDef Loan_methods[] = {
+static PyMethodDef ReadLoan_methods[] = {
     {"is_over", Loan_is_over, METH_NOARGS, "Whether the thread has left the socket to the loop."},
-    {"take_count", Loan_take_count, METH_NOARGS, "Since the last call: statements, prepared ones of them, and the last one's rows."},
-    {"take_back", Loan_take_back, METH_NOARGS, "The socket is the loop's again: what is yet to be sent, and to be answered."},
+    {"take_count", ReadLoan_take_count, METH_NOARGS, "Since the last call: statements, prepared ones of them, and the last one's rows."},
+    {"take_back", ReadLoan_take_back, METH_NOARGS, "The socket is the loop's again: what is yet to be sent, and to be answered."},
     {NULL, NULL, 0, NULL},
 };
-static PyType_Slot Loan_slots[] = {{Py_tp_dealloc, Loan_dealloc}, {Py_tp_methods, Loan_methods}, {0, NULL}};
-static PyType_Spec Loan_spec = {"fauna.native.library.Loan", sizeof(Loan), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_DISALLOW_INSTANTIATION,
-                                Loan_slots};
+static PyType_Slot ReadLoan_slots[] = {{Py_tp_dealloc, ReadLoan_dealloc}, {Py_tp_methods, ReadLoan_methods}, {0, NULL}};
+static PyType_Spec ReadLoan_spec = {"fauna.native.library.ReadLoan", sizeof(ReadLoan), 0,
+                                    Py_TPFLAGS_DEFAULT | Py_TPFLAGS_DISALLOW_INSTANTIATION, ReadLoan_slots};
 
 /* --- ReaderThread -------------------------------------------------------------------------------------------------------- */
 
-static int is_polled(ReaderThread *self, int descriptor, int slot) {
-  struct epoll_event event = {EPOLLIN, {.u32 = (uint32_t)slot}};
-  return epoll_ctl(self->poll, EPOLL_CTL_ADD, descriptor, &event) == 0;
-}
-
 static PyObject *ReaderThread_lend(PyObject *object, PyObject *terms) {
-  ReaderThread *self = (ReaderThread *)object;
-  Loan *loan = (Loan *)PyType_GenericAlloc(LoanType, 0);
-  if (loan == NULL || !read_terms(loan, terms)) {
-    Py_XDECREF((PyObject *)loan);
-    return NULL;
-  }
-  pthread_mutex_lock(&self->lock);
-  while (loan->slot < LOANS_MAX && self->loans[loan->slot] != NULL) loan->slot++;
-  int lent = !self->closed && loan->slot < LOANS_MAX && thread_runs(&self->thread, run, self) &&
-             is_polled(self, loan->descriptor, loan->slot);
-  if (lent) {
-    self->loans[loan->slot] = (Loan *)Py_NewRef((PyObject *)loan);
-    self->loan_count++;
-    loan->thread = Py_NewRef(object);
-  }
-  pthread_mutex_unlock(&self->lock);
-  if (lent) return (PyObject *)loan;
-  Py_DECREF(loan);
-  Py_RETURN_NONE;
+  Loan *loan = new_loan(ReadLoanType, terms);
+  if (loan != NULL && read_own_terms((ReadLoan *)loan)) return borrow((Borrower *)object, loan);
+  Py_XDECREF((PyObject *)loan);
+  return NULL;
 }
 
 static PyObject *ReaderThread_end_reading(PyObject *object, PyObject *nothing) {
   (void)nothing;
   ReaderThread *self = (ReaderThread *)object;
-  if (self->closed) Py_RETURN_NONE;
+  if (self->borrower.closed) Py_RETURN_NONE;
   sqlite3_mutex *mutex = sqlite3_db_mutex(self->database);
   Py_BEGIN_ALLOW_THREADS
   sqlite3_mutex_enter(mutex);
@@ -259,11 +181,6 @@ static PyObject *ReaderThread_let_last(PyObject *object, PyObject *may) {
   Py_RETURN_NONE;
 }
 
-static PyObject *ReaderThread_loans(PyObject *object, PyObject *nothing) {
-  (void)nothing;
-  return PyLong_FromLong(((ReaderThread *)object)->loan_count);
-}
-
 static PyObject *ReaderThread_answered(PyObject *object, PyObject *nothing) {
   (void)nothing;
   ReaderThread *self = (ReaderThread *)object;
@@ -271,35 +188,15 @@ static PyObject *ReaderThread_answered(PyObject *object, PyObject *nothing) {
   return Py_BuildValue("LL", self->queried + executed, executed);
 }
 
-/* Without Python's lock.  Loans that are left are over. */
-static void stop(ReaderThread *self) {
-  pthread_mutex_lock(&self->lock);
-  eventfd_write(self->knock, 1);
-  thread_end(&self->thread, &self->lock);
-  pthread_mutex_lock(&self->lock);
-  for (int slot = 0; slot < LOANS_MAX; slot++) {
-    Loan *loan = self->loans[slot];
-    if (loan == NULL || loan->is_over) continue; /* who has ended it finalizes */
-    finalize_reads(loan);
-    end_loan(self, loan);
-    eventfd_write(loan->bell, 1);
-  }
-  pthread_mutex_unlock(&self->lock);
+static PyObject *ReaderThread_close(PyObject *object, PyObject *nothing) {
+  (void)nothing;
+  ReaderThread *self = (ReaderThread *)object;
+  if (!close_borrower(&self->borrower)) Py_RETURN_NONE;
+  Py_BEGIN_ALLOW_THREADS
   if (self->commit != NULL) end_reading(self);
   sqlite3_finalize(self->begin);
   sqlite3_finalize(self->commit);
   sqlite3_progress_handler(self->database, 0, NULL, NULL);
-}
-
-static PyObject *ReaderThread_close(PyObject *object, PyObject *nothing) {
-  (void)nothing;
-  ReaderThread *self = (ReaderThread *)object;
-  if (self->closed || self->process != getpid()) Py_RETURN_NONE; /* a fork has no thread */
-  pthread_mutex_lock(&self->lock);
-  self->closed = 1;
-  pthread_mutex_unlock(&self->lock);
-  Py_BEGIN_ALLOW_THREADS
-  stop(self);
   Py_END_ALLOW_THREADS
   Py_RETURN_NONE;
 }
@@ -308,12 +205,6 @@ static int is_kept(ReaderThread *self, const char *sql, sqlite3_stmt **statement
   if (sqlite3_prepare_v3(self->database, sql, -1, SQLITE_PREPARE_PERSISTENT, statement, NULL) == SQLITE_OK) return 1;
   PyErr_SetString(PyExc_OSError, sqlite3_errmsg(self->database));
   return 0;
-}
-
-static int has_descriptors(ReaderThread *self) {
-  self->poll = epoll_create1(EPOLL_CLOEXEC);
-  self->knock = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  return (self->poll >= 0 && self->knock >= 0 && is_polled(self, self->knock, LOANS_MAX)) || PyErr_SetFromErrno(PyExc_OSError) != NULL;
 }
 
 static PyObject *ReaderThread_new(PyTypeObject *type, PyObject *arguments, PyObject *named) {
@@ -327,13 +218,9 @@ static PyObject *ReaderThread_new(PyTypeObject *type, PyObject *arguments, PyObj
   self->connection = Py_NewRef(connection);
   self->commits = (Generation *)Py_NewRef(commits);
   self->database = database;
-  self->process = getpid();
   self->reads_at = NOWHERE;
   self->may_last = 1;
-  pthread_mutex_init(&self->lock, NULL); /* on Linux neither fails */
-  pthread_cond_init(&self->served, NULL);
-  thread_init(&self->thread);
-  if (has_descriptors(self) && is_kept(self, "BEGIN", &self->begin) && is_kept(self, "COMMIT", &self->commit))
+  if (begin_borrower(&self->borrower, serve, leave) && is_kept(self, "BEGIN", &self->begin) && is_kept(self, "COMMIT", &self->commit))
     sqlite3_progress_handler(database, steps, look, self);
   else Py_CLEAR(self);
   return (PyObject *)self;
@@ -341,26 +228,17 @@ static PyObject *ReaderThread_new(PyTypeObject *type, PyObject *arguments, PyObj
 
 static void ReaderThread_dealloc(PyObject *object) {
   ReaderThread *self = (ReaderThread *)object;
-  PyTypeObject *type = Py_TYPE(object);
   Py_DECREF(ReaderThread_close(object, NULL));
-  if (self->process == getpid()) {
-    thread_destroy(&self->thread);
-    pthread_cond_destroy(&self->served);
-    pthread_mutex_destroy(&self->lock);
-  }
-  if (self->poll >= 0) close(self->poll);
-  if (self->knock >= 0) close(self->knock);
   short_result_free(&self->result);
   buffer_free(&self->reply);
   Py_DECREF((PyObject *)self->commits);
   Py_DECREF(self->connection);
-  PyObject_Free(object);
-  Py_DECREF(type);
+  free_borrower(&self->borrower);
 }
 
 static PyMethodDef ReaderThread_methods[] = {
-    {"lend", ReaderThread_lend, METH_VARARGS, "A Loan; None: it takes no more."},
-    {"loans", ReaderThread_loans, METH_NOARGS, "How many are not taken back."},
+    {"lend", ReaderThread_lend, METH_VARARGS, "A ReadLoan; None: it takes no more."},
+    {"loans", Borrower_loans, METH_NOARGS, "How many are not taken back."},
     {"answered", ReaderThread_answered, METH_NOARGS, "Of all loans ever: statements, and prepared ones of them."},
     {"end_reading", ReaderThread_end_reading, METH_NOARGS, "End the transaction that is open; it waits for a statement that runs."},
     {"let_last", ReaderThread_let_last, METH_O, "Whether a transaction may stay open after a statement."},
@@ -373,6 +251,6 @@ static PyType_Spec ReaderThread_spec = {"fauna.native.library.ReaderThread", siz
                                         ReaderThread_slots};
 
 int add_reader_threads(PyObject *module) {
-  LoanType = (PyTypeObject *)PyType_FromSpec(&Loan_spec);
-  return LoanType == NULL ? -1 : add_type(module, "ReaderThread", &ReaderThread_spec);
+  ReadLoanType = (PyTypeObject *)PyType_FromSpec(&ReadLoan_spec);
+  return ReadLoanType == NULL ? -1 : add_type(module, "ReaderThread", &ReaderThread_spec);
 }

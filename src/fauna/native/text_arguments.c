@@ -31,3 +31,11 @@ TextOutcome next_text_argument(TextArguments *self, Argument *argument) {
   }
   return self->text == self->text_end ? ENDS : DIFFERS;
 }
+
+int text_fits(const char *template, size_t template_size, const char *text, size_t size) {
+  TextArguments arguments = {template, template + template_size, text, text + size};
+  Argument argument;
+  TextOutcome outcome = HAS_ARGUMENT;
+  while (outcome == HAS_ARGUMENT) outcome = next_text_argument(&arguments, &argument);
+  return outcome == ENDS;
+}

@@ -17,4 +17,6 @@ typedef enum { DIFFERS, HAS_ARGUMENT, ENDS } TextOutcome;
 /* Up to the next literal, which is read, or to the end of both. */
 TextOutcome next_text_argument(TextArguments *self, Argument *argument);
 
+int text_fits(const char *template, size_t template_size, const char *text, size_t size);
+
 #endif

@@ -1,4 +1,4 @@
-"""The sockets that an event loop has lent to reader threads: it learns by a bell when one is its own again."""
+"""The sockets that an event loop has lent to threads in C: it learns by a bell when one is its own again."""
 
 from __future__ import annotations
 

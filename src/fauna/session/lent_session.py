@@ -7,7 +7,7 @@ from time import time
 from typing import TYPE_CHECKING
 
 from fauna.answer import ResultColumn
-from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
+from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
 from fauna.answer.packets import PacketQuery
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.session.packet_read import PacketRead, run_by
@@ -36,7 +36,7 @@ def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], quer
     return (PacketRead(text, plan, scope.key, query), template) if template is not None else None
 
 
-def lend(session: State, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> Loan | None:
+def lend(session: State, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> ReadLoan | None:
     """Right after C has answered a query without a warning, which is how each of the thread's statements leaves the session.
 
     Until the loan is taken back the session changes only from outside: by another catalog, or by its rights."""

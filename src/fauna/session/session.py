@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, cast
 from fauna.access.hashes import HashesWanted
 from fauna.access.privileges import Need
 from fauna.answer import MustMove, MustWait, ResultColumn, SqlType, Stored
-from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
+from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
 from fauna.answer.packets import PacketForms, PacketQuery, Packets
 from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError, error
@@ -328,7 +328,7 @@ class Session(State):
         """What `lend` takes for texts like this one, which was answered with these columns, and their template."""
         return text_read(self, text, columns, query)
 
-    def lend(self, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> Loan | None:
+    def lend(self, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> ReadLoan | None:
         """Have a reader thread answer these on the client's socket.  None: it stays with the loop."""
         return lend(self, reads, socket)
 

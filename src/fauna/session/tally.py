@@ -25,6 +25,8 @@ from fauna.sql.ast import triggers as trigger_ast
 
 ON_LOAN: Final = "Fauna_reader_thread_selects"
 """SELECTs that reader threads have answered.  They are part of the counters of such statements only when shown."""
+RELAYED: Final = "Fauna_relay_thread_statements"
+"""What relay threads of a query node have handed on and back, up to a second ago."""
 _PREPARED_ON_LOAN: Final = "of these prepared"
 
 
@@ -131,7 +133,7 @@ _OF_PLANS: Final = (
     "Com_stmt_prepare", "Com_stmt_execute", "Com_stmt_close",
 )  # fmt: skip
 _OF_TABLES: Final = ("Com_analyze", "Com_check", "Com_checksum", "Com_optimize", "Com_repair", "Com_rollback_to_savepoint")
-_OF_SERVER: Final = ("Slow_queries", "Innodb_deadlocks", "Innodb_row_lock_time", "Innodb_row_lock_waits")
+_OF_SERVER: Final = ("Slow_queries", "Innodb_deadlocks", "Innodb_row_lock_time", "Innodb_row_lock_waits", RELAYED)
 _OF_ROWS: Final = {
     "Innodb_rows_inserted": "Handler_write", "Innodb_rows_updated": "Handler_update", "Innodb_rows_deleted": "Handler_delete"
 }

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Protocol
 
 from fauna import native
-from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
+from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
 from fauna.shard.shard import Homes, Shard
@@ -28,7 +28,7 @@ class ChainedShard(Shard, Protocol):
     queue: WriteQueue
     starts: StartGate
 
-    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> Loan | None:
+    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> ReadLoan | None:
         """Have a thread answer these queries on a client's socket from the latest state, while all grounds hold.  None: no
         thread takes it.  From the loop's thread only."""
         ...

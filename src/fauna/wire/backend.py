@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from typing import Any, Protocol
 
 from fauna.answer import ResultColumn, SqlType, Stored
-from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
+from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
 from fauna.answer.packets import PacketForms, PacketQuery, Packets
 from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError
@@ -101,7 +101,7 @@ class Session(Protocol):
         """The same as `packet_read` for a text that was answered with these columns, and the `text_template` of those like it."""
         ...
 
-    def lend(self, reads: Sequence[tuple[Any, LentRead]], socket: LentSocket) -> Loan | None:
+    def lend(self, reads: Sequence[tuple[Any, LentRead]], socket: LentSocket) -> ReadLoan | None:
         """Have a reader thread answer these on the client's socket, each with what `answer` takes.  None: it stays here."""
         ...
 

@@ -248,12 +248,14 @@ class Connection(asyncio.Protocol):
 
     def finish_and_close(self) -> None:
         """End the connection after the running command, or at once when there is none."""
+        self.lending.end()  # a relay thread may have one under way
         self.close_when_done = True
         if (not self.incoming.busy or self.phase is None) and not self.closing:
             self.close()
 
     def kill(self) -> None:
         """KILL CONNECTION: stop what runs and end."""
+        self.lending.end()
         if self.incoming.busy and self.phase is not None:
             self.phase.session.interrupt()
         self.finish_and_close()

@@ -1,17 +1,18 @@
-"""When a client's socket is lent to a reader thread, and how it comes back.
+"""When a client's socket is lent to a thread in C, and how it comes back.
 
-A client that sends one short SELECT after another, outside any transaction, is lent: the thread answers it on another
-processor and without Python.  Its first other command brings it back, as does a second of silence.  To lend and take back costs
-as much as a few statements, so a client whose loans are short has to go on for longer each time before the next one.
+A client that sends one command after another of those that a thread can answer (`lent_reads`, `lent_commands`) is lent: it is
+served on another processor and without Python.  Its first other command brings it back, as does a second of silence.  To lend and
+take back costs as much as a few statements, so a client whose loans are short has to go on for longer each time before the next.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from typing import Final
+from functools import partial
+from typing import Final, TypeVar
 
-from fauna.answer.loan import Answered, LentSocket, Loan
+from fauna.answer.loan import LentSocket, Loan
 from fauna.serving.loans import Loans
 from fauna.serving.outlets import Outlet
 from fauna.wire.incoming import Incoming
@@ -20,16 +21,16 @@ STREAK_MIN: Final = 8
 STREAK_MAX: Final = 2048
 WORTH_IT: Final = 32
 """So many statements pay for a loan."""
-Counted = Callable[[Answered, int], None]
-"""Is told how many statements the thread has answered, and the rows of the last one."""
+Lent = TypeVar("Lent", bound=Loan)
 
 
 def next_streak(streak: int, answered: int) -> int:
-    """How many SELECTs in a row earn the next loan, after one that so many had earned."""
+    """How many commands in a row earn the next loan, after one that so many had earned."""
     return STREAK_MIN if answered >= WORTH_IT else min(streak * 4, STREAK_MAX)
 
 
-def _uncounted(answered: Answered, rows: int) -> None: ...
+def _none() -> int:
+    return 0
 
 
 class Lending:
@@ -45,7 +46,7 @@ class Lending:
         self._loans = loans
         self._received = received
         self._loan: Loan | None = None
-        self._counted: Counted = _uncounted
+        self._take_count: Callable[[], int] = _none
         self._answered = 0  # of this loan
         self._streak_wanted = STREAK_MIN
         self._streak = 0
@@ -58,32 +59,36 @@ class Lending:
         self._streak_end = command
         return self._streak >= self._streak_wanted
 
-    def lend(self, borrow: Callable[[LentSocket], Loan | None], counted: Counted) -> None:
-        """If nothing is on its way in either direction.  The socket's bytes are its packets."""
+    def lend(self, borrow: Callable[[LentSocket], Lent | None], take_count: Callable[[Lent], int]) -> None:
+        """If nothing is on its way in either direction.  The socket's bytes are its packets.
+
+        take_count: tells the session what the thread has answered since the last call, and gives how many that are."""
         incoming, transport, bell = self._incoming, self._transport, self._loans.bell
         self._streak = self._answered = 0
+        loan = None
         if bell is not None and incoming.straight:
             self._outlet.flush()
             if not transport.is_closing() and not transport.get_write_buffer_size():
-                self._loan = borrow(LentSocket(transport.get_extra_info("socket").fileno(), bell, incoming.straight_bytes_max))
-        if self._loan is None:
+                loan = borrow(LentSocket(transport.get_extra_info("socket").fileno(), bell, incoming.straight_bytes_max))
+        if loan is None:
             self._streak_wanted = next_streak(self._streak_wanted, 0)
             return
         transport.pause_reading()
-        self._counted = counted
-        self._loans.add(self._loan, self._go_on)
+        self._loan, self._take_count = loan, partial(take_count, loan)
+        self._loans.add(loan, self.recall)
 
     def sweep(self) -> None:
         """Once a second."""
-        if self._loan is not None and not self._count(self._loan):
-            self._go_on()
+        if self._loan is not None and not self._count():
+            self.recall()
 
     def end(self) -> None:
         """Before the socket is closed.  A command that has come meanwhile is not answered."""
         if self._loan is not None:
             self._take_back(self._loan)
 
-    def _go_on(self) -> None:
+    def recall(self) -> None:
+        """The loop goes on with the client, who is lent."""
         assert self._loan is not None
         unanswered = self._take_back(self._loan)
         self._streak_wanted = next_streak(self._streak_wanted, self._answered)
@@ -95,16 +100,14 @@ class Lending:
         unsent, unanswered = loan.take_back()
         self._loan = None
         self._loans.remove(loan)
-        self._count(loan)
-        self._counted = _uncounted
+        self._count()
+        self._take_count = _none
         if unsent and not self._transport.is_closing():
             self._outlet.write(unsent)
         return unanswered
 
-    def _count(self, loan: Loan) -> int:
-        statements, prepared, rows = loan.take_count()
-        if statements:
-            self._answered += statements
-            self._incoming.commands += statements
-            self._counted(Answered(statements, prepared), rows)
+    def _count(self) -> int:
+        statements = self._take_count()
+        self._answered += statements
+        self._incoming.commands += statements
         return statements

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final
 
 from fauna.answer import ResultColumn
-from fauna.answer.loan import LentRead
+from fauna.answer.loan import Answered, LentRead, ReadLoan
 from fauna.answer.packets import PacketForm, PacketQuery
 from fauna.wire import replies
 from fauna.wire.client_charsets import ClientCharsets
@@ -59,7 +59,13 @@ class LentReads:
         if lending.is_earned():
             found = [self._of_prepared(statement) for statement in self._prepared.values()]
             found += [self._of_text(text, columns) for text, columns in self._texts.values()]
-            lending.lend(partial(session.lend, [each for each in found if each is not None]), session.answered_on_loan)
+            lending.lend(partial(session.lend, [each for each in found if each is not None]), self._count)
+
+    def _count(self, loan: ReadLoan) -> int:
+        statements, prepared, rows = loan.take_count()
+        if statements:
+            self._session.answered_on_loan(Answered(statements, prepared), rows)
+        return statements
 
     def _of_prepared(self, statement: PreparedStatement) -> _Found | None:
         kept, charsets = statement.kept, self._charsets

@@ -16,6 +16,7 @@ from fauna.wire.backend import Session
 from fauna.wire.command_phase import CommandPhase
 from fauna.wire.connection import Connection
 from fauna.wire.framing import frame
+from fauna.wire.lent_commands import LentCommands
 from fauna.wire.relay.client_statements import ClientStatements, Forward
 from fauna.wire.relay.reply_end import ROWS
 from fauna.wire.relay.routing import Route, Way
@@ -36,6 +37,7 @@ class RelayedCommands(CommandPhase):
         self._server: ServerSession = statements.server
         self._answering = self._server
         self._relayed_prepared = RelayedPrepared(self._prepared, statements, self._charsets, self.forward, self._await)
+        self._lent = LentCommands(connection, statements, self._relayed_prepared, self._charsets, self._adopt)
         self._after: tuple[Route, str] | None = None  # a command after which something is to be done
         self._task: asyncio.Task[bytes | Forward | None] | None = None
 
@@ -121,9 +123,19 @@ class RelayedCommands(CommandPhase):
             if payload[0] != protocol.COM_QUERY:
                 text = self._relayed_prepared.text_of(payload)
             self._after = route, text or self._charsets.decoded(payload[1:])
+        elif route.is_plain:
+            self._lent.forwarded(payload)
         self.reply.begin_wait()
         self._answering = server or self._server
         self._answering.run(payload, route.command, self)
+
+    def _adopt(self, payload: bytes, command: Command) -> None:
+        """A relay thread has sent this, and left the rest to the loop."""
+        self._incoming.commands += 1
+        self.reply.sequence = 1
+        self.reply.begin_wait()
+        self._answering = self._server
+        self._server.adopt(payload, command, self)
 
     def _await(self, work: Coroutine[Any, Any, bytes | Forward | None], payload: bytes) -> None:
         """Something that takes more than one command there; it gives the reply, or what is to be sent, or leaves it to the
@@ -167,6 +179,8 @@ class RelayedCommands(CommandPhase):
         connection.write(data)
         if last:
             self.reply.end()
+            if self._lent.earned:
+                self._lent.lend()
         elif connection.write_paused:
             connection.on_writable = self._answering.pause()
 

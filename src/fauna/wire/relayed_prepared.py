@@ -155,6 +155,13 @@ class RelayedPrepared:
         prepared.parameters = 0
         return await self._server.whole(_EXECUTE % number.to_bytes(4, "little"), self._routes[number].command)
 
+    def plain_command(self, number: int) -> Command | None:
+        """Of a statement whose executions may go to the server as they are: see `ClientStatements.plain_command`."""
+        route = self._routes.get(number)
+        if route is None or number in self._secured:
+            return None
+        return self._statements.plain_command(self._texts[number], route)
+
     def text_of(self, payload: bytes) -> str:
         """Of the statement that is executed, as the client has it."""
         return self._texts[self._number(payload)]

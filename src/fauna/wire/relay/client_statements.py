@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from fauna.answer import CHARS, SqlType, Stored
-from fauna.errors import FaunaError, unsupported
+from fauna.errors import FaunaError, SqlError, unsupported
 from fauna.session import routine_grants
 from fauna.session.accounts_named import account_of
 from fauna.session.evaluation import evaluate
@@ -141,6 +141,16 @@ class ClientStatements:
             self.go_there()
         return route
 
+    def plain_command(self, text: str, route: Route | None = None) -> Command | None:
+        """Of a text that may go to the primary as it is, until the catalog or the rights change; else None.
+
+        For a session that is not held back.  route: that with which it was prepared."""
+        try:
+            route = route or self._routes.find(text, self.session.scope.flags, self.session.database)
+            return route.command if route.is_plain and not self.must_be_allowed(text, route) else None
+        except SqlError:
+            return None
+
     def wants_replica(self, route: Route) -> bool:
         """Whether a replica is to answer: nothing but a read, and not in a transaction, whose snapshot is the primary's."""
         return (
@@ -238,7 +248,7 @@ class ClientStatements:
         if route.defines:
             try:
                 await asyncio.to_thread(self.definitions.changed, self._defined(route), self._definer(text) if done else "")
-                if done and text.lstrip()[:4].lower() == "drop":
+                if done and (text.lstrip()[:4].lower() == "drop" or not route.defines[0][1]):  # or replaces a database
                     await asyncio.to_thread(self.definitions.forget_options, self._defined(route))
                 if done and route.defines[0][2] in ROUTINES:
                     await asyncio.to_thread(self._grant_procedure, text)

@@ -9,15 +9,18 @@ import asyncio
 import json
 import ssl
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, Final, Protocol, cast
+from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
 from fauna.cluster.silence import notice_silence
 from fauna.cluster.tls import shown
-from fauna.cluster.tls_line import connect
+from fauna.cluster.tls_line import TlsLine, beneath, connect
 from fauna.cluster.topology import host_and_port
 from fauna.errors import SqlError
 from fauna.wire.relay.reply_end import DONE, FIRST, PACKET_BYTES_MAX, ReplyEnd
 from fauna.wire.relay.text_rows import Row, error_in, rows_of
+
+if TYPE_CHECKING:
+    from fauna.native.library import TlsRecords
 
 CLIENT_DEPRECATE_EOF: Final = 1 << 24
 _GREETING_BYTES_MAX: Final = 64 * 1024
@@ -147,6 +150,26 @@ class Door(asyncio.Protocol):
         self.reader = self.owner = None
         self.transport.abort()
 
+    # --- in the hands of a relay thread --------------------------------------------------------------------------------
+
+    def quiet_line(self) -> tuple[int, TlsRecords | None] | None:
+        """Its socket and its TLS, if a thread can have them and nothing is on its way."""
+        line: Any = self.transport
+        socket = beneath(line)
+        records = line.records if isinstance(line, TlsLine) else None
+        if line.is_closing() or socket.is_closing() or socket.get_write_buffer_size() or (records is None and socket is not line):
+            return None
+        return socket.get_extra_info("socket").fileno(), records
+
+    def go_on(self, unsent: bytes, reply: bytes) -> None:
+        """After the thread.  unsent: bytes of the socket; reply: what the thread has read, which comes now."""
+        socket = beneath(self.transport)
+        if self.open and not socket.is_closing():
+            socket.write(unsent)
+            socket.resume_reading()
+            if reply:
+                self.data_received(reply)
+
     # --- our own statements --------------------------------------------------------------------------------------------
 
     async def ask(self, statement: str | bytes) -> Sequence[Row]:
@@ -176,9 +199,13 @@ class Door(asyncio.Protocol):
 
     def send(self, payload: bytes, reader: Reader, kind: int) -> None:
         """The next command; kind: what the first packet of its reply is, as `reply_end` has it."""
+        self.expect(reader, kind)
+        self.tell(payload)
+
+    def expect(self, reader: Reader, kind: int) -> None:
+        """The reply to a command."""
         self.reader = reader
         self.end.begin(kind)
-        self.tell(payload)
 
     def tell(self, payload: bytes) -> None:
         """A command that has no reply."""

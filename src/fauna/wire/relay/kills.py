@@ -102,6 +102,7 @@ class Kills:
 
     async def stop(self, session: ServerSession) -> None:
         """End the statement that the session has there."""
+        session.recall()
         door = session.door
         if door is None or not session.running:
             return

@@ -18,6 +18,7 @@ from typing import Final, Protocol
 from fauna.cluster.topology import Group
 from fauna.errors import SqlError, error
 from fauna.wire.relay.door import Door, DoorClosed, DoorRefused
+from fauna.wire.relay.relay_threads import RelayThreads
 from fauna.wire.relay.reply_end import PREPARED
 from fauna.wire.relay.server_session import ServerSession
 
@@ -46,7 +47,8 @@ class Pool:
     """shared_max   how many connections there are, this node's own among them, but for sessions that need one of their own
     wait_s          how long a command waits for a primary, and for a free connection
     waiting         commands that do
-    written         grows with each command that may have changed something
+    written         grows with each command that may have changed something; `threads` count their own
+    threads         that can have a session's door, while nobody else needs it
     current         this node knows the accounts as they are; else commands wait for that
     """
 
@@ -55,6 +57,7 @@ class Pool:
         self.wait_s = wait_s
         self.current = True
         self.written = 0
+        self.threads = RelayThreads()
         self._again_current = asyncio.Event()
         self._primary = primary
         self._node = node
@@ -75,6 +78,19 @@ class Pool:
     def alone(self) -> bool:
         group = self._primary.group
         return group is not None and group.alone
+
+    def has_spare(self, besides: ServerSession) -> bool:
+        owners = self._doors.values()
+        return self._has_room() or any(owner is None or owner is not besides and owner.can_share for owner in owners)
+
+    def _has_room(self) -> bool:
+        return self._shared() + self._opening < self.shared_max
+
+    def _recall(self) -> None:
+        """No thread has a door."""
+        for owner in [*self._doors.values()]:
+            if owner is not None:
+                owner.recall()
 
     def give_back(self, door: Door) -> None:
         """Its session is over."""
@@ -116,6 +132,8 @@ class Pool:
             if self._primary.door is None:
                 await self._primary.changed(left)
                 continue
+            if not self.has_spare(session):
+                self._recall()
             try:
                 door = self._free(session) or await self._opened(session, left)
                 if door is None:
@@ -154,7 +172,7 @@ class Pool:
         fitting = next((door for door in free if _fits(door, session)), None)
         if fitting is not None:
             return self._given(fitting, session)
-        if self._shared() + self._opening < self.shared_max:
+        if self._has_room():
             return None
         door = free[0] if free else self._taken()
         if door is None:
@@ -192,7 +210,7 @@ class Pool:
 
     async def _opened(self, session: ServerSession, left_s: float) -> Door | None:
         """A new one, or None after another session has ended a command."""
-        if self._shared() + self._opening >= self.shared_max:
+        if not self._has_room():
             free = self._loop.create_future()
             self.waiting.append(free)
             with contextlib.suppress(TimeoutError):
@@ -236,6 +254,7 @@ class Pool:
         """A primary that stands still closes nothing: whoever waits for its answer is told once another one leads."""
         while True:
             await self._primary.changed(_LOOK_S)
+            self._recall()
             address = self._primary.door
             for door in [each for each in self._made if address not in (None, each.address)]:
                 door.transport.abort()
@@ -266,6 +285,7 @@ class Pool:
             await self._reset(door)
         door.used = True
         door.owner = session
+        door.end.insert_id = remembered.insert_id  # not that of who had it before
         if remembered.database is not None:
             if door.database == remembered.database:  # it would keep to what it has known of it, which may be old
                 await door.must(_COM_INIT_DB + b"information_schema")
@@ -307,6 +327,8 @@ class Pool:
         task.add_done_callback(self._tasks.discard)
 
     async def close(self) -> None:
+        self._recall()
+        self.threads.close()
         for task in list(self._tasks):
             task.cancel()
         for door in list(self._doors):

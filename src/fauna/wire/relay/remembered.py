@@ -35,6 +35,12 @@ class Prepared:
     executed: bool = False
     cursor: bool = False
 
+    @property
+    def is_ready(self) -> bool:
+        """Whether the server needs nothing but the client's next COM_STMT_EXECUTE, and keeps nothing of the last one."""
+        knows_types = len(self.types) == 2 * self.parameters and (self.told or not self.parameters)
+        return knows_types and not self.long_data and not self.cursor
+
     def keep_long_data(self, command: bytes) -> None:
         """COM_STMT_SEND_LONG_DATA, whose place is right before the execution: another server would not have it."""
         self.begin_execution()

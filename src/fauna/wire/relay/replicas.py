@@ -78,7 +78,7 @@ class Replicas:
             return False
 
     async def _wanted(self) -> str:
-        written = self._pool.written
+        written = self._pool.written + self._pool.threads.written
         if written != self._written:
             self._position = (await self._control.ask("SELECT @@gtid_binlog_pos"))[0][0] or ""
             self._written = written

@@ -68,6 +68,11 @@ class Route:
     def __post_init__(self) -> None:
         object.__setattr__(self, "after", bool(self.variables or self.leaves or self.takes or self.defines))
 
+    @property
+    def is_plain(self) -> bool:
+        """It goes to the primary as it is, and the reply is all that comes of it here."""
+        return self.way is Way.DOOR and not (self.after or self.written or self.calls or self.secured)
+
 
 HERE: Final = Route(Way.HERE)
 _HERE_AFTER_COMMIT: Final = Route(Way.HERE, COMMIT)

@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sized
-from typing import Final, NamedTuple, Protocol
+from collections.abc import Callable, Sequence, Sized
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
+from fauna import native
+from fauna.answer.loan import LentSocket
 from fauna.cluster.gate import NOT_DONE
 from fauna.errors import SqlError, error
 from fauna.wire.protocol import MARIADB_CLIENT_EXTENDED_METADATA
 from fauna.wire.relay.door import Door
 from fauna.wire.relay.key_errors import OF_KEYS, with_last
+from fauna.wire.relay.relay_threads import Left, Relayed, RelayThreads
 from fauna.wire.relay.remembered import Prepared, Remembered
 from fauna.wire.relay.reply_end import DONE, FILE_WANTED, FIRST
+
+if TYPE_CHECKING:
+    from fauna.native.library import RelayLoan
 
 IN_TRANSACTION: Final = 1
 AUTOCOMMIT: Final = 2
@@ -65,6 +71,7 @@ class Doors(Protocol):
     """Where connections come from (`pool`)."""
 
     written: int
+    threads: RelayThreads
 
     def have(self, session: ServerSession) -> None:
         """Get the session a door that is as it has left its last one, then call `go_on` or `refused`."""
@@ -85,6 +92,10 @@ class Doors(Protocol):
     @property
     def waiting(self) -> Sized:
         """Sessions for which there is none."""
+        ...
+
+    def has_spare(self, besides: ServerSession) -> bool:
+        """Whether another session could get one now, without this one's."""
         ...
 
     def wake(self) -> None:
@@ -118,6 +129,7 @@ class ServerSession:
         self._begun = False  # the client has a part of the reply
         self._lost: SqlError | None = None
         self._ended = False
+        self._recall: Callable[[], None] | None = None  # while a relay thread has the door
 
     @property
     def in_transaction(self) -> bool:
@@ -126,12 +138,16 @@ class ServerSession:
     @property
     def can_share(self) -> bool:
         """Whether it could go on at another connection as if nothing had happened."""
-        return not (self.running or self.in_transaction or self.remembered.stays)
+        return self._is_at_rest and not self.remembered.stays
 
     @property
     def can_leave(self) -> bool:
         """The same, though much may have to be set there again."""
-        return not (self.running or self.in_transaction) and self.remembered.can_be_set_again
+        return self._is_at_rest and self.remembered.can_be_set_again
+
+    @property
+    def _is_at_rest(self) -> bool:
+        return not (self.running or self.in_transaction) and self._recall is None
 
     def leave(self) -> None:
         """Another session gets the door."""
@@ -162,11 +178,7 @@ class ServerSession:
 
     def run(self, payload: bytes, command: Command, client: Client) -> None:
         """Send it, now or when there is a door; the client gets the answer."""
-        self._payload = payload
-        self._client = client
-        self._command = command
-        self.running = True
-        self._begun = False
+        self._begin(payload, command, client)
         if command.writes and self._doors.alone:
             self.refused(error("NO_REPLICA"))
             return
@@ -179,6 +191,13 @@ class ServerSession:
                 door.send(payload, self, command.kind)
         else:
             self._run_anew()
+
+    def _begin(self, payload: bytes, command: Command, client: Client) -> None:
+        self._payload = payload
+        self._client = client
+        self._command = command
+        self.running = True
+        self._begun = False
 
     def _run_anew(self) -> None:
         """On another connection.  What was lost with the last one is told first, and once."""
@@ -212,6 +231,48 @@ class ServerSession:
         self.running = False
         if not self._ended:
             self._client.fail(problem)
+
+    # --- in the hands of a relay thread ----------------------------------------------------------------------------------
+
+    @property
+    def can_be_lent(self) -> bool:
+        doors, door = self._doors, self.door
+        is_idle = door is not None and door.open and self._is_at_rest and not self.killed
+        return is_idle and doors.current and not doors.alone and doors.has_spare(self)
+
+    def lend(
+        self, socket: LentSocket, grounds: Sequence[native.Ground], statements: Sequence[Relayed], recall: Callable[[], None]
+    ) -> RelayLoan | None:
+        """Its door, with the client's socket.  recall: has the loan taken back."""
+        assert self.door is not None
+        loan = self._doors.threads.lend(socket, grounds, self.door, statements)
+        if loan is not None:
+            self.door.transport.pause_reading()
+            self._recall = recall
+        return loan
+
+    def recall(self) -> None:
+        """Before anything is asked of it or done to its door from outside: what stands here is true again."""
+        if self._recall is not None:
+            self._recall()
+
+    def adopt(self, payload: bytes, command: Command, client: Client) -> None:
+        """The thread has sent this, and the client has nothing of the reply."""
+        assert self.door is not None
+        self._begin(payload, command, client)
+        self.door.expect(self, command.kind)
+
+    def taken_back(self, left: Left) -> None:
+        door = self.door
+        assert door is not None
+        self._recall = None
+        self.recent = True
+        door.end.status, door.end.warnings = left.status, left.warnings
+        door.end.insert_id = left.insert_id or door.end.insert_id
+        if self.running:  # the reply comes from the loop, as any does, and not to who has recalled
+            asyncio.get_running_loop().call_soon(door.go_on, left.unsent_there, left.reply)
+        else:
+            door.go_on(b"", b"")
 
     # --- the reply -----------------------------------------------------------------------------------------------------
 
@@ -273,6 +334,7 @@ class ServerSession:
 
     def _note_losses(self, door: Door) -> bool:
         """What has ended with it.  Whether a transaction has."""
+        self.remembered.insert_id = door.end.insert_id
         in_transaction = bool(door.end.status & IN_TRANSACTION)
         if in_transaction:
             self._lost = error("TRANSACTION_LOST")

@@ -52,6 +52,7 @@ class Watch:
                 await self._accounts.take(accounts)
                 stale.cancel()
                 self._pool.go_on()
+                self._pool.threads.allow(began + STALE_S - self._loop.time())
                 await self._settings.take(settings)
                 if definitions > self._definitions.number and (self._reading is None or self._reading.done()):
                     self._reading = self._loop.create_task(self._read_definitions())

@@ -7,19 +7,17 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import apsw
 
 from fauna import native
-from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
+from fauna.answer.loan import THREADS_MAX, Answered, LentRead, LentSocket, ReadLoan
 from fauna.shard.engines.sqlite.packet_reader import PACKETS_BYTES_MAX
 from fauna.shard.engines.sqlite.settings import EngineSettings
 
 if TYPE_CHECKING:
     from fauna.native.library import ReaderThread
-
-THREADS_MAX: Final = 16
 
 
 class ReaderThreads:
@@ -36,7 +34,7 @@ class ReaderThreads:
         self._threads_max = min(len(os.sched_getaffinity(0)), THREADS_MAX) if self._library is not None else 0
         self._may_last = True
 
-    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> Loan | None:
+    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> ReadLoan | None:
         """To the thread that has the fewest.  None: none takes it."""
         if len(self._threads) < self._threads_max and all(thread.loans() for thread in self._threads):
             self._start()
@@ -47,7 +45,7 @@ class ReaderThreads:
             for number, text, each, head, end in reads
         )
         thread = min(self._threads, key=lambda each: each.loans())
-        return thread.lend(*socket, terms, tuple(grounds), self._settings.inline_rows, PACKETS_BYTES_MAX)
+        return thread.lend(socket, tuple(grounds), terms, self._settings.inline_rows, PACKETS_BYTES_MAX)
 
     def _start(self) -> None:
         """Where files or memory have run out those that there are go on, and the loop."""

@@ -14,7 +14,7 @@ import apsw
 
 from fauna import native
 from fauna.answer import Row, Ticket
-from fauna.answer.loan import Answered, LentRead, LentSocket, Loan
+from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
 from fauna.answer.packets import PacketForm, PacketQuery, Packets
 from fauna.chain.encoding import decode_header
 from fauna.clock import HybridClock
@@ -195,7 +195,7 @@ class SqliteShard(ShardParts):
         finally:
             self.lasting_reads.done(handle)
 
-    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> Loan | None:
+    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> ReadLoan | None:
         return self._reader_threads.lend(socket, reads, grounds)
 
     @property

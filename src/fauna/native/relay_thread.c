@@ -1,0 +1,272 @@
+/* A query node's thread that hands commands on to the server and their replies back, between two sockets that are lent to it.
+
+   The client gets nothing of a reply until it is whole and plain.  So whenever a loan ends, the event loop can go on as if it had
+   sent the command itself, and read what has come of the reply only now. */
+#include "borrower.h"
+#include "plain_reply.h"
+#include "text_arguments.h"
+#include "tls_records.h"
+
+#include <errno.h>
+#include <sys/socket.h>
+#include <time.h>
+
+enum { RECEIVED_BYTES_MAX = 64 * 1024, REPLY_BYTES_MAX = 256 * 1024, KEPT_BYTES_MAX = 32 * 1024, PARAMETERS_MAX = 0xFFFF };
+
+/* A prepared statement, which the server knows as `there`, or the texts that fit a template. */
+typedef struct {
+  uint32_t id, there;
+  const char *template; /* in the loan's `terms` */
+  Py_ssize_t template_size;
+  Buffer types; /* of its parameters, as the client has told them last */
+  int is_read;
+} Relayed;
+
+typedef struct {
+  Loan loan;
+  Relayed *statements;
+  Py_ssize_t count;
+  TlsRecords *tls; /* in `terms`; NULL: the server's socket has plain bytes */
+  int deprecate_eof;
+  /* A command that is sent and not answered: */
+  const Relayed *under_way;
+  Buffer payload; /* as the client had it */
+  Buffer unsent_there, reply;
+  PlainReply following;
+  /* Of the replies that the client has: */
+  unsigned status, warnings;
+  uint64_t insert_id;
+  _Atomic long long answered;
+} RelayLoan;
+
+typedef struct {
+  Borrower borrower;
+  _Atomic long long written;
+  _Atomic double until_s; /* by CLOCK_MONOTONIC: no command begins later */
+  Buffer records;
+  unsigned char received[RECEIVED_BYTES_MAX];
+} RelayThread;
+
+static PyTypeObject *RelayLoanType;
+
+/* --- the thread ---------------------------------------------------------------------------------------------------------- */
+
+/* Where the byte is that says whether the types follow. */
+static size_t types_told_at(const Relayed *statement) { return EXECUTE_HEAD_BYTES + (statement->types.size / 2 + 7) / 8; }
+
+static int is_relayed(const Relayed *statement, const unsigned char *payload, size_t size) {
+  if (statement->template_size)
+    return payload[0] == COM_QUERY && text_fits(statement->template, (size_t)statement->template_size, (const char *)payload + 1, size - 1);
+  size_t at = types_told_at(statement);
+  if (statement_executed(payload, size) != statement->id) return 0;
+  return !statement->types.size || (size > at && (payload[at] == 0 || (payload[at] == 1 && size > at + statement->types.size)));
+}
+
+static Relayed *statement_of(RelayLoan *self, const unsigned char *bytes, size_t size) {
+  if (!is_free_command(&self->loan, bytes, size)) return NULL;
+  for (Py_ssize_t i = 0; i < self->count; i++)
+    if (is_relayed(&self->statements[i], bytes + PACKET_HEADER_BYTES, size - PACKET_HEADER_BYTES)) return &self->statements[i];
+  return NULL;
+}
+
+static void make_it_the_servers(Relayed *statement, unsigned char *payload) {
+  size_t at = types_told_at(statement);
+  if (statement->types.size && payload[at]) memcpy(statement->types.data, payload + at + 1, statement->types.size);
+  for (int i = 0; i < 4; i++) payload[1 + i] = (unsigned char)(statement->there >> 8 * i);
+}
+
+/* The loop meets the socket's end, and tells whom it concerns. */
+static int break_off(RelayLoan *self) {
+  shutdown(self->loan.server, SHUT_RDWR);
+  return 0;
+}
+
+static int is_allowed(const RelayThread *thread) {
+  struct timespec now;
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  return (double)now.tv_sec + (double)now.tv_nsec / 1e9 < thread->until_s;
+}
+
+static int hand_on(RelayThread *thread, RelayLoan *self) {
+  Loan *loan = &self->loan;
+  unsigned char *bytes = thread->received;
+  ssize_t got = recv(loan->client, bytes, COMMAND_BYTES_MAX, MSG_DONTWAIT);
+  if (got <= 0) return got < 0 && errno == EAGAIN; /* else the loop meets its end too */
+  size_t size = (size_t)got;
+  Relayed *statement = is_allowed(thread) ? statement_of(self, bytes, size) : NULL;
+  self->payload.size = 0;
+  if (statement != NULL) buffer_put(&self->payload, bytes + PACKET_HEADER_BYTES, size - PACKET_HEADER_BYTES);
+  if (statement == NULL || self->payload.failed) {
+    leave_to_loop(loan, &loan->unanswered, bytes, size);
+    return 0;
+  }
+  if (!statement->template_size) make_it_the_servers(statement, bytes + PACKET_HEADER_BYTES);
+  self->under_way = statement;
+  self->following = (PlainReply){.deprecate_eof = self->deprecate_eof};
+  if (self->tls == NULL) return is_sent(loan, loan->server, bytes, size, &self->unsent_there);
+  thread->records.size = 0;
+  if (!seal_records(self->tls, bytes, size, &thread->records)) return break_off(self);
+  return is_sent(loan, loan->server, thread->records.data, thread->records.size, &self->unsent_there);
+}
+
+static int hand_back(RelayThread *thread, RelayLoan *self) {
+  self->status = self->following.status;
+  self->warnings = self->following.warnings;
+  if (self->following.insert_id) self->insert_id = self->following.insert_id;
+  if (!self->under_way->is_read) thread->written++; /* before the client can ask a replica for it */
+  self->answered++;
+  self->under_way = NULL;
+  int goes_on = is_sent(&self->loan, self->loan.client, self->reply.data, self->reply.size, &self->loan.unsent);
+  self->reply.size = 0;
+  if (self->reply.capacity > KEPT_BYTES_MAX) buffer_free(&self->reply);
+  return goes_on;
+}
+
+static int follow(RelayThread *thread, RelayLoan *self) {
+  ssize_t got = recv(self->loan.server, thread->received, sizeof thread->received, MSG_DONTWAIT);
+  if (got <= 0) return got < 0 && errno == EAGAIN;
+  if (self->tls == NULL) buffer_put(&self->reply, thread->received, (size_t)got);
+  else if (!open_records(self->tls, thread->received, (size_t)got, &self->reply)) return break_off(self);
+  if (self->reply.failed) return break_off(self);
+  ReplyOutcome outcome = follow_reply(&self->following, self->reply.data, self->reply.size);
+  return outcome == IS_WHOLE ? hand_back(thread, self) : outcome == GOES_ON && self->reply.size < REPLY_BYTES_MAX;
+}
+
+/* Who speaks out of turn is the loop's: a client that does not wait for its reply, a server that closes. */
+static int serve(Borrower *borrower, Loan *loan, int socket) {
+  RelayLoan *self = (RelayLoan *)loan;
+  if (self->under_way == NULL) return socket == loan->client && hand_on((RelayThread *)borrower, self);
+  return socket == loan->server && follow((RelayThread *)borrower, self);
+}
+
+static void leave(Loan *loan) { (void)loan; }
+
+/* --- RelayLoan ----------------------------------------------------------------------------------------------------------- */
+
+static int read_statement(Relayed *self, PyObject *given) {
+  const char *types;
+  Py_ssize_t types_size;
+  if (!PyTuple_Check(given)) return is_wrong("a statement is a tuple");
+  if (!PyArg_ParseTuple(given, "IIy#y#p", &self->id, &self->there, &types, &types_size, &self->template, &self->template_size, &self->is_read))
+    return 0;
+  if (types_size % 2 || types_size > 2 * PARAMETERS_MAX || !self->id == !self->template_size)
+    return is_wrong("two bytes of type for each parameter, and either a number or a template");
+  if (types_size) buffer_put(&self->types, types, (size_t)types_size);
+  return !self->types.failed || PyErr_NoMemory() != NULL;
+}
+
+static int read_own_terms(RelayLoan *self) {
+  PyObject *socket, *grounds, *tls, *statements;
+  if (!PyArg_ParseTuple(self->loan.terms, "OOiOpIIO!", &socket, &grounds, &self->loan.server, &tls, &self->deprecate_eof, &self->status,
+                        &self->warnings, &PyTuple_Type, &statements))
+    return 0;
+  if (self->loan.server < 0 || (tls != Py_None && Py_TYPE(tls) != TlsRecordsType)) return is_wrong("a socket, and TlsRecords or None");
+  self->tls = tls == Py_None ? NULL : (TlsRecords *)tls;
+  self->statements = calloc((size_t)PyTuple_Size(statements) + 1, sizeof *self->statements);
+  if (self->statements == NULL) return PyErr_NoMemory() != NULL;
+  for (; self->count < PyTuple_Size(statements); self->count++)
+    if (!read_statement(&self->statements[self->count], PyTuple_GetItem(statements, self->count))) return 0;
+  return 1;
+}
+
+static PyObject *all_types(const RelayLoan *self) {
+  PyObject *all = PyTuple_New(self->count);
+  for (Py_ssize_t i = 0; all != NULL && i < self->count; i++) {
+    PyObject *types = bytes_of(&self->statements[i].types);
+    if (types == NULL || PyTuple_SetItem(all, i, types) < 0) Py_CLEAR(all);
+  }
+  return all;
+}
+
+static PyObject *RelayLoan_take_back(PyObject *object, PyObject *nothing) {
+  (void)nothing;
+  RelayLoan *self = (RelayLoan *)object;
+  if (!take_back(&self->loan)) return NULL;
+  Py_ssize_t under_way = self->under_way == NULL ? -1 : self->under_way - self->statements;
+  return Py_BuildValue("NNNIIKnNNN", bytes_of(&self->loan.unsent), bytes_of(&self->loan.unanswered), all_types(self), self->status,
+                       self->warnings, (unsigned long long)self->insert_id, under_way, bytes_of(&self->payload),
+                       bytes_of(&self->unsent_there), bytes_of(&self->reply));
+}
+
+static PyObject *RelayLoan_take_count(PyObject *object, PyObject *nothing) {
+  (void)nothing;
+  return PyLong_FromLongLong(atomic_exchange(&((RelayLoan *)object)->answered, 0));
+}
+
+static void RelayLoan_dealloc(PyObject *object) {
+  RelayLoan *self = (RelayLoan *)object;
+  for (Py_ssize_t i = 0; i < self->count; i++) buffer_free(&self->statements[i].types);
+  free(self->statements);
+  buffer_free(&self->payload);
+  buffer_free(&self->unsent_there);
+  buffer_free(&self->reply);
+  free_loan(&self->loan);
+}
+
+static PyMethodDef RelayLoan_methods[] = {
+    {"is_over", Loan_is_over, METH_NOARGS, "Whether the thread has left the sockets to the loop."},
+    {"take_count", RelayLoan_take_count, METH_NOARGS, "How many statements were answered since the last call."},
+    {"take_back", RelayLoan_take_back, METH_NOARGS, "The sockets are the loop's again: how things stand."},
+    {NULL, NULL, 0, NULL},
+};
+static PyType_Slot RelayLoan_slots[] = {{Py_tp_dealloc, RelayLoan_dealloc}, {Py_tp_methods, RelayLoan_methods}, {0, NULL}};
+static PyType_Spec RelayLoan_spec = {"fauna.native.library.RelayLoan", sizeof(RelayLoan), 0,
+                                     Py_TPFLAGS_DEFAULT | Py_TPFLAGS_DISALLOW_INSTANTIATION, RelayLoan_slots};
+
+/* --- RelayThread --------------------------------------------------------------------------------------------------------- */
+
+static PyObject *RelayThread_lend(PyObject *object, PyObject *terms) {
+  Loan *loan = new_loan(RelayLoanType, terms);
+  if (loan != NULL && read_own_terms((RelayLoan *)loan)) return borrow((Borrower *)object, loan);
+  Py_XDECREF((PyObject *)loan);
+  return NULL;
+}
+
+static PyObject *RelayThread_written(PyObject *object, PyObject *nothing) {
+  (void)nothing;
+  return PyLong_FromLongLong(((RelayThread *)object)->written);
+}
+
+static PyObject *RelayThread_allow_until(PyObject *object, PyObject *given) {
+  double until_s = PyFloat_AsDouble(given);
+  if (PyErr_Occurred()) return NULL;
+  ((RelayThread *)object)->until_s = until_s;
+  Py_RETURN_NONE;
+}
+
+static PyObject *RelayThread_close(PyObject *object, PyObject *nothing) {
+  (void)nothing;
+  close_borrower((Borrower *)object);
+  Py_RETURN_NONE;
+}
+
+static PyObject *RelayThread_new(PyTypeObject *type, PyObject *arguments, PyObject *named) {
+  (void)arguments, (void)named;
+  Borrower *self = (Borrower *)PyType_GenericAlloc(type, 0);
+  if (self != NULL && !begin_borrower(self, serve, leave)) Py_CLEAR(self);
+  return (PyObject *)self;
+}
+
+static void RelayThread_dealloc(PyObject *object) {
+  RelayThread *self = (RelayThread *)object;
+  close_borrower(&self->borrower);
+  buffer_free(&self->records);
+  free_borrower(&self->borrower);
+}
+
+static PyMethodDef RelayThread_methods[] = {
+    {"lend", RelayThread_lend, METH_VARARGS, "A RelayLoan; None: it takes no more."},
+    {"loans", Borrower_loans, METH_NOARGS, "How many are not taken back."},
+    {"written", RelayThread_written, METH_NOARGS, "Of all loans ever: statements that were answered and are no mere reads."},
+    {"allow_until", RelayThread_allow_until, METH_O, "No command begins later than this, by time.monotonic()."},
+    {"close", RelayThread_close, METH_NOARGS, "The thread ends."},
+    {NULL, NULL, 0, NULL},
+};
+static PyType_Slot RelayThread_slots[] = {
+    {Py_tp_new, RelayThread_new}, {Py_tp_dealloc, RelayThread_dealloc}, {Py_tp_methods, RelayThread_methods}, {0, NULL}};
+static PyType_Spec RelayThread_spec = {"fauna.native.library.RelayThread", sizeof(RelayThread), 0, Py_TPFLAGS_DEFAULT, RelayThread_slots};
+
+int add_relay_threads(PyObject *module) {
+  RelayLoanType = (PyTypeObject *)PyType_FromSpec(&RelayLoan_spec);
+  return RelayLoanType == NULL ? -1 : add_type(module, "RelayThread", &RelayThread_spec);
+}

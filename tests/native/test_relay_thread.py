@@ -1,0 +1,195 @@
+"""A relay thread between two sockets of the test's own: whatever comes on them, no byte is lost, and none is told twice."""
+
+from __future__ import annotations
+
+import contextlib
+import random
+import select
+import socket
+import ssl
+import time
+from functools import partial
+
+import pytest
+
+from fauna import native
+from fauna.answer.loan import LentSocket
+from fauna.cluster.tls import door_context, guest_context
+from fauna.wire.relay.relay_threads import NOT_UNDER_WAY, Left, Relayed
+from fauna.wire.relay.reply_end import DONE, FIRST, ReplyEnd
+from tests.unit.cluster.test_tls_line import cluster as certificates_in
+from tests.unit.relay.test_reply_end import CASES, COLUMN, END, ok, packets
+
+pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+STATEMENTS = (Relayed(0, 0, b"", b"SELECT \x01, \x07", True), Relayed(5, 9, b"\x08\0", b"", False))
+QUERY = packets(b"\x03SELECT 1, 'a'", first=0)
+EXECUTE = packets(b"\x17\5\0\0\0\0\1\0\0\0" + b"\0\1\x01\0" + b"\7", first=0)
+WAIT_S = 60
+
+
+class Tls:
+    """Both ends of a line, which have shaken hands; `records` are the query node's."""
+
+    def __init__(self, certificates):
+        self.to_node, self.from_node, self.to_door, self.from_door = (ssl.MemoryBIO() for _ in range(4))
+        wrap = partial(guest_context(certificates).wrap_bio, self.to_node, self.from_node)
+        self.node, self.records = native.compiled().with_records(wrap)
+        self.door = door_context(certificates).wrap_bio(self.to_door, self.from_door, server_side=True)
+        for _ in range(3):
+            for end, out, there in ((self.node, self.from_node, self.to_door), (self.door, self.from_door, self.to_node)):
+                with contextlib.suppress(ssl.SSLWantReadError):
+                    end.do_handshake()
+                there.write(out.read())
+
+    def sealed(self, plain):
+        self.door.write(plain)
+        return self.from_door.read()
+
+
+class Line:
+    """client, server: the far ends of what is lent"""
+
+    def __init__(self, tls=None, *, deprecate_eof=True, allowed_s=WAIT_S):
+        library = native.compiled()
+        self.client, self.lent_client = socket.socketpair()
+        self.server, self.lent_server = socket.socketpair()
+        self.bell, self.ground, self.thread = library.Bell(), library.Generation(), library.RelayThread()
+        self.thread.allow_until(time.monotonic() + allowed_s)
+        self.loan = self.thread.lend(
+            LentSocket(self.lent_client.fileno(), self.bell, 1 << 20), ((self.ground, 0),), self.lent_server.fileno(),
+            tls and tls.records, deprecate_eof, 2, 0, STATEMENTS,
+        )  # fmt: skip
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.thread.close()
+        for each in (self.client, self.lent_client, self.server, self.lent_server):
+            each.close()
+
+    def next_of(self, end):
+        """What comes there; b"": the loan is over instead."""
+        ready = select.select([end, self.bell], [], [], WAIT_S)[0]
+        assert ready
+        return end.recv(1 << 20) if end in ready else b""
+
+    def over(self):
+        assert select.select([self.bell], [], [], WAIT_S)[0] and self.loan.is_over()
+        return Left(*self.loan.take_back())
+
+
+def waiting_at(end):
+    end.setblocking(False)
+    with contextlib.suppress(BlockingIOError):
+        return end.recv(1 << 20)
+    return b""
+
+
+def damaged(rng, data):
+    data = bytearray(data)
+    for _ in range(rng.randrange(3)):
+        at = rng.randrange(len(data))
+        data[at : at + rng.randrange(3)] = rng.choice([b"", b"\0", b"\xfb", b"\xfc", b"\xfe", b"\xff", rng.randbytes(2)])
+    return bytes(data) or b"\0"
+
+
+def test_a_prepared_statement_gets_the_servers_number():
+    with Line() as line:
+        line.client.sendall(EXECUTE)
+        assert line.next_of(line.server) == EXECUTE[:5] + b"\x09" + EXECUTE[6:]
+        line.server.sendall(reply := packets(ok(3, insert_id=b"\xfc\1\1")))
+        assert line.next_of(line.client) == reply and line.thread.written() == 1
+        left = Left(*line.loan.take_back())
+        assert (left.types, left.status, left.insert_id, left.under_way) == ((b"", b"\x01\0"), 3, 257, NOT_UNDER_WAY)
+
+
+@pytest.mark.parametrize("reason", ["the time is up", "a ground has changed"])
+def test_nothing_is_handed_on_that_may_be_refused_by_now(reason):
+    with Line(allowed_s=-1 if reason == "the time is up" else WAIT_S) as line:
+        if reason == "a ground has changed":
+            line.ground.rise()
+        line.client.sendall(QUERY)
+        assert line.over().unanswered == QUERY and waiting_at(line.server) == b""
+
+
+def test_damaged_commands():
+    rng = random.Random(1)
+    handed_on = 0
+    for _ in range(1_500):
+        with Line() as line:
+            line.client.sendall(command := damaged(rng, rng.choice([QUERY, EXECUTE])))
+            there = line.next_of(line.server)
+            if there:
+                handed_on += 1
+                assert len(there) == len(command) and Left(*line.loan.take_back()).payload == command[4:]
+                assert there[4] == 0x17 or there[4:].startswith(b"\x03SELECT ") and there.count(b"'") == 2
+            else:
+                assert line.over().unanswered == command
+    assert 400 < handed_on < 1_100
+
+
+def test_damaged_replies():
+    """What the client is given is a whole reply for Python too."""
+    rng = random.Random(2)
+    cases = [case for case in CASES.values() if case[1] == FIRST]
+    given = 0
+    for _ in range(3_000):
+        deprecate_eof, _, reply, _ = rng.choice(cases)
+        reply = damaged(rng, reply)
+        with Line(deprecate_eof=deprecate_eof) as line:
+            line.client.sendall(QUERY)
+            assert line.next_of(line.server) == QUERY
+            line.server.sendall(reply)
+            line.server.shutdown(socket.SHUT_WR)
+            left, told = line.over(), waiting_at(line.client)
+        assert (told, left.reply, left.under_way) in ((reply, b"", NOT_UNDER_WAY), (b"", reply, 0))
+        if told:
+            given += 1
+            end = ReplyEnd(deprecate_eof)
+            assert end.feed(told) == DONE and not end.error
+            assert (left.status, left.warnings, left.insert_id) == (end.status, end.warnings, end.insert_id)
+    assert 500 < given < 2_000
+
+
+class TestTls:
+    @pytest.fixture
+    def tls(self, tmp_path):
+        made = Tls(certificates_in(tmp_path))
+        if made.records is None:
+            pytest.skip("this Python keeps its OpenSSL to itself")
+        return made
+
+    def asked(self, line, tls):
+        line.client.sendall(QUERY)
+        tls.to_door.write(line.next_of(line.server))
+        assert tls.door.read() == QUERY
+
+    def test_records_come_in_any_pieces_and_python_goes_on(self, tls):
+        rng = random.Random(3)
+        with Line(tls) as line:
+            for rows in (0, 1, 70, 300):
+                self.asked(line, tls)
+                reply = packets(b"\x01", COLUMN, *[b"\xfa" + b"x" * 250] * rows, END)
+                records = tls.sealed(reply)
+                while records:
+                    records = records[line.server.send(records[: rng.choice([1, 5, 900, 20_000])]) :]
+                told = b""
+                while len(told) < len(reply):
+                    told += line.next_of(line.client)
+                assert told == reply
+            self.asked(line, tls)
+            records = tls.sealed(b"half") + tls.sealed(b" and half")
+            line.server.sendall(records[:-3])
+            line.server.shutdown(socket.SHUT_WR)
+            assert line.over().reply == b"half"
+        tls.to_node.write(records[-3:])
+        assert tls.node.read() == b" and half"
+
+    def test_a_record_that_was_changed_ends_the_line(self, tls):
+        with Line(tls) as line:
+            self.asked(line, tls)
+            records = tls.sealed(packets(ok()))
+            line.server.sendall(records[:-1] + bytes([records[-1] ^ 1]))
+            left = line.over()
+            assert (left.under_way, left.reply, waiting_at(line.client), line.lent_server.recv(1)) == (0, b"", b"", b"")
