@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
 
 from fauna.answer import Stored
 from fauna.catalog import difference
@@ -12,6 +14,7 @@ from fauna.catalog.store import save_statements
 from fauna.catalog.violations import altering_error, duplicate_queries, explain_violation
 from fauna.ddl.planned import DdlPlan
 from fauna.errors import SqlError
+from fauna.plan.context import current, using
 from fauna.session.ddl import changed_shard_key
 from fauna.shard import atomic_ddl
 from fauna.shard.engine_errors import EngineError
@@ -27,14 +30,36 @@ def run_on_shards(storage: Storage, transaction: Transaction, plan: DdlPlan, sha
         _run_script(transaction.writer(SINGLE_SHARD), [*plan.script, *save_statements(before, after)], changed, before, after)
         return
     elsewhere = atomic_ddl.of_other_shards(plan.script)
-    for shard in shards:
-        _run_script(transaction.writer(shard), plan.script if shard == SINGLE_SHARD else elsewhere, changed, before, after)
+    if len(elsewhere) == len(plan.script) > 0 and all(sql.startswith("CREATE INDEX ") for sql, _ in elsewhere):
+        _make_indexes([transaction.writer(shard) for shard in shards], plan.script, changed, before, after)
+    else:
+        for shard in shards:
+            _run_script(transaction.writer(shard), plan.script if shard == SINGLE_SHARD else elsewhere, changed, before, after)
     moves = changed_shard_key.moves(before, after, transaction, len(shards))
     for shard in shards:
         script = [*moves.get(shard, ()), atomic_ddl.COUNTED]
         if shard == SINGLE_SHARD:
             script += [*save_statements(before, after), atomic_ddl.decision(elsewhere, moves)]
         _run_script(transaction.writer(shard), script, changed, before, after)
+
+
+def _make_indexes(
+    writers: Sequence[Statements], script: Sequence[ScriptLine], changed: set[str], before: Catalog, after: Catalog
+) -> None:
+    """On all shards at the same time: the engine sorts without the interpreter's lock.  The first error, once all have ended.
+
+    To wait for somebody's rows concerns all branches, so that comes first, in this thread; no key is unique, or a duplicate would
+    be another reason to wait."""
+    context = current()
+
+    def make(writer: Statements) -> None:
+        with using(context):
+            _run_script(writer, script, changed, before, after)
+
+    for writer in writers:
+        _run_script(writer, (), changed, before, after)
+    with ThreadPoolExecutor(len(os.sched_getaffinity(0)), "fauna-index") as threads:
+        list(threads.map(make, writers))
 
 
 def _run_script(
