@@ -24,7 +24,7 @@ COLUMNS: Final = (
     "name VARCHAR(60) NOT NULL"
 )
 ROWS_IN_ALL: Final = 5_000_000
-"""In the rounds together: so of a large table there is one round."""
+"""That are written in the rounds together: so a large table is written once, and read in every round."""
 _QUIET_AFTER_LOADING_S: Final = 3.0
 """What a server does with new rows behind the client's back may begin seconds later, and is a part of what they cost."""
 _BATCH_ROWS: Final = 5_000
@@ -113,7 +113,7 @@ def measure(servers: dict[int, tuple[Server, Server]], rounds_max: int) -> Itera
         figures = {(what, rows): Figure(what, rows) for what in STEPS for rows in tables}
         for turn in range(rounds_max):
             for (what, rows), figure in figures.items():
-                rounds = max(1, min(rounds_max, ROWS_IN_ALL // rows))
+                rounds = rounds_max if what in (SCAN, ORDERED) else max(1, min(rounds_max, ROWS_IN_ALL // rows))
                 if turn < rounds:
                     both = tables[rows]
                     found = {work: _measured(work, *STEPS[what], rows) for work in (both if turn % 2 else reversed(both))}

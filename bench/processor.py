@@ -13,7 +13,12 @@ _CPUCLOCK_SCHED: Final = 2  # of linux/posix-timers.h
 
 
 def cpu_ns(server: Server) -> int:
-    return time.clock_gettime_ns((~server.pid << 3) | _CPUCLOCK_SCHED)
+    return of_process_ns(server.pid)
+
+
+def of_process_ns(pid: int) -> int:
+    """Of all its threads."""
+    return time.clock_gettime_ns((~pid << 3) | _CPUCLOCK_SCHED)
 
 
 def cpu_at_rest_ns(server: Server, quiet_s: float = REST_S) -> int:

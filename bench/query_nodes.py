@@ -29,18 +29,13 @@ import uvloop
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
-from bench import sysbench  # noqa: E402
+from bench import processor, sysbench  # noqa: E402
 from tests.servers import free_port  # noqa: E402
 from tests.servers.local_cluster import LocalCluster  # noqa: E402
 from tests.servers.server import PASSWORD  # noqa: E402
 
 EXCHANGES: Final = 100  # of each connection in a round
 SELECT: Final = b"\x03SELECT c FROM sbtest1 WHERE id = 4711"
-
-
-def processor_s(pid: int) -> float:
-    """What the first thread of a process has used, which serves clients; what the others do is the same without any."""
-    return int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e9
 
 
 # --- a bare relay -------------------------------------------------------------------------------------------------------------
@@ -62,16 +57,22 @@ class _Half(asyncio.Protocol):
 class _Front(_Half):
     def __init__(self, port: int) -> None:
         self.port = port
+        self.early = b""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         super().connection_made(transport)
-        transport.pause_reading()  # type: ignore[attr-defined]
         self.connecting = asyncio.get_running_loop().create_task(self.connect())
 
     async def connect(self) -> None:
         _, self.other = await asyncio.get_running_loop().create_connection(_Half, "127.0.0.1", self.port)
         self.other.other = self
-        self.transport.resume_reading()  # type: ignore[attr-defined]
+        self.data_received(self.early)
+
+    def data_received(self, data: bytes) -> None:
+        if self.other is None:
+            self.early += data
+        else:
+            self.other.transport.write(data)  # type: ignore[attr-defined]
 
 
 class _Echo(asyncio.Protocol):
@@ -133,9 +134,9 @@ def point_select(cluster: LocalCluster, node: int, threads: int, rounds: int) ->
     least = [float("inf"), float("inf")]
     for _ in range(rounds):
         for number, (pid, sockets) in enumerate(((node, through), (processes[1].pid or 0, relayed))):
-            before = processor_s(pid)
+            before = processor.of_process_ns(pid)
             exchange(sockets, command, len(answer))
-            least[number] = min(least[number], (processor_s(pid) - before) / threads / EXCHANGES * 1e6)
+            least[number] = min(least[number], (processor.of_process_ns(pid) - before) / threads / EXCHANGES / 1e3)
     for process in processes:
         process.terminate()
     for client in clients:
