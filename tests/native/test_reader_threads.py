@@ -20,6 +20,7 @@ from fauna.wire import protocol
 from fauna.wire.lending import STREAK_MAX, STREAK_MIN, WORTH_IT, next_streak
 from tests.native.conversation import CLOSED, Client
 from tests.servers import faunadb
+from tests.servers.local_cluster import until
 from tests.unit.wire.raw_client import ServerError
 
 pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
@@ -40,8 +41,9 @@ def fill(server):
     return server
 
 
-@pytest.fixture
-def server(running):
+@pytest.fixture(params=[0, protocol.CLIENT_SSL], ids=["plain", "tls"])
+def server(running, request, monkeypatch):
+    monkeypatch.setattr(Asker, "layers", request.param)
     return fill(running)
 
 
@@ -52,8 +54,10 @@ def status(server, name):
 class Asker(Client):
     """Of one statement with a whole number for its argument."""
 
+    layers = 0
+
     def __init__(self, server, text=BY_KEY):
-        super().__init__(server, protocol.CLIENT_DEPRECATE_EOF)
+        super().__init__(server, protocol.CLIENT_DEPRECATE_EOF | self.layers)
         self.server = server
         self.connection_id = struct.unpack_from("<I", self.greeting, self.greeting.index(0, 1) + 1)[0]
         self.prepare(text)
@@ -315,6 +319,19 @@ def test_clients_that_vanish(server):
     while status(server, "Threads_connected") > connected:
         assert time.monotonic() < deadline
     assert len(os.listdir(files)) < before + 5 * len(os.sched_getaffinity(0)) + 10
+
+
+def test_tls_that_is_ended_or_broken(running, monkeypatch):
+    monkeypatch.setattr(Asker, "layers", protocol.CLIENT_SSL)
+    server = fill(running)
+    for last_words in (b"", b"\x17\3\3\0\x20" + bytes(32), b"no record at all"):
+        with Asker(server).lent() as asker:
+            if last_words:
+                os.write(asker.socket.fileno(), last_words)
+            with contextlib.suppress(OSError):
+                asker.socket.unwrap() if not last_words else asker.socket.recv(1)
+            asked = f"SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = {asker.connection_id}"
+            until(lambda asked=asked: not server.query(asked), "it is still connected")
 
 
 def test_wait_timeout(server):

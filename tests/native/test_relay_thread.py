@@ -56,7 +56,7 @@ class Line:
         self.bell, self.ground, self.thread = library.Bell(), library.Generation(), library.RelayThread()
         self.thread.allow_until(time.monotonic() + allowed_s)
         self.loan = self.thread.lend(
-            LentSocket(self.lent_client.fileno(), self.bell, 1 << 20), ((self.ground, 0),), self.lent_server.fileno(),
+            LentSocket(self.lent_client.fileno(), None, self.bell, 1 << 20), ((self.ground, 0),), self.lent_server.fileno(),
             tls and tls.records, deprecate_eof, 2, 0, STATEMENTS,
         )  # fmt: skip
 

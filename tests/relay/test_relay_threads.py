@@ -159,7 +159,9 @@ def conversation(node, seed, capabilities):
         return replies, client.relayed()
 
 
-@pytest.mark.parametrize("capabilities", [0, protocol.CLIENT_DEPRECATE_EOF | protocol.CLIENT_MULTI_STATEMENTS])
+@pytest.mark.parametrize(
+    "capabilities", [0, protocol.CLIENT_DEPRECATE_EOF | protocol.CLIENT_MULTI_STATEMENTS | protocol.CLIENT_SSL]
+)
 def test_the_bytes_are_those_of_a_node_without_c(group, capabilities):
     with group.start_node(f"python{capabilities}", FAUNADB_NATIVE="off") as in_python:
         wanted, none = conversation(in_python, capabilities, capabilities)

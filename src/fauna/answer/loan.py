@@ -12,11 +12,13 @@ THREADS_MAX: Final = 16
 
 class LentSocket(NamedTuple):
     """descriptor         nobody else reads, writes or closes it until the loan is taken back
+    tls                its `TlsRecords`, of which the same holds; None: its bytes are its packets
     bell               a `Bell` of `fauna.native`'s, which is rung when the loan is over
     payload_bytes_max  of a command
     """
 
     descriptor: int
+    tls: Any
     bell: Any
     payload_bytes_max: int
 
@@ -48,7 +50,9 @@ class Loan(Protocol):
         ...
 
     def take_back(self) -> tuple[bytes, bytes]:
-        """Once, over or not; it waits for a statement that runs.  The bytes that are yet to be sent, and to be answered."""
+        """Once, over or not; it waits for a statement that runs.
+
+        The socket's bytes that are yet to be sent, and the packets' that are yet to be answered."""
         ...
 
 

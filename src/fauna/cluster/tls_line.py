@@ -9,12 +9,9 @@ import asyncio
 import contextlib
 import ssl
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import Any, Final, cast
 
 from fauna import native
-
-if TYPE_CHECKING:
-    from fauna.native.library import TlsRecords
 
 _HANDSHAKE_S_MAX: Final = 10.0
 _RECORD_BYTES_MAX: Final = 16 * 1024
@@ -50,7 +47,7 @@ def beneath(transport: Any) -> asyncio.Transport:
 class TlsLine(asyncio.Protocol):
     """The socket's protocol, and the transport of `inner`, which begins once both sides know each other.
 
-    records  by which a thread in C can read and write in its place, while the loop does neither; None: none can
+    records  see `native.with_records`
     """
 
     def __init__(self, inner: asyncio.Protocol, wrap: Any, ready: asyncio.Future[None] | None) -> None:
@@ -59,11 +56,9 @@ class TlsLine(asyncio.Protocol):
         self._ready = ready
         self._in = ssl.MemoryBIO()
         self._out = ssl.MemoryBIO()
-        library = native.compiled()
-        make = partial(wrap, self._in, self._out, server_side=ready is None)
-        made = library.with_records(make) if library is not None else (make(), None)
+        made = native.with_records(partial(wrap, self._in, self._out, server_side=ready is None))
         self._tls: ssl.SSLObject = made[0]
-        self.records: TlsRecords | None = made[1]
+        self.records = made[1]
         self._begun = False
         self._open = True
         self._problem: Exception | None = None

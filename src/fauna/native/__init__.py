@@ -1,6 +1,6 @@
 """What is done most often, in C: `library` gives the compiled module, or None.
 
-For: reading rows into packets, sort keys of texts, writing rows, syncing the log, sending and reading for a busy event loop.
+For: reading rows into packets, sort keys of texts, writing rows, syncing the log, serving for a busy event loop.
 Not for: deciding anything.
 
 `tools/compile.py --native` makes the module where there is a C compiler; one that is older than its sources is not used.  The
@@ -12,9 +12,11 @@ SQLite calls back into Python.  What it does not know it leaves to Python, befor
 
 from __future__ import annotations
 
+import ssl
+from collections.abc import Callable
 from pathlib import Path
 from types import ModuleType
-from typing import Final, Protocol
+from typing import Any, Final, Protocol
 
 import apsw
 
@@ -61,6 +63,12 @@ def library(connection: apsw.Connection) -> ModuleType | None:
         finally:
             connection.enable_load_extension(False)
     return _compiled
+
+
+def with_records(wrap: Callable[[], ssl.SSLObject]) -> tuple[ssl.SSLObject, Any]:
+    """What `wrap` makes over memory, and `TlsRecords`: by these a thread in C reads and writes in its place, while Python does
+    neither.  None for them where no thread can."""
+    return _compiled.with_records(wrap) if _compiled is not None and not _off else (wrap(), None)
 
 
 class Generation(Protocol):

@@ -14,8 +14,8 @@ static int is_polled(Borrower *self, int descriptor, int known_by) {
 /* With the lock. */
 static void end_loan(Borrower *self, Loan *loan) {
   if (loan->is_over) return;
-  epoll_ctl(self->poll, EPOLL_CTL_DEL, loan->client, NULL);
-  if (loan->server >= 0) epoll_ctl(self->poll, EPOLL_CTL_DEL, loan->server, NULL);
+  epoll_ctl(self->poll, EPOLL_CTL_DEL, loan->client.socket, NULL);
+  if (loan->server.socket >= 0) epoll_ctl(self->poll, EPOLL_CTL_DEL, loan->server.socket, NULL);
   loan->is_over = 1;
 }
 
@@ -25,7 +25,7 @@ static void serve_polled(Borrower *self, uint32_t known_by) {
   if (loan == NULL || loan->is_over) return;
   self->serving = loan;
   pthread_mutex_unlock(&self->lock);
-  int goes_on = self->serve(self, loan, known_by % 2 ? loan->server : loan->client);
+  int goes_on = self->serve(self, loan, known_by % 2 ? &loan->server : &loan->client);
   if (!goes_on) self->leave(loan); /* here, or the loop would wait for it */
   pthread_mutex_lock(&self->lock);
   self->serving = NULL;
@@ -64,7 +64,8 @@ PyObject *borrow(Borrower *self, Loan *loan) {
   pthread_mutex_lock(&self->lock);
   while (loan->slot < LOANS_MAX && self->loans[loan->slot] != NULL) loan->slot++;
   int lent = !self->closed && loan->slot < LOANS_MAX && thread_runs(&self->thread, run, self) &&
-             is_polled(self, loan->client, 2 * loan->slot) && (loan->server < 0 || is_polled(self, loan->server, 2 * loan->slot + 1));
+             is_polled(self, loan->client.socket, 2 * loan->slot) &&
+             (loan->server.socket < 0 || is_polled(self, loan->server.socket, 2 * loan->slot + 1));
   if (lent) {
     self->loans[loan->slot] = (Loan *)Py_NewRef((PyObject *)loan);
     self->loan_count++;
@@ -133,6 +134,8 @@ void free_borrower(Borrower *self) {
   }
   if (self->poll >= 0) close(self->poll);
   if (self->knock >= 0) close(self->knock);
+  buffer_free(&self->room.command);
+  buffer_free(&self->room.records);
   PyObject_Free(self);
   Py_DECREF(type);
 }

@@ -12,8 +12,8 @@ enum { LOANS_MAX = 256 };
 
 typedef struct Borrower Borrower;
 
-/* In the thread, when that socket of the loan's may have something to read.  0: the loan is over. */
-typedef int (*Serve)(Borrower *self, Loan *loan, int socket);
+/* In the thread, when that line of the loan's may have something to read.  0: the loan is over. */
+typedef int (*Serve)(Borrower *self, Loan *loan, Line *line);
 
 /* Once or more, when the loan is over; in any thread, without Python's lock. */
 typedef void (*Leave)(Loan *loan);
@@ -32,6 +32,7 @@ struct Borrower {
   Loan *loans[LOANS_MAX]; /* referred to, until they are taken back; written with Python's lock too */
   int loan_count;
   const Loan *serving;
+  Room room; /* the thread's */
 };
 
 /* 0 with an exception set; `free_borrower` has to follow all the same. */

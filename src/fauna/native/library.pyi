@@ -87,7 +87,7 @@ class ReaderThread:
 
     def __init__(self, connection: apsw.Connection, commits: Any, steps: int, /) -> None: ...
     def lend(
-        self, socket: tuple[int, Bell, int], grounds: tuple[tuple[Any, int], ...],
+        self, socket: tuple[int, TlsRecords | None, Bell, int], grounds: tuple[tuple[Any, int], ...],
         reads: tuple[tuple[int, bytes, str, bytes, bytes, Format, int, Sort | None, bytes, bytes], ...],
         rows_max: int, bytes_max: int, /
     ) -> ReadLoan | None: ...
@@ -111,8 +111,9 @@ class RelayLoan:
 
 class RelayThread:
     def lend(
-        self, socket: tuple[int, Bell, int], grounds: tuple[tuple[Any, int], ...], server: int, tls: TlsRecords | None,
-        deprecate_eof: bool, status: int, warnings: int, statements: tuple[tuple[int, int, bytes, bytes, bool], ...], /
+        self, socket: tuple[int, TlsRecords | None, Bell, int], grounds: tuple[tuple[Any, int], ...], server: int,
+        tls: TlsRecords | None, deprecate_eof: bool, status: int, warnings: int,
+        statements: tuple[tuple[int, int, bytes, bytes, bool], ...], /
     ) -> RelayLoan | None: ...
     def loans(self) -> int: ...
     def written(self) -> int: ...

@@ -2,6 +2,7 @@
 
 #include "packet_arguments.h"
 
+#include <errno.h>
 #include <sys/socket.h>
 
 enum { FLAGS_AT = 5 };
@@ -17,10 +18,11 @@ static int read_ground(Ground *self, PyObject *given) {
 }
 
 static int read_terms(Loan *self, PyObject *socket, PyObject *grounds) {
-  PyObject *bell;
+  PyObject *bell, *tls;
   Py_ssize_t payload_bytes_max;
   if (!PyTuple_Check(socket) || !PyTuple_Check(grounds)) return is_wrong("the socket and the grounds are tuples");
-  if (!PyArg_ParseTuple(socket, "iOn", &self->client, &bell, &payload_bytes_max)) return 0;
+  if (!PyArg_ParseTuple(socket, "iOOn", &self->client.socket, &tls, &bell, &payload_bytes_max) || !read_tls(&self->client.tls, tls))
+    return 0;
   if ((self->bell = PyObject_AsFileDescriptor(bell)) < 0) return 0; /* it is open as long as `terms` has the bell */
   if (PyTuple_Size(grounds) > GROUNDS_MAX) return is_wrong("too many grounds");
   self->payload_bytes_max = (size_t)payload_bytes_max;
@@ -34,21 +36,52 @@ Loan *new_loan(PyTypeObject *type, PyObject *terms) {
   Loan *self = grounds == NULL ? NULL : (Loan *)PyType_GenericAlloc(type, 0);
   if (self == NULL) return NULL;
   self->terms = Py_NewRef(terms);
-  self->server = -1;
+  self->server.socket = -1;
   if (!read_terms(self, PyTuple_GetItem(terms, 0), grounds)) Py_CLEAR(self);
   return self;
 }
 
 void free_loan(Loan *self) {
   PyTypeObject *type = Py_TYPE((PyObject *)self);
-  buffer_free(&self->unsent);
+  buffer_free(&self->client.unsent);
+  buffer_free(&self->server.unsent);
   buffer_free(&self->unanswered);
   Py_XDECREF(self->terms);
   PyObject_Free(self);
   Py_DECREF(type);
 }
 
-int is_free_command(const Loan *self, const unsigned char *bytes, size_t size) {
+Received receive(Line *self, Room *room, size_t bytes_max, Buffer *plain) {
+  ssize_t size = recv(self->socket, room->received, bytes_max, MSG_DONTWAIT);
+  if (size <= 0) return size < 0 && errno == EAGAIN ? NOTHING_YET : IS_THE_LOOPS;
+  if (self->tls == NULL) buffer_put(plain, room->received, (size_t)size);
+  if ((self->tls == NULL || open_records(self->tls, room->received, (size_t)size, plain)) && !plain->failed) return HAS_COME;
+  shutdown(self->socket, plain->failed ? SHUT_RDWR : SHUT_RD);
+  return IS_THE_LOOPS;
+}
+
+/* Bytes that there is no memory for are lost, and the line with them. */
+static void keep_for_loop(const Line *line, Buffer *kept, const unsigned char *bytes, size_t size) {
+  if (size) buffer_put(kept, bytes, size);
+  if (kept->failed) shutdown(line->socket, SHUT_RDWR);
+}
+
+int is_sent(Line *self, Room *room, const unsigned char *bytes, size_t size) {
+  if (self->tls != NULL) {
+    if (!seal_records(self->tls, bytes, size, &room->records)) {
+      shutdown(self->socket, SHUT_RDWR);
+      return 0;
+    }
+    bytes = room->records.data;
+    size = room->records.size;
+  }
+  ssize_t sent = send(self->socket, bytes, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+  size_t gone = sent > 0 ? (size_t)sent : 0;
+  keep_for_loop(self, &self->unsent, bytes + gone, size - gone);
+  return gone == size;
+}
+
+static int is_free_command(const Loan *self, const unsigned char *bytes, size_t size) {
   if (size <= PACKET_HEADER_BYTES || size - PACKET_HEADER_BYTES > self->payload_bytes_max) return 0;
   if (four_bytes(bytes) != size - PACKET_HEADER_BYTES) return 0; /* with the length goes the packet's id, which is 0 */
   for (Py_ssize_t i = 0; i < self->ground_count; i++)
@@ -56,20 +89,22 @@ int is_free_command(const Loan *self, const unsigned char *bytes, size_t size) {
   return 1;
 }
 
+Received receive_command(Loan *self, Room *room) {
+  room->command.size = 0;
+  room->command.failed = 0;
+  Received received = receive(&self->client, room, COMMAND_BYTES_MAX, &room->command);
+  if (received == NOTHING_YET || (received == HAS_COME && is_free_command(self, room->command.data, room->command.size))) return received;
+  leave_command(self, room);
+  return IS_THE_LOOPS;
+}
+
+int leave_command(Loan *self, const Room *room) {
+  keep_for_loop(&self->client, &self->unanswered, room->command.data, room->command.size);
+  return 0;
+}
+
 uint32_t statement_executed(const unsigned char *payload, size_t size) {
   return payload[0] == COM_STMT_EXECUTE && size >= EXECUTE_HEAD_BYTES && payload[FLAGS_AT] == 0 ? four_bytes(payload + 1) : 0;
-}
-
-void leave_to_loop(Loan *self, Buffer *kept, const unsigned char *bytes, size_t size) {
-  buffer_put(kept, bytes, size);
-  if (kept->failed) shutdown(self->client, SHUT_RDWR);
-}
-
-int is_sent(Loan *self, int socket, const unsigned char *bytes, size_t size, Buffer *unsent) {
-  ssize_t sent = send(socket, bytes, size, MSG_DONTWAIT | MSG_NOSIGNAL);
-  size_t gone = sent > 0 ? (size_t)sent : 0;
-  if (gone < size) leave_to_loop(self, unsent, bytes + gone, size - gone);
-  return gone == size;
 }
 
 PyObject *bytes_of(const Buffer *buffer) { return PyBytes_FromStringAndSize((const char *)buffer->data, (Py_ssize_t)buffer->size); }

@@ -4,10 +4,12 @@
 #define FAUNA_LOAN_H
 
 #include "generation.h"
+#include "tls_records.h"
 
 enum {
   GROUNDS_MAX = 4,
   COMMAND_BYTES_MAX = 16 * 1024, /* a longer one is the loop's */
+  RECEIVED_BYTES_MAX = 64 * 1024,
   PACKET_HEADER_BYTES = 4,
   COM_QUERY = 3,
   COM_STMT_EXECUTE = 0x17
@@ -20,16 +22,28 @@ typedef struct {
 } Ground;
 
 typedef struct {
+  int socket;
+  TlsRecords *tls; /* in the loan's `terms`; NULL: the socket has plain bytes */
+  Buffer unsent;   /* of the socket's, which the loop has to go on with */
+} Line;
+
+/* A thread's, for whichever loan it serves. */
+typedef struct {
+  Buffer command, records;
+  unsigned char received[RECEIVED_BYTES_MAX];
+} Room;
+
+typedef struct {
   PyObject_HEAD
   PyObject *terms;    /* all that it was made of, which never changes */
   PyObject *borrower; /* NULL once it is taken back */
   int slot;           /* among that one's loans */
-  int client, bell;
-  int server; /* a second socket that is lent with it, or -1 */
+  Line client, server; /* server: a second one that is lent with it; its socket is -1 where there is none */
+  int bell;
   size_t payload_bytes_max;
   Ground grounds[GROUNDS_MAX];
   Py_ssize_t ground_count;
-  Buffer unsent, unanswered; /* what the loop has to go on with */
+  Buffer unanswered; /* plain bytes of the client's, which the loop has to go on with */
   _Atomic int is_over;
 } Loan;
 
@@ -46,17 +60,22 @@ Loan *new_loan(PyTypeObject *type, PyObject *terms);
 /* The end of a type's own dealloc. */
 void free_loan(Loan *self);
 
-/* Whether these bytes are one whole command, with which the thread may deal now. */
-int is_free_command(const Loan *self, const unsigned char *bytes, size_t size);
+typedef enum { NOTHING_YET, HAS_COME, IS_THE_LOOPS } Received;
+
+/* Add what has come to `plain`.  IS_THE_LOOPS: the line ends or is broken, which the loop will meet too. */
+Received receive(Line *self, Room *room, size_t bytes_max, Buffer *plain);
+
+/* 0: the line is broken, or its socket has not taken all. */
+int is_sent(Line *self, Room *room, const unsigned char *bytes, size_t size);
+
+/* HAS_COME: the room's `command` is one whole packet, with which the thread may deal now. */
+Received receive_command(Loan *self, Room *room);
+
+/* The room's `command` stays unanswered; gives 0. */
+int leave_command(Loan *self, const Room *room);
 
 /* The number of the statement that a payload executes without a cursor; 0: it does something else. */
 uint32_t statement_executed(const unsigned char *payload, size_t size);
-
-/* Bytes that there is no memory for are lost, and the client with them. */
-void leave_to_loop(Loan *self, Buffer *kept, const unsigned char *bytes, size_t size);
-
-/* 0: the socket has not taken all, and the rest is in `unsent`. */
-int is_sent(Loan *self, int socket, const unsigned char *bytes, size_t size, Buffer *unsent);
 
 PyObject *bytes_of(const Buffer *buffer);
 

@@ -6,9 +6,6 @@
 #include "callback.h"
 #include "lent_read.h"
 
-#include <errno.h>
-#include <sys/socket.h>
-
 enum {
   LOOKS = 2,  /* that stop a statement, as on the event loop */
   NOWHERE = 1 /* a generation that is never one to stay at */
@@ -35,7 +32,6 @@ typedef struct {
   _Atomic long long queried, executed;
   ShortResult result;
   Buffer reply;
-  unsigned char command[COMMAND_BYTES_MAX];
 } ReaderThread;
 
 static PyTypeObject *ReadLoanType;
@@ -65,12 +61,12 @@ static int see_latest(ReaderThread *self) {
   return 1;
 }
 
-static int answer(ReaderThread *self, LentRead *read, size_t size) {
+static int answer(ReaderThread *self, LentRead *read, const Buffer *command) {
   sqlite3_mutex *mutex = sqlite3_db_mutex(self->database);
   sqlite3_mutex_enter(mutex);
   int done = see_latest(self);
   self->looks_left = LOOKS;
-  done = done && write_reply(read, self->database, self->command, size, &self->result, &self->reply);
+  done = done && write_reply(read, self->database, command->data, command->size, &self->result, &self->reply);
   if (!done || !self->may_last) end_reading(self);
   sqlite3_mutex_leave(mutex);
   return done;
@@ -78,29 +74,25 @@ static int answer(ReaderThread *self, LentRead *read, size_t size) {
 
 /* --- the thread ---------------------------------------------------------------------------------------------------------- */
 
-/* The SELECT that these bytes ask for, if the thread may answer it now; else NULL. */
-static LentRead *read_asked_for(ReadLoan *self, const unsigned char *bytes, size_t size) {
-  if (!is_free_command(&self->loan, bytes, size)) return NULL;
+static LentRead *read_asked_for(ReadLoan *self, const Buffer *command) {
   for (Py_ssize_t i = 0; i < self->read_count; i++)
-    if (is_asked_for(&self->reads[i], bytes + PACKET_HEADER_BYTES, size - PACKET_HEADER_BYTES)) return &self->reads[i];
+    if (is_asked_for(&self->reads[i], command->data + PACKET_HEADER_BYTES, command->size - PACKET_HEADER_BYTES)) return &self->reads[i];
   return NULL;
 }
 
 /* One command. */
-static int serve(Borrower *borrower, Loan *loan, int socket) {
+static int serve(Borrower *borrower, Loan *loan, Line *client) {
   ReaderThread *self = (ReaderThread *)borrower;
   ReadLoan *lent = (ReadLoan *)loan;
-  ssize_t size = recv(socket, self->command, sizeof self->command, MSG_DONTWAIT);
-  if (size <= 0) return size < 0 && errno == EAGAIN; /* else the loop meets its end too */
-  LentRead *read = read_asked_for(lent, self->command, (size_t)size);
-  if (read == NULL || !answer(self, read, (size_t)size)) {
-    leave_to_loop(loan, &loan->unanswered, self->command, (size_t)size);
-    return 0;
-  }
+  Room *room = &borrower->room;
+  Received received = receive_command(loan, room);
+  if (received != HAS_COME) return received == NOTHING_YET;
+  LentRead *read = read_asked_for(lent, &room->command);
+  if (read == NULL || !answer(self, read, &room->command)) return leave_command(loan, room);
   lent->found_rows = self->result.count;
   ++*(read->template_size ? &lent->queried : &lent->executed); /* before the client can ask anybody how many there were */
   ++*(read->template_size ? &self->queried : &self->executed);
-  return is_sent(loan, socket, self->reply.data, self->reply.size, &loan->unsent);
+  return is_sent(client, room, self->reply.data, self->reply.size);
 }
 
 /* Nothing of it stays prepared.  It waits for the connection's mutex. */
@@ -129,7 +121,7 @@ static int read_own_terms(ReadLoan *self) {
 static PyObject *ReadLoan_take_back(PyObject *object, PyObject *nothing) {
   (void)nothing;
   Loan *self = (Loan *)object;
-  return take_back(self) ? Py_BuildValue("NN", bytes_of(&self->unsent), bytes_of(&self->unanswered)) : NULL;
+  return take_back(self) ? Py_BuildValue("NN", bytes_of(&self->client.unsent), bytes_of(&self->unanswered)) : NULL;
 }
 
 static PyObject *ReadLoan_take_count(PyObject *object, PyObject *nothing) {

@@ -5,13 +5,10 @@
 #include "borrower.h"
 #include "plain_reply.h"
 #include "text_arguments.h"
-#include "tls_records.h"
 
-#include <errno.h>
-#include <sys/socket.h>
 #include <time.h>
 
-enum { RECEIVED_BYTES_MAX = 64 * 1024, REPLY_BYTES_MAX = 256 * 1024, KEPT_BYTES_MAX = 32 * 1024, PARAMETERS_MAX = 0xFFFF };
+enum { REPLY_BYTES_MAX = 256 * 1024, KEPT_BYTES_MAX = 32 * 1024, PARAMETERS_MAX = 0xFFFF };
 
 /* A prepared statement, which the server knows as `there`, or the texts that fit a template. */
 typedef struct {
@@ -26,12 +23,11 @@ typedef struct {
   Loan loan;
   Relayed *statements;
   Py_ssize_t count;
-  TlsRecords *tls; /* in `terms`; NULL: the server's socket has plain bytes */
   int deprecate_eof;
   /* A command that is sent and not answered: */
   const Relayed *under_way;
   Buffer payload; /* as the client had it */
-  Buffer unsent_there, reply;
+  Buffer reply;
   PlainReply following;
   /* Of the replies that the client has: */
   unsigned status, warnings;
@@ -43,8 +39,6 @@ typedef struct {
   Borrower borrower;
   _Atomic long long written;
   _Atomic double until_s; /* by CLOCK_MONOTONIC: no command begins later */
-  Buffer records;
-  unsigned char received[RECEIVED_BYTES_MAX];
 } RelayThread;
 
 static PyTypeObject *RelayLoanType;
@@ -62,10 +56,9 @@ static int is_relayed(const Relayed *statement, const unsigned char *payload, si
   return !statement->types.size || (size > at && (payload[at] == 0 || (payload[at] == 1 && size > at + statement->types.size)));
 }
 
-static Relayed *statement_of(RelayLoan *self, const unsigned char *bytes, size_t size) {
-  if (!is_free_command(&self->loan, bytes, size)) return NULL;
+static Relayed *statement_of(RelayLoan *self, const unsigned char *payload, size_t size) {
   for (Py_ssize_t i = 0; i < self->count; i++)
-    if (is_relayed(&self->statements[i], bytes + PACKET_HEADER_BYTES, size - PACKET_HEADER_BYTES)) return &self->statements[i];
+    if (is_relayed(&self->statements[i], payload, size)) return &self->statements[i];
   return NULL;
 }
 
@@ -75,12 +68,6 @@ static void make_it_the_servers(Relayed *statement, unsigned char *payload) {
   for (int i = 0; i < 4; i++) payload[1 + i] = (unsigned char)(statement->there >> 8 * i);
 }
 
-/* The loop meets the socket's end, and tells whom it concerns. */
-static int break_off(RelayLoan *self) {
-  shutdown(self->loan.server, SHUT_RDWR);
-  return 0;
-}
-
 static int is_allowed(const RelayThread *thread) {
   struct timespec now;
   clock_gettime(CLOCK_MONOTONIC, &now);
@@ -88,25 +75,19 @@ static int is_allowed(const RelayThread *thread) {
 }
 
 static int hand_on(RelayThread *thread, RelayLoan *self) {
-  Loan *loan = &self->loan;
-  unsigned char *bytes = thread->received;
-  ssize_t got = recv(loan->client, bytes, COMMAND_BYTES_MAX, MSG_DONTWAIT);
-  if (got <= 0) return got < 0 && errno == EAGAIN; /* else the loop meets its end too */
-  size_t size = (size_t)got;
-  Relayed *statement = is_allowed(thread) ? statement_of(self, bytes, size) : NULL;
+  Room *room = &thread->borrower.room;
+  Received received = receive_command(&self->loan, room);
+  if (received != HAS_COME) return received == NOTHING_YET;
+  unsigned char *payload = room->command.data + PACKET_HEADER_BYTES;
+  size_t size = room->command.size - PACKET_HEADER_BYTES;
+  Relayed *statement = is_allowed(thread) ? statement_of(self, payload, size) : NULL;
   self->payload.size = 0;
-  if (statement != NULL) buffer_put(&self->payload, bytes + PACKET_HEADER_BYTES, size - PACKET_HEADER_BYTES);
-  if (statement == NULL || self->payload.failed) {
-    leave_to_loop(loan, &loan->unanswered, bytes, size);
-    return 0;
-  }
-  if (!statement->template_size) make_it_the_servers(statement, bytes + PACKET_HEADER_BYTES);
+  if (statement != NULL) buffer_put(&self->payload, payload, size);
+  if (statement == NULL || self->payload.failed) return leave_command(&self->loan, room);
+  if (!statement->template_size) make_it_the_servers(statement, payload);
   self->under_way = statement;
   self->following = (PlainReply){.deprecate_eof = self->deprecate_eof};
-  if (self->tls == NULL) return is_sent(loan, loan->server, bytes, size, &self->unsent_there);
-  thread->records.size = 0;
-  if (!seal_records(self->tls, bytes, size, &thread->records)) return break_off(self);
-  return is_sent(loan, loan->server, thread->records.data, thread->records.size, &self->unsent_there);
+  return is_sent(&self->loan.server, room, room->command.data, room->command.size);
 }
 
 static int hand_back(RelayThread *thread, RelayLoan *self) {
@@ -116,27 +97,24 @@ static int hand_back(RelayThread *thread, RelayLoan *self) {
   if (!self->under_way->is_read) thread->written++; /* before the client can ask a replica for it */
   self->answered++;
   self->under_way = NULL;
-  int goes_on = is_sent(&self->loan, self->loan.client, self->reply.data, self->reply.size, &self->loan.unsent);
+  int goes_on = is_sent(&self->loan.client, &thread->borrower.room, self->reply.data, self->reply.size);
   self->reply.size = 0;
   if (self->reply.capacity > KEPT_BYTES_MAX) buffer_free(&self->reply);
   return goes_on;
 }
 
 static int follow(RelayThread *thread, RelayLoan *self) {
-  ssize_t got = recv(self->loan.server, thread->received, sizeof thread->received, MSG_DONTWAIT);
-  if (got <= 0) return got < 0 && errno == EAGAIN;
-  if (self->tls == NULL) buffer_put(&self->reply, thread->received, (size_t)got);
-  else if (!open_records(self->tls, thread->received, (size_t)got, &self->reply)) return break_off(self);
-  if (self->reply.failed) return break_off(self);
+  Received received = receive(&self->loan.server, &thread->borrower.room, RECEIVED_BYTES_MAX, &self->reply);
+  if (received != HAS_COME) return received == NOTHING_YET;
   ReplyOutcome outcome = follow_reply(&self->following, self->reply.data, self->reply.size);
   return outcome == IS_WHOLE ? hand_back(thread, self) : outcome == GOES_ON && self->reply.size < REPLY_BYTES_MAX;
 }
 
 /* Who speaks out of turn is the loop's: a client that does not wait for its reply, a server that closes. */
-static int serve(Borrower *borrower, Loan *loan, int socket) {
+static int serve(Borrower *borrower, Loan *loan, Line *line) {
   RelayLoan *self = (RelayLoan *)loan;
-  if (self->under_way == NULL) return socket == loan->client && hand_on((RelayThread *)borrower, self);
-  return socket == loan->server && follow((RelayThread *)borrower, self);
+  if (self->under_way == NULL) return line == &loan->client && hand_on((RelayThread *)borrower, self);
+  return line == &loan->server && follow((RelayThread *)borrower, self);
 }
 
 static void leave(Loan *loan) { (void)loan; }
@@ -157,11 +135,11 @@ static int read_statement(Relayed *self, PyObject *given) {
 
 static int read_own_terms(RelayLoan *self) {
   PyObject *socket, *grounds, *tls, *statements;
-  if (!PyArg_ParseTuple(self->loan.terms, "OOiOpIIO!", &socket, &grounds, &self->loan.server, &tls, &self->deprecate_eof, &self->status,
-                        &self->warnings, &PyTuple_Type, &statements))
+  if (!PyArg_ParseTuple(self->loan.terms, "OOiOpIIO!", &socket, &grounds, &self->loan.server.socket, &tls, &self->deprecate_eof,
+                        &self->status, &self->warnings, &PyTuple_Type, &statements))
     return 0;
-  if (self->loan.server < 0 || (tls != Py_None && Py_TYPE(tls) != TlsRecordsType)) return is_wrong("a socket, and TlsRecords or None");
-  self->tls = tls == Py_None ? NULL : (TlsRecords *)tls;
+  if (self->loan.server.socket < 0) return is_wrong("the server has no socket");
+  if (!read_tls(&self->loan.server.tls, tls)) return 0;
   self->statements = calloc((size_t)PyTuple_Size(statements) + 1, sizeof *self->statements);
   if (self->statements == NULL) return PyErr_NoMemory() != NULL;
   for (; self->count < PyTuple_Size(statements); self->count++)
@@ -183,9 +161,9 @@ static PyObject *RelayLoan_take_back(PyObject *object, PyObject *nothing) {
   RelayLoan *self = (RelayLoan *)object;
   if (!take_back(&self->loan)) return NULL;
   Py_ssize_t under_way = self->under_way == NULL ? -1 : self->under_way - self->statements;
-  return Py_BuildValue("NNNIIKnNNN", bytes_of(&self->loan.unsent), bytes_of(&self->loan.unanswered), all_types(self), self->status,
+  return Py_BuildValue("NNNIIKnNNN", bytes_of(&self->loan.client.unsent), bytes_of(&self->loan.unanswered), all_types(self), self->status,
                        self->warnings, (unsigned long long)self->insert_id, under_way, bytes_of(&self->payload),
-                       bytes_of(&self->unsent_there), bytes_of(&self->reply));
+                       bytes_of(&self->loan.server.unsent), bytes_of(&self->reply));
 }
 
 static PyObject *RelayLoan_take_count(PyObject *object, PyObject *nothing) {
@@ -198,7 +176,6 @@ static void RelayLoan_dealloc(PyObject *object) {
   for (Py_ssize_t i = 0; i < self->count; i++) buffer_free(&self->statements[i].types);
   free(self->statements);
   buffer_free(&self->payload);
-  buffer_free(&self->unsent_there);
   buffer_free(&self->reply);
   free_loan(&self->loan);
 }
@@ -248,10 +225,8 @@ static PyObject *RelayThread_new(PyTypeObject *type, PyObject *arguments, PyObje
 }
 
 static void RelayThread_dealloc(PyObject *object) {
-  RelayThread *self = (RelayThread *)object;
-  close_borrower(&self->borrower);
-  buffer_free(&self->records);
-  free_borrower(&self->borrower);
+  close_borrower((Borrower *)object);
+  free_borrower((Borrower *)object);
 }
 
 static PyMethodDef RelayThread_methods[] = {

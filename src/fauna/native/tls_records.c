@@ -20,32 +20,39 @@ static struct {
 } openssl;
 
 static enum { NOT_LOOKED_FOR, FOUND, MISSING } library = NOT_LOOKED_FOR;
-PyTypeObject *TlsRecordsType;
+static PyTypeObject *TlsRecordsType;
 
 int seal_records(TlsRecords *self, const unsigned char *bytes, size_t size, Buffer *records) {
   void *out = openssl.get_wbio(self->ssl);
-  int is_written = openssl.write(self->ssl, bytes, (int)size) == (int)size;
+  int written = 1;
+  for (size_t done = 0; written > 0 && done < size; done += (size_t)written)
+    written = openssl.write(self->ssl, bytes + done, size - done < RECORD_BYTES_MAX ? (int)(size - done) : RECORD_BYTES_MAX);
   size_t pending = openssl.bio_pending(out);
-  unsigned char *room = is_written ? buffer_room(records, pending) : NULL;
+  records->size = 0;
+  unsigned char *room = written > 0 ? buffer_room(records, pending) : NULL;
   if (room == NULL || openssl.bio_read(out, room, (int)pending) != (int)pending) {
     openssl.clear_error();
     return 0;
   }
-  records->size += pending;
+  records->size = pending;
   return 1;
 }
 
 int open_records(TlsRecords *self, const unsigned char *records, size_t size, Buffer *plain) {
-  void *in = openssl.get_rbio(self->ssl);
-  int goes_on = openssl.bio_write(in, records, (int)size) == (int)size;
-  while (goes_on && openssl.bio_pending(in)) { /* a read with room for a record leaves nothing of that */
+  int goes_on = openssl.bio_write(openssl.get_rbio(self->ssl), records, (int)size) == (int)size;
+  for (int got = 1; goes_on && got > 0;) {
     unsigned char *room = buffer_room(plain, RECORD_BYTES_MAX);
-    int got = room == NULL ? 0 : openssl.read(self->ssl, room, RECORD_BYTES_MAX);
+    got = room == NULL ? 0 : openssl.read(self->ssl, room, RECORD_BYTES_MAX);
     if (got > 0) plain->size += (size_t)got;
     else goes_on = room != NULL && openssl.get_error(self->ssl, got) == SSL_ERROR_WANT_READ;
   }
   if (!goes_on) openssl.clear_error();
   return goes_on;
+}
+
+int read_tls(TlsRecords **self, PyObject *given) {
+  *self = Py_TYPE(given) == TlsRecordsType ? (TlsRecords *)given : NULL;
+  return *self != NULL || given == Py_None || PyErr_Format(PyExc_ValueError, "TlsRecords are wanted, or None") != NULL;
 }
 
 /* Python does not tell which SSL an object has, but OpenSSL tells of each that it makes: CRYPTO_get_ex_new_index(3). */

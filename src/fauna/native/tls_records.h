@@ -11,9 +11,10 @@ typedef struct {
   void *ssl;
 } TlsRecords;
 
-extern PyTypeObject *TlsRecordsType;
+/* NULL for None; 0 with an exception set. */
+int read_tls(TlsRecords **self, PyObject *given);
 
-/* Add the records with these bytes to `records`; 0: the line is broken. */
+/* The records with these bytes, in `records`; 0: the line is broken. */
 int seal_records(TlsRecords *self, const unsigned char *bytes, size_t size, Buffer *records);
 
 /* Add what has become whole by these bytes of records to `plain`; 0: the line is broken after that, or has ended. */

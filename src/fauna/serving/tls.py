@@ -9,7 +9,10 @@ from __future__ import annotations
 
 import contextlib
 import ssl
+from functools import partial
 from typing import Any, Final
+
+from fauna import native
 
 _RECORD_BYTES: Final = 256 * 1024
 
@@ -29,15 +32,15 @@ class TlsLayer:
     """The server side of one TLS connection, over memory.
 
     Give what the socket received to `receive`; it returns the plain bytes.  What must be sent back is taken with
-    `pending()` after every call.
+    `pending()` after every call.  `records`: see `native.with_records`.
     """
 
-    __slots__ = ("_in", "_object", "_out", "established")
+    __slots__ = ("_in", "_object", "_out", "established", "records")
 
     def __init__(self, context: ssl.SSLContext) -> None:
         self._in = ssl.MemoryBIO()
         self._out = ssl.MemoryBIO()
-        self._object = context.wrap_bio(self._in, self._out, server_side=True)
+        self._object, self.records = native.with_records(partial(context.wrap_bio, self._in, self._out, server_side=True))
         self.established = False
 
     def receive(self, data: bytes) -> bytes | None:

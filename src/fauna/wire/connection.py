@@ -97,7 +97,7 @@ class Connection(asyncio.Protocol):
         self.write = self.layers.write
         self._unwrap = self.layers.unwrap
         self.incoming = Incoming(self.transport, self.server.loop, self.fail, self.broken)
-        self.lending = Lending(self.transport, self._outlet, self.incoming, self.server.loans, self.data_received)
+        self.lending = Lending(self.transport, self._outlet, self.layers, self.incoming, self.server.loans, self._left_by_thread)
         try:
             refusal = self.server.admit(self)
             if refusal is not None:
@@ -109,9 +109,15 @@ class Connection(asyncio.Protocol):
             self.broken(problem)
 
     def data_received(self, data: bytes) -> None:
+        self._received(data, self._unwrap)
+
+    def _left_by_thread(self, data: bytes) -> None:
+        self._received(data, None)
+
+    def _received(self, data: bytes, unwrap: Callable[[bytes], bytes] | None) -> None:
         try:
-            if self._unwrap is not None:
-                data = self._unwrap(data)
+            if unwrap is not None:
+                data = unwrap(data)
             size = len(data) - 4
             incoming = self.incoming
             if incoming.straight and 0 < size <= incoming.straight_bytes_max and int.from_bytes(data[:4], "little") == size:
@@ -208,6 +214,7 @@ class Connection(asyncio.Protocol):
 
     def fail(self, problem: SqlError) -> None:
         """Tell the client what was wrong and end the connection."""
+        self.lending.end()
         if not self.closing and not self.lost:
             charset = self.phase.error_charset() if self.phase is not None else UTF8MB4
             try:

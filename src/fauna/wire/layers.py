@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ssl
 from collections.abc import Callable
+from typing import Any
 
 from fauna.serving.tls import TlsLayer
 from fauna.session.client_info import Certificate
@@ -35,6 +36,15 @@ class Layers:
         return self._compression is not None
 
     @property
+    def can_be_lent(self) -> bool:
+        """Whether a thread in C can do what they do."""
+        return self._compression is None and (self._tls is None or self._tls.records is not None)
+
+    @property
+    def tls_records(self) -> Any:
+        return self._tls.records if self._tls is not None else None
+
+    @property
     def tls_cipher(self) -> str:
         return self._tls.cipher() if self._tls is not None else ""
 
@@ -64,15 +74,19 @@ class Layers:
         assert self._compression is not None
         return self._compression.unwrap(early)
 
+    def flush(self) -> None:
+        """Send what TLS itself has to say to what was read."""
+        pending = self._tls.pending() if self._tls is not None else b""
+        if pending:
+            self._send(pending)
+
     def _decrypt(self, data: bytes) -> bytes:
         tls = self._tls
         assert tls is not None
         try:
             plain = tls.receive(data)
         finally:
-            pending = tls.pending()
-            if pending:
-                self._send(pending)
+            self.flush()
         if plain is None:
             self._end()
             return b""

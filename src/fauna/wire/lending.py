@@ -16,6 +16,7 @@ from fauna.answer.loan import LentSocket, Loan
 from fauna.serving.loans import Loans
 from fauna.serving.outlets import Outlet
 from fauna.wire.incoming import Incoming
+from fauna.wire.layers import Layers
 
 STREAK_MIN: Final = 8
 STREAK_MAX: Final = 2048
@@ -37,11 +38,13 @@ class Lending:
     """Of one connection."""
 
     def __init__(
-        self, transport: asyncio.Transport, outlet: Outlet, incoming: Incoming, loans: Loans, received: Callable[[bytes], None]
-    ) -> None:
-        """received: takes bytes as the transport gives them."""
+        self, transport: asyncio.Transport, outlet: Outlet, layers: Layers, incoming: Incoming, loans: Loans,
+        received: Callable[[bytes], None],
+    ) -> None:  # fmt: skip
+        """received: takes bytes of packets."""
         self._transport = transport
         self._outlet = outlet
+        self._layers = layers
         self._incoming = incoming
         self._loans = loans
         self._received = received
@@ -57,10 +60,10 @@ class Lending:
         command = self._incoming.commands
         self._streak = self._streak + 1 if command == self._streak_end + 1 else 1
         self._streak_end = command
-        return self._streak >= self._streak_wanted
+        return self._streak >= self._streak_wanted and self._layers.can_be_lent
 
     def lend(self, borrow: Callable[[LentSocket], Lent | None], take_count: Callable[[Lent], int]) -> None:
-        """If nothing is on its way in either direction.  The socket's bytes are its packets.
+        """If nothing is on its way in either direction.
 
         take_count: tells the session what the thread has answered since the last call, and gives how many that are."""
         incoming, transport, bell = self._incoming, self._transport, self._loans.bell
@@ -69,7 +72,8 @@ class Lending:
         if bell is not None and incoming.straight:
             self._outlet.flush()
             if not transport.is_closing() and not transport.get_write_buffer_size():
-                loan = borrow(LentSocket(transport.get_extra_info("socket").fileno(), bell, incoming.straight_bytes_max))
+                descriptor = transport.get_extra_info("socket").fileno()
+                loan = borrow(LentSocket(descriptor, self._layers.tls_records, bell, incoming.straight_bytes_max))
         if loan is None:
             self._streak_wanted = next_streak(self._streak_wanted, 0)
             return
@@ -83,7 +87,7 @@ class Lending:
             self.recall()
 
     def end(self) -> None:
-        """Before the socket is closed.  A command that has come meanwhile is not answered."""
+        """Before the socket is written to or closed.  A command that has come meanwhile is not answered."""
         if self._loan is not None:
             self._take_back(self._loan)
 
@@ -94,6 +98,7 @@ class Lending:
         self._streak_wanted = next_streak(self._streak_wanted, self._answered)
         if not self._transport.is_closing():
             self._transport.resume_reading()
+            self._layers.flush()
             self._received(unanswered)
 
     def _take_back(self, loan: Loan) -> bytes:

@@ -51,8 +51,8 @@ class LentCommands:
         self._texts: dict[str, str] = {}  # one for each shape
 
     def forwarded(self, payload: bytes) -> None:
-        """This command goes to the primary.  TLS and compression are done in Python."""
-        if len(payload) <= PAYLOAD_BYTES_MAX and self._connection.layers.unwrap is None:
+        """This command goes to the primary."""
+        if len(payload) <= PAYLOAD_BYTES_MAX:
             self._recent.append(payload)
             self.earned = self._connection.lending.is_earned()
 

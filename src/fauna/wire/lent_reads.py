@@ -51,8 +51,7 @@ class LentReads:
         self._prepared.pop(statement_id, None)
 
     def _counts(self, status: int) -> bool:
-        """TLS and compression are done in Python."""
-        return status & _OF_TRANSACTIONS == SERVER_STATUS_AUTOCOMMIT and self._reply.connection.layers.unwrap is None
+        return status & _OF_TRANSACTIONS == SERVER_STATUS_AUTOCOMMIT
 
     def _lend_if_earned(self) -> None:
         lending, session = self._reply.connection.lending, self._session

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+import ssl
 import struct
 from types import TracebackType
 
@@ -14,6 +15,7 @@ from fauna.wire.protocol import (
     CLIENT_PLUGIN_AUTH,
     CLIENT_PROTOCOL_41,
     CLIENT_SECURE_CONNECTION,
+    CLIENT_SSL,
     CLIENT_TRANSACTIONS,
 )
 
@@ -29,6 +31,12 @@ class ServerError(Exception):
         self.sqlstate = payload[4:9].decode() if payload[3:4] == b"#" else ""
         self.message = payload[9 if self.sqlstate else 3 :].decode()
         super().__init__(self.errno, self.message)
+
+
+def any_certificate() -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    return context
 
 
 class RawClient:
@@ -53,7 +61,11 @@ class RawClient:
         scramble = auth.scramble_native(password, nonce)
         extended = capabilities >> 32  # MariaDB's own, told where MySQL has zeros
         asked = (BASE | capabilities & 0xFFFFFFFF) & ~(CLIENT_LONG_PASSWORD if extended else 0)
-        response = struct.pack("<IIB19xI", asked, 1 << 24, 45, extended) + user.encode() + b"\0"
+        head = struct.pack("<IIB19xI", asked, 1 << 24, 45, extended)
+        if asked & CLIENT_SSL:
+            self.write(head)
+            self.socket = any_certificate().wrap_socket(self.socket)
+        response = head + user.encode() + b"\0"
         self.write(response + bytes((len(scramble),)) + scramble + b"\0mysql_native_password\0")
         answer = self.read()
         if answer[0] == 0xFE:

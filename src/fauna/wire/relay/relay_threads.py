@@ -33,7 +33,7 @@ class Relayed(NamedTuple):
 class Left(NamedTuple):
     """How things stand when a loan is taken back.
 
-    unsent, unanswered             bytes of the client's socket
+    unsent, unanswered             the client's, as `Loan.take_back` gives them
     types                          of each statement's parameters
     status, warnings, insert_id    as `ReplyEnd` has them, of the replies that the client has
     under_way                      which of the statements is sent and not answered; the rest is about that one
