@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
 import sys
@@ -11,9 +10,9 @@ from typing import Final
 
 import pytest
 
-ROOT: Final = Path(__file__).resolve().parents[2]
+from tests.native.sources import ROOT, copy_to, without_paths
+
 SANITIZED: Final = "-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer"
-LEFT_OUT: Final = shutil.ignore_patterns(".git", ".venv", "*.so", "__pycache__", "node_modules", "results", "build")
 SAID_S: Final = 3600
 
 
@@ -35,9 +34,7 @@ def runtime(name: str) -> str:
 @pytest.mark.long
 @pytest.mark.skipif(shutil.which("gcc") is None, reason="not installed: gcc")
 def test_nothing_is_found(tmp_path: Path) -> None:
-    copy = tmp_path / "copy"
-    shutil.copytree(ROOT, copy, ignore=LEFT_OUT)
-    plain = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+    copy, plain = copy_to(tmp_path), without_paths()
     made = subprocess.run(
         [sys.executable, "tools/compile.py", "--native"],
         cwd=copy,
