@@ -37,7 +37,9 @@ Measured {days} on {machine}.
   `LOAD DATA LOCAL`, `mariadb-dump`, and `mariadb --quick`, which reads all rows. `load` is INSERT of 5,000 rows at a time.
 - **Two shards**: two UPDATEs by key in one transaction, of rows on two shards and of the same rows on one.
 - **The chain**: sysbench's `write_only` on two servers, one of them with `--chain off`.
-- MariaDB has a buffer pool of 128 MiB and else its defaults, FaunaDB its own.
+- MariaDB has a buffer pool of 128 MiB and else its defaults, FaunaDB its own. From a million rows on sysbench's table is
+  larger than that pool, while FaunaDB has the system's cache too: a larger pool would bring MariaDB nearer to its figures
+  for 100,000.
 """
 
 

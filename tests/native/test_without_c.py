@@ -28,10 +28,7 @@ PARTS = {
 @pytest.mark.parametrize("part", PARTS)
 def test_it_passes(part: str, tmp_path: Path) -> None:
     copy = copy_to(tmp_path)
-    environment = without_paths() | {
-        "PYTHONPATH": str(copy / "src"),
-        "TMPDIR": str(tmp_path),
-    }  # with a lock for `alone` of its own
+    environment = without_paths() | {"PYTHONPATH": str(copy / "src")}
     asked = [sys.executable, "-c", "from fauna import native; print(native.compiled())"]
     assert subprocess.run(asked, env=environment, capture_output=True, text=True, check=True).stdout == "None\n"
     run = [sys.executable, "-m", "pytest", "-x", "-q", "-p", "no:cacheprovider", *PARTS[part]]

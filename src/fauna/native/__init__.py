@@ -12,13 +12,15 @@ SQLite calls back into Python.  What it does not know it leaves to Python, befor
 
 from __future__ import annotations
 
-import ssl
 from collections.abc import Callable
 from pathlib import Path
 from types import ModuleType
-from typing import Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import apsw
+
+if TYPE_CHECKING:
+    import ssl
 
 
 def _is_current(made: Path) -> bool:
