@@ -332,6 +332,25 @@ class TestCheckpoint:
             for inline in (True, True, False, False):
                 assert list(shard.autocommit_query("SELECT c1 FROM t1 WHERE c0 = 1", (), inline=inline)) == [(number,)]
 
+    def test_a_fault_in_one_is_not_the_end_of_all(
+        self, open_shard: OpenShard, tmp_path: Path, caplog: pytest.LogCaptureFixture
+    ) -> None:
+        shard = open_shard(EngineSettings(checkpoint_pages=50, truncate_pages=200))
+        make_tables(shard)
+        checkpoint, faults = shard._checkpointer.checkpoint, [MemoryError()]
+
+        def failing_once() -> None:
+            if faults:
+                raise faults.pop()
+            checkpoint()
+
+        shard._checkpointer.checkpoint = failing_once  # type: ignore[method-assign]
+        for number in until_started_over(tmp_path / "data" / "shard-0.db-wal", times=1):
+            actor = Actor(shard, RC)
+            waiting(partial(actor.put, 1, number))
+            actor.branch.commit()
+        assert "could not be moved" in caplog.text
+
     def test_old_reader_does_not_stop_anybody(self, open_shard: OpenShard, tmp_path: Path) -> None:
         shard = open_shard(EngineSettings(checkpoint_pages=50, truncate_pages=200))
         make_tables(shard)

@@ -10,6 +10,7 @@ SQLite puts the file on disk only when a checkpoint has copied all of the log, w
 
 from __future__ import annotations
 
+import logging
 import threading
 from collections.abc import Callable
 from contextlib import nullcontext
@@ -27,6 +28,7 @@ from fauna.shard.engines.sqlite.settings import EngineSettings
 from fauna.shard.start_gate import StartGate
 from fauna.shard.write_lock import LockTicket, WriteQueue
 
+_LOG: Final = logging.getLogger(__name__)
 # How long readers are waited for, with the write lock held, when the log has grown large.
 _READERS_LEAVE_MS: Final = 100
 # How long new transactions wait for open ones to end: the first time, and when that has not been enough.
@@ -108,12 +110,18 @@ class WalCheckpointer:
             self._wanted.clear()
             if self._stopping:
                 return
-            moved_before = self._moved_pages
-            self.checkpoint()
-            reader_stays = self._left_pages and self._moved_pages == moved_before
-            if self._pages >= self._start_over_at and not reader_stays:
-                self._sync_ahead()
-                self._start_over()
+            try:
+                self._move()
+            except Exception:  # noqa: BLE001 (logged: without this thread the log would fill the disk)
+                _LOG.exception("the write-ahead log could not be moved into the file")
+
+    def _move(self) -> None:
+        moved_before = self._moved_pages
+        self.checkpoint()
+        reader_stays = self._left_pages and self._moved_pages == moved_before
+        if self._pages >= self._start_over_at and not reader_stays:
+            self._sync_ahead()
+            self._start_over()
 
     def _sync_ahead(self) -> None:
         library = native.library(self._connection)
