@@ -137,6 +137,7 @@ def test_like_with_a_pattern_of_each_row() -> None:
         assert [row[0] for row in found] == [1, 0, 1, 1, 0]
 
 
+@pytest.mark.skipif(native.compiled() is None, reason="there is no compiled module")
 def test_bytes_that_are_no_text() -> None:
     """Functions have Python's error; comparisons give an answer, and the opposite one to the opposite question."""
     random_ = random.Random(9)
