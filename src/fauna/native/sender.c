@@ -6,7 +6,6 @@
 
    A socket's bytes keep their order: its transport is written to only when nothing of it is here, and nothing is noted here while the
    transport has some.  What a socket does not take at once goes to its transport, which knows how to wait. */
-#define _GNU_SOURCE /* sched_getcpu, pthread_setaffinity_np */
 #include "threads.h"
 
 #include <errno.h>
@@ -44,7 +43,6 @@ typedef struct {
   _Atomic unsigned notes; /* how often bytes were noted */
   /* The loop's alone: */
   int has_turn;
-  int processor; /* on which it was seen last, and the thread is not; -1: not seen */
   const Outlet *latest[CROWD - 1];
   int64_t latest_us, crowded_us, turn_us;
 } Sender;
@@ -212,18 +210,6 @@ static int is_crowded(Sender *self, const Outlet *outlet) {
   return now - self->crowded_us < CROWD_LASTS_US;
 }
 
-/* The thread may run wherever the loop may, but where the loop is.  Linux tends to put a thread on the processor of who wakes it:
-   this one, and the clients that it wakes in turn, would take their time from the loop while another processor is idle. */
-static void keep_apart(Sender *self) {
-  int processor = sched_getcpu();
-  cpu_set_t others;
-  if (processor < 0 || processor == self->processor) return;
-  self->processor = processor;
-  if (processor >= CPU_SETSIZE || sched_getaffinity(0, sizeof others, &others) != 0) return;
-  CPU_CLR(processor, &others);
-  pthread_setaffinity_np(self->thread.id, sizeof others, &others); /* refused when none is left: it stays as it is */
-}
-
 static int transport_is_empty(Outlet *self) {
   if (!self->may_buffer) return 1;
   PyObject *size = PyObject_CallNoArgs(self->buffered);
@@ -251,7 +237,7 @@ static int note(Outlet *self, const char *bytes, size_t size) {
   self->is_listed = 1;
   sender->notes++;
   thread_wake(&sender->thread, &sender->lock);
-  keep_apart(sender);
+  thread_keep_apart(&sender->thread);
   return 1;
 }
 
@@ -326,7 +312,6 @@ static PyObject *Sender_new(PyTypeObject *type, PyObject *arguments, PyObject *n
     return NULL;
   }
   self->bell = bell;
-  self->processor = -1;
   self->process = getpid();
   self->call_soon = Py_NewRef(call_soon);
   pthread_mutex_init(&self->lock, NULL); /* on Linux neither fails */

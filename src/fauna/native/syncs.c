@@ -318,6 +318,7 @@ static PyObject *Syncs_ask(PyObject *object, PyObject *const *given, Py_ssize_t 
     if (listener->asked < number) listener->asked = number;
     if (self->named < latest) self->named = latest;
     if (self->asked < number) self->asked = number;
+    thread_keep_apart(&self->thread);
     asked = 1;
   }
   if (asked && !self->busy) thread_wake(&self->thread, &self->lock);
