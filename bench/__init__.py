@@ -7,7 +7,8 @@ Parts:
   sysbench   its four workloads with 8 threads, at each size
   embedded   in the program: point SELECT and INSERT beside raw SQLite, a transaction on two shards beside one on one
   chain      commits with the chain and without
-  many_rows  load, LOAD DATA, restore, a scan, a sort and an index, at each size
+  many_rows  load, LOAD DATA, restore and an index, at each size
+  scans      all rows to a client, and a sort, at each size
 
 All of it takes most of an hour, three quarters of that for ten million rows: --rows 100000,1000000 leaves them out.
 

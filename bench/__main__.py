@@ -6,8 +6,9 @@ import argparse
 import contextlib
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 # Run from a clone: the product and the servers of the tests are beside us.
@@ -17,7 +18,7 @@ sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 import bench  # noqa: E402
 from bench import embedded, many_rows, page, sysbench  # noqa: E402
 from bench.figures import CHAIN, SYSBENCH, Figure, growth, table  # noqa: E402
-from tests.servers import NotAvailable, faunadb, mariadb  # noqa: E402
+from tests.servers import NotAvailable, Server, faunadb, mariadb  # noqa: E402
 
 THREADS = 8
 SMALL_ROWS = 100_000
@@ -60,14 +61,15 @@ def _chain(plan: Plan) -> list[Figure]:
     return [_told(Figure(CHAIN, rows, "none", rounds=rounds))]
 
 
-def _many_rows(plan: Plan) -> list[Figure]:
+def _many_rows(measure: Callable[[dict[int, tuple[Server, Server]], int], Iterator[Figure]], plan: Plan) -> list[Figure]:
     with contextlib.ExitStack() as open_:
         servers = {rows: (open_.enter_context(mariadb.start()), open_.enter_context(faunadb.start())) for rows in plan.sizes}
-        return list(map(_told, many_rows.measure(servers, plan.rounds)))
+        return list(map(_told, measure(servers, plan.rounds)))
 
 
 PARTS: dict[str, Callable[[Plan], list[Figure]]] = {
-    "sysbench": _sysbench, "embedded": _embedded, "chain": _chain, "many_rows": _many_rows,
+    "sysbench": _sysbench, "embedded": _embedded, "chain": _chain,
+    "many_rows": partial(_many_rows, many_rows.writing), "scans": partial(_many_rows, many_rows.reading),
 }  # fmt: skip
 
 

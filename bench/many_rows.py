@@ -24,7 +24,7 @@ COLUMNS: Final = (
     "name VARCHAR(60) NOT NULL"
 )
 ROWS_IN_ALL: Final = 5_000_000
-"""That are written in the rounds together: so a large table is written once, and read in every round."""
+"""That are written in the rounds together: so a large table is written once."""
 _QUIET_AFTER_LOADING_S: Final = 3.0
 """What a server does with new rows behind the client's back may begin seconds later, and is a part of what they cost."""
 _BATCH_ROWS: Final = 5_000
@@ -93,33 +93,47 @@ class Work:
         self.seconds = time.perf_counter() - begun
 
 
-# What is measured, and what comes before it.  The last one to load leaves the table that is read.
-STEPS: Final[dict[str, tuple[Callable[[Work], None], Callable[[Work], None] | None]]] = {
+Steps = dict[str, tuple[Callable[[Work], None], Callable[[Work], None] | None]]
+"""What is measured, and what comes before it."""
+WRITING: Final[Steps] = {
     LOAD: (Work.load, Work.empty),
     RESTORE: (Work.restore, Work.empty),
     LOAD_DATA: (Work.load_data, Work.empty),
-    SCAN: (Work.scan, None),
-    ORDERED: (Work.ordered, None),
     ADD_INDEX: (Work.add_index, None),
 }
+READING: Final[Steps] = {SCAN: (Work.scan, None), ORDERED: (Work.ordered, None)}
 
 
-def measure(servers: dict[int, tuple[Server, Server]], rounds_max: int) -> Iterator[Figure]:
-    """MariaDB and ours for each number of rows; a figure comes when its last round is over.
-
-    The sizes take turns: what else the machine does then changes little of what a row costs in one beside another."""
+def writing(servers: dict[int, tuple[Server, Server]], rounds_max: int) -> Iterator[Figure]:
+    """MariaDB and ours for each number of rows; a figure comes when its last round is over."""
     with tempfile.TemporaryDirectory(prefix="fauna-bench-") as directory:
         tables = {rows: _prepared(both, rows, Path(directory)) for rows, both in servers.items()}
-        figures = {(what, rows): Figure(what, rows) for what in STEPS for rows in tables}
-        for turn in range(rounds_max):
-            for (what, rows), figure in figures.items():
-                rounds = rounds_max if what in (SCAN, ORDERED) else max(1, min(rounds_max, ROWS_IN_ALL // rows))
-                if turn < rounds:
-                    both = tables[rows]
-                    found = {work: _measured(work, *STEPS[what], rows) for work in (both if turn % 2 else reversed(both))}
-                    figure.rounds.append((found[both[0]], found[both[1]]))
-                if turn + 1 == rounds:
-                    yield figure
+        for theirs, _ in tables.values():
+            theirs.dump()
+        yield from _in_turns(tables, WRITING, {rows: max(1, min(rounds_max, ROWS_IN_ALL // rows)) for rows in tables})
+
+
+def reading(servers: dict[int, tuple[Server, Server]], rounds: int) -> Iterator[Figure]:
+    with tempfile.TemporaryDirectory(prefix="fauna-bench-") as directory:
+        tables = {rows: _prepared(both, rows, Path(directory)) for rows, both in servers.items()}
+        for _, ours in tables.values():
+            ours.empty()
+            ours.load_data()
+            processor.cpu_at_rest_ns(ours.server, _QUIET_AFTER_LOADING_S)
+        yield from _in_turns(tables, READING, dict.fromkeys(tables, rounds))
+
+
+def _in_turns(tables: dict[int, tuple[Work, Work]], steps: Steps, rounds: dict[int, int]) -> Iterator[Figure]:
+    """The sizes take turns too: what else the machine does then changes little of what a row costs in one beside another."""
+    figures = {(what, rows): Figure(what, rows) for what in steps for rows in tables}
+    for turn in range(max(rounds.values())):
+        for (what, rows), figure in figures.items():
+            if turn < rounds[rows]:
+                both = tables[rows]
+                found = {work: _measured(work, *steps[what], rows) for work in (both if turn % 2 else reversed(both))}
+                figure.rounds.append((found[both[0]], found[both[1]]))
+            if turn + 1 == rounds[rows]:
+                yield figure
 
 
 def _prepared(servers: tuple[Server, Server], rows: int, directory: Path) -> tuple[Work, Work]:
@@ -131,7 +145,6 @@ def _prepared(servers: tuple[Server, Server], rows: int, directory: Path) -> tup
         work.server.query("SET GLOBAL local_infile = 1")
     theirs.empty()
     theirs.load_data()
-    theirs.dump()
     return theirs, ours
 
 
