@@ -25,6 +25,7 @@ from tests.unit.wire.raw_client import ServerError
 pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
 BY_KEY = "SELECT n FROM t WHERE id = {}"
 WAITS = "SELECT SLEEP({}) FROM t WHERE id = 1"
+LOCKS = BY_KEY + " FOR UPDATE"
 ADDS = "UPDATE t SET n = n + 1 WHERE id = {}"
 TINY, LONGLONG, STRING = b"\x01\0", b"\x08\0", b"\xfe\0"
 
@@ -171,14 +172,14 @@ def test_the_bytes_are_those_of_a_node_without_c(group, capabilities):
 
 
 @contextmanager
-def held_up(group, client):
-    """Its UPDATE, which a thread has sent, waits for a row."""
-    client.lent(ADDS.format(1))
+def held_up(group, client, statement=ADDS):
+    """Its statement, which a thread has sent, waits for row 5."""
+    client.lent(statement.format(1))
     with group.server.connect() as other, other.cursor() as cursor:
         cursor.execute("BEGIN")
         cursor.execute("SELECT * FROM relay.t WHERE id = 5 FOR UPDATE")
-        client.send(ADDS.format(5))
-        runs_there(group, ADDS.format(5))
+        client.send(statement.format(5))
+        runs_there(group, statement.format(5))
         yield
 
 
@@ -199,13 +200,12 @@ def test_a_statement_outlasts_its_loan(group):
 
 def test_commands_that_do_not_wait_are_answered_in_order(group):
     group.node.query("UPDATE relay.t SET n = id")
-    with Asker(group.node).lent(WAITS.format(0), BY_KEY.format(1)) as client:
-        client.send(WAITS.format(1))
-        runs_there(group, "SLEEP(1)")
-        for key in (7, 8):
-            client.send(BY_KEY.format(key))
+    with Asker(group.node) as client:
+        with held_up(group, client, LOCKS):
+            for key in (7, 8):
+                client.send(LOCKS.format(key))
         payloads = [client.read() for _ in range(12)]
-        assert payloads[2::4] == [b"\x010", b"\x017", b"\x018"]
+        assert payloads[2::4] == [b"\x015", b"\x017", b"\x018"]
 
 
 def test_the_transaction_of_a_client_that_has_gone_is_rolled_back(group):
@@ -219,7 +219,7 @@ def test_the_transaction_of_a_client_that_has_gone_is_rolled_back(group):
 class TestThePrimaryIsLost:
     def replace(self, group):
         group.slam()
-        until(lambda: not group.door.open and not group.door.lines, "the door is open")
+        until(lambda: not group.door.open, "the door is open")
         group.open_again()
 
     def test_in_a_transaction(self, group):
@@ -236,10 +236,9 @@ class TestThePrimaryIsLost:
             assert refusal(client.told) == 1180
 
     def test_under_a_read(self, group):
-        with Asker(group.node).lent(WAITS.format(0)) as client:
-            client.send(WAITS.format(1))
-            runs_there(group, "SLEEP(1)")
-            self.replace(group)
+        with Asker(group.node) as client:
+            with held_up(group, client, LOCKS):
+                self.replace(group)
             assert b"\x010" in client.told()
 
     def test_the_next_one_learns_what_a_thread_has_been_told(self, group):
@@ -309,8 +308,9 @@ def test_no_thread_keeps_a_door_that_another_client_needs(group):
 
 
 def test_a_node_that_ends_lets_a_statement_finish(group):
-    with group.start_node("ending") as node, Asker(node).lent(WAITS.format(0)) as client:
-        client.send(WAITS.format(1))
-        runs_there(group, "SLEEP(1)")
-        assert node.stop() == 0
-        assert b"\x010" in client.told()
+    with group.start_node("ending") as node, Asker(node) as client, Asker(node) as idle:
+        with held_up(group, client):
+            node.process.terminate()
+            assert idle.reply(protocol.COM_QUERY) == CLOSED
+        assert b"Changed: 1" in client.told()
+        assert node.process.wait(60) == 0
