@@ -287,6 +287,27 @@ def test_a_text_after_what_is_none(servers: tuple[Server, Server], first: bytes,
     both.close()
 
 
+@pytest.mark.parametrize(
+    "value",
+    ["CONCAT(t, ?)", "CONCAT(CONCAT(?, t), 'x')", "CONCAT(IFNULL(?, t), t)", "CONCAT_WS('', t, ?)", "REPLACE(t, 'a', ?)"],
+)
+def test_a_text_with_bytes_that_are_none(servers: tuple[Server, Server], value: str) -> None:
+    with contextlib.closing(Both(servers, 0)) as both:
+        for statement in ("CREATE OR REPLACE DATABASE texts", "USE texts", "CREATE TABLE t (t VARCHAR(5)) SELECT 'éa' AS t"):
+            both.query(statement)
+        number = both.ask(protocol.COM_STMT_PREPARE, f"SELECT {value} FROM t".encode())[5:9]
+        for given in (b"\xff", b"b"):
+            reply = both.ask(protocol.COM_STMT_EXECUTE, number + b"\x00\x01\x00\x00\x00\x00\x01\xfc\x00\x01" + given)
+            assert reply[4] == 1 and "é".encode() in reply and given in reply[-16:]
+
+
+def test_many_rows_for_a_table_whose_name_is_no_text(servers: tuple[Server, Server]) -> None:
+    with contextlib.closing(Both(servers, 0)) as both:
+        both.query("CREATE OR REPLACE DATABASE texts")
+        reply = both.ask(protocol.COM_QUERY, b"REPLACE INTO texts.\xff VALUES " + b", ".join([b"(5, 'a')"] * 200))
+        assert reply[4] == 0xFF
+
+
 def test_the_same_rows_are_looked_at(servers: tuple[Server, Server]) -> None:
     """Each of them warns, and the first ones are found in the order of two keys."""
     fill(servers)

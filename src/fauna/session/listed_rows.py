@@ -34,6 +34,13 @@ _NAMED: Final = re.compile(r"\(([^()]*)\)\s*VALUES?\s*\Z", re.I)
 
 def plain_rows(session: State, text: str) -> tuple[Lifted, ListedRows] | None:
     """What the plan of the rows is looked up by, and the rows; None: it is something else, or Python's."""
+    try:
+        return _plain_rows(session, text)
+    except UnicodeEncodeError:  # bytes that are no characters, in a name or a value
+        return None
+
+
+def _plain_rows(session: State, text: str) -> tuple[Lifted, ListedRows] | None:
     library = native.compiled()
     first = first_row(text, session.scope.flags) if library is not None else None
     if first is None:
@@ -53,15 +60,12 @@ def plain_rows(session: State, text: str) -> tuple[Lifted, ListedRows] | None:
     if stored is None:
         return None
     flags = session.scope.flags
-    try:
-        rows = ListedRows(
-            library, library.Stores(stored.stores, stored.places), stored.constants, session.supply,
-            text if text.isascii() else text.encode(),
-            first.start,
-            (1 if flags & NO_BACKSLASH_ESCAPES else 0) | (2 if flags & ANSI_QUOTES else 0),
-        )  # fmt: skip
-    except UnicodeEncodeError:  # bytes that are no characters
-        return None
+    rows = ListedRows(
+        library, library.Stores(stored.stores, stored.places), stored.constants, session.supply,
+        text if text.isascii() else text.encode(),
+        first.start,
+        (1 if flags & NO_BACKSLASH_ESCAPES else 0) | (2 if flags & ANSI_QUOTES else 0),
+    )  # fmt: skip
     return (first.lifted, rows) if rows.are_plain() else None
 
 
