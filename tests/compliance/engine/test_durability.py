@@ -337,14 +337,14 @@ class TestCheckpoint:
     ) -> None:
         shard = open_shard(EngineSettings(checkpoint_pages=50, truncate_pages=200))
         make_tables(shard)
-        checkpoint, faults = shard._checkpointer.checkpoint, [MemoryError()]
+        rest, faults = shard._checkpointer.rest, [MemoryError()]
 
         def failing_once() -> None:
             if faults:
                 raise faults.pop()
-            checkpoint()
+            rest()
 
-        shard._checkpointer.checkpoint = failing_once  # type: ignore[method-assign]
+        shard._checkpointer.rest = failing_once
         for number in until_started_over(tmp_path / "data" / "shard-0.db-wal", times=1):
             actor = Actor(shard, RC)
             waiting(partial(actor.put, 1, number))
