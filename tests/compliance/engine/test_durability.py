@@ -337,14 +337,15 @@ class TestCheckpoint:
     ) -> None:
         shard = open_shard(EngineSettings(checkpoint_pages=50, truncate_pages=200))
         make_tables(shard)
-        rest, faults = shard._checkpointer.rest, [MemoryError()]
+        connection, faults = shard._checkpointer._connection, [MemoryError()]
 
-        def failing_once() -> None:
-            if faults:
-                raise faults.pop()
-            rest()
+        class FailingOnce:
+            def __getattr__(self, name: str) -> object:
+                if faults:
+                    raise faults.pop()
+                return getattr(connection, name)
 
-        shard._checkpointer.rest = failing_once
+        shard._checkpointer._connection = FailingOnce()  # type: ignore[assignment]
         for number in until_started_over(tmp_path / "data" / "shard-0.db-wal", times=1):
             actor = Actor(shard, RC)
             waiting(partial(actor.put, 1, number))
