@@ -82,8 +82,8 @@ int is_sent(Line *self, Room *room, const unsigned char *bytes, size_t size) {
 }
 
 static int is_free_command(const Loan *self, const unsigned char *bytes, size_t size) {
-  if (size <= PACKET_HEADER_BYTES || size - PACKET_HEADER_BYTES > self->payload_bytes_max) return 0;
-  if (four_bytes(bytes) != size - PACKET_HEADER_BYTES) return 0; /* with the length goes the packet's id, which is 0 */
+  if (size <= HEADER_BYTES || size - HEADER_BYTES > self->payload_bytes_max) return 0;
+  if (four_bytes(bytes) != size - HEADER_BYTES) return 0; /* with the length goes the packet's id, which is 0 */
   for (Py_ssize_t i = 0; i < self->ground_count; i++)
     if (self->grounds[i].generation->number != self->grounds[i].number) return 0;
   return 1;

@@ -4,13 +4,13 @@
 #define FAUNA_LOAN_H
 
 #include "generation.h"
+#include "rows.h"
 #include "tls_records.h"
 
 enum {
   GROUNDS_MAX = 4,
   COMMAND_BYTES_MAX = 16 * 1024, /* a longer one is the loop's */
   RECEIVED_BYTES_MAX = 64 * 1024,
-  PACKET_HEADER_BYTES = 4,
   COM_QUERY = 3,
   COM_STMT_EXECUTE = 0x17
 };

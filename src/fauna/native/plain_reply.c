@@ -1,7 +1,9 @@
 /* https://mariadb.com/kb/en/result-set-packets/ */
 #include "plain_reply.h"
 
-enum { HEADER = 4, PACKET_BYTES_MAX = 0xFFFFFF, OK = 0, FILE_WANTED = 0xFB, END = 0xFE, ERROR = 0xFF, EOF_BYTES = 5 };
+#include "rows.h"
+
+enum { OK = 0, FILE_WANTED = 0xFB, END = 0xFE, ERROR = 0xFF, EOF_BYTES = 5 };
 enum { MORE_RESULTS_EXIST = 8, CURSOR_EXISTS = 64 };
 
 static size_t payload_size(const unsigned char *packet) { return packet[0] | (size_t)packet[1] << 8 | (size_t)packet[2] << 16; }
@@ -62,11 +64,11 @@ static ReplyOutcome read_packet(PlainReply *self, const unsigned char *payload, 
 
 ReplyOutcome follow_reply(PlainReply *self, const unsigned char *bytes, size_t size) {
   ReplyOutcome outcome = GOES_ON;
-  while (outcome == GOES_ON && size - self->position >= HEADER) {
+  while (outcome == GOES_ON && size - self->position >= HEADER_BYTES) {
     const unsigned char *packet = bytes + self->position;
-    if (payload_size(packet) > size - self->position - HEADER) break;
-    self->position += HEADER + payload_size(packet);
-    outcome = read_packet(self, packet + HEADER, payload_size(packet));
+    if (payload_size(packet) > size - self->position - HEADER_BYTES) break;
+    self->position += HEADER_BYTES + payload_size(packet);
+    outcome = read_packet(self, packet + HEADER_BYTES, payload_size(packet));
   }
   return outcome == IS_WHOLE && self->position < size ? IS_NOT_PLAIN : outcome;
 }
@@ -80,10 +82,10 @@ static PyObject *past_rows(PyObject *module, PyObject *const *given, Py_ssize_t 
   if (PyBytes_AsStringAndSize(given[0], &bytes, &end) < 0) return NULL;
   Py_ssize_t position = PyLong_AsSsize_t(given[1]);
   if (position < 0) return PyErr_Occurred() ? NULL : PyErr_Format(PyExc_ValueError, "no position in the data");
-  while (position < end - HEADER) {
+  while (position < end - HEADER_BYTES) {
     const unsigned char *packet = (const unsigned char *)bytes + position;
-    if (payload_size(packet) == PACKET_BYTES_MAX || packet[HEADER] >= END) break;
-    position += HEADER + (Py_ssize_t)payload_size(packet);
+    if (payload_size(packet) == PACKET_BYTES_MAX || packet[HEADER_BYTES] >= END) break;
+    position += HEADER_BYTES + (Py_ssize_t)payload_size(packet);
   }
   return PyLong_FromSsize_t(position);
 }

@@ -76,7 +76,7 @@ static int answer(ReaderThread *self, LentRead *read, const Buffer *command) {
 
 static LentRead *read_asked_for(ReadLoan *self, const Buffer *command) {
   for (Py_ssize_t i = 0; i < self->read_count; i++)
-    if (is_asked_for(&self->reads[i], command->data + PACKET_HEADER_BYTES, command->size - PACKET_HEADER_BYTES)) return &self->reads[i];
+    if (is_asked_for(&self->reads[i], command->data + HEADER_BYTES, command->size - HEADER_BYTES)) return &self->reads[i];
   return NULL;
 }
 

@@ -78,8 +78,8 @@ static int hand_on(RelayThread *thread, RelayLoan *self) {
   Room *room = &thread->borrower.room;
   Received received = receive_command(&self->loan, room);
   if (received != HAS_COME) return received == NOTHING_YET;
-  unsigned char *payload = room->command.data + PACKET_HEADER_BYTES;
-  size_t size = room->command.size - PACKET_HEADER_BYTES;
+  unsigned char *payload = room->command.data + HEADER_BYTES;
+  size_t size = room->command.size - HEADER_BYTES;
   Relayed *statement = is_allowed(thread) ? statement_of(self, payload, size) : NULL;
   self->payload.size = 0;
   if (statement != NULL) buffer_put(&self->payload, payload, size);

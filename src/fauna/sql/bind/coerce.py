@@ -364,11 +364,16 @@ def read_as(node: Typed, collation: str) -> Typed:
 MAYBE_TEXT = "MAYBE TEXT"  # an Op whose value is text, or bytes that are none
 
 
-def has_unread_bytes(node: Typed) -> bool:
+def may_be_bytes(node: Typed) -> bool:
+    """Whether its value may be bytes that are no text, though its type is a text's."""
+    return isinstance(node, Op) and node.name == MAYBE_TEXT or _has_unread_bytes(node)
+
+
+def _has_unread_bytes(node: Typed) -> bool:
     """Whether it is a text that is made of a parameter whose bytes may be none."""
     if isinstance(node, Slot):
         return any(isinstance(each, partial) and each.func is _text_or_bytes for each in node.convert)
-    return isinstance(node, Op) and node.type.kind in STRINGS and any(has_unread_bytes(arg) for arg in node.args)
+    return isinstance(node, Op) and node.type.kind in STRINGS and any(_has_unread_bytes(arg) for arg in node.args)
 
 
 def _text_or_bytes(value: Stored, codec: str) -> Stored:

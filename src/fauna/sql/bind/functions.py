@@ -58,13 +58,12 @@ from fauna.sql import ast
 from fauna.sql.bind.arguments import argument, info_of
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import (
-    MAYBE_TEXT,
     coercible_as_text,
     converted,
-    has_unread_bytes,
     hex_number,
     is_hex,
     is_utf8,
+    may_be_bytes,
     numeric_operand,
     rescaled,
     retyped,
@@ -244,9 +243,8 @@ def _library_op(entry: Function, bound: list[Typed], result: SqlType, collation:
     if entry.pass_types:
         constants.append(letters)
     binary = result.kind in BYTES or any(a.type.kind in BYTES for a in bound)
-    mixed = any(isinstance(a, Op) and a.name == MAYBE_TEXT or has_unread_bytes(a) for a in bound)
     operation: Operation = Ours(f"f_{entry.name.lower()}", tuple(constants))
-    if entry.native is not None and not mixed and (entry.bytes_too or not binary):
+    if entry.native is not None and (entry.bytes_too or not binary) and not any(map(may_be_bytes, bound)):
         operation = Joined(in_bytes=True) if isinstance(entry.native, Joined) and result.kind in BYTES else entry.native
     return Op(result, nullable, entry.name, tuple(all_args), operation, deterministic=entry.deterministic)
 
