@@ -6,11 +6,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from tests.compliance.engine.log_file import LogFile
 from tests.servers import faunadb
 
 CLIENTS = 6
 ROWS = 40  # of a page each, which a transaction changes
-ROUNDS = 160
+ROUNDS_MAX = 600  # of 1 MB: 32 are enough for each time, unless the machine holds a transaction up
+TIMES = 3
 
 
 @pytest.mark.parametrize("shards", [1, pytest.param(2, marks=pytest.mark.long)])
@@ -19,17 +21,22 @@ def test_snapshots_that_wait_for_the_write_lock(tmp_path, shards):
         server.query("CREATE DATABASE d")
         server.query("CREATE TABLE d.t (id INT PRIMARY KEY, n INT NOT NULL, wide VARCHAR(3000))")
         server.query(f"INSERT INTO d.t SELECT seq, 0, REPEAT('x', 3000) FROM d.seq_0_to_{CLIENTS * ROWS - 1}")
+        logs = [LogFile(tmp_path / "data" / f"shard-{number}.db-wal") for number in range(shards)]
+
+        def times_started_over():
+            return min(log.times_started_over for log in logs)
 
         def work(client):
             own = f"id BETWEEN {client * ROWS} AND {client * ROWS + ROWS - 1}"
             with server.connect(database="d", autocommit=False) as connection, connection.cursor() as cursor:
-                for turn in range(ROUNDS * shards):
+                for turn in range(ROUNDS_MAX * shards):
                     cursor.execute(f"SELECT MIN(n), MAX(n) FROM t WHERE {own}")
                     assert cursor.fetchall() == ((turn, turn),)
                     cursor.execute(f"UPDATE t SET n = n + 1 WHERE {own}")
                     connection.commit()
+                    if times_started_over() >= TIMES:
+                        return True
+            return False
 
         with ThreadPoolExecutor(CLIENTS) as threads:
-            list(threads.map(work, range(CLIENTS)))
-        written = CLIENTS * ROWS * ROUNDS * 4096
-        assert max(log.stat().st_size for log in (tmp_path / "data").glob("shard-*-wal")) < written * 0.7
+            assert all(threads.map(work, range(CLIENTS))), f"started over {times_started_over()} times"

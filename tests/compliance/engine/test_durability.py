@@ -24,6 +24,7 @@ from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Isolation, Terms
 from tests.compliance.engine.actors import Actor, latest, make_tables, refused, waiting
 from tests.compliance.engine.conftest import OpenShard
+from tests.compliance.engine.log_file import LogFile
 
 RC = Isolation.READ_COMMITTED
 KILLS = int(os.environ.get("FAUNADB_TEST_KILLS", "10"))
@@ -275,18 +276,11 @@ class TestDiskFull:
 
 
 def until_started_over(wal: Path, times: int) -> Iterator[int]:
-    """Numbers for commits, as many as it takes: how far the checkpoints' thread lags behind them is up to the machine.
-
-    SQLite adds one to the first salt in the log's header each time that it starts the log over."""
-
-    def salt() -> int:
-        with wal.open("rb") as log:
-            return int.from_bytes(log.read(20)[16:], "big")
-
-    first = salt()
+    """Numbers for commits, as many as it takes: how far the checkpoints' thread lags behind them is up to the machine."""
+    log = LogFile(wal)
     for number in range(50_000):
         yield number
-        if (salt() - first) % 2**32 >= times:
+        if log.times_started_over >= times:
             return
     raise AssertionError("the log is not started over")
 

@@ -31,7 +31,8 @@ class EngineSettings:
     chain             whether commits are sealed in blocks
     unsealed          tables whose changes are in no block
     temporary_from    tables whose name has this number or a higher one are temporary: they are in no block either
-    restart_pages     of the log, after which it is started over; with a reader that stays in it, after truncate_pages more
+    restart_pages     of the log, after which it is started over; if readers stay in it, when it has doubled, or grown by
+                      truncate_pages
     sealer_rows_max, sealer_bytes_max   changes of a transaction that are kept in memory for its block; more go to a file
     """
 

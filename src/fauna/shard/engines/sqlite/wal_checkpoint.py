@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
 from collections.abc import Callable
 from contextlib import nullcontext
 from typing import Final
@@ -31,9 +32,9 @@ from fauna.shard.write_lock import LockTicket, WriteQueue
 _LOG: Final = logging.getLogger(__name__)
 # How long readers are waited for, with the write lock held, when the log has grown large.
 _READERS_LEAVE_MS: Final = 100
-# How long new transactions wait for open ones to end: the first time, and when that has not been enough.
+# How long new transactions wait for open ones to end: the first time, and at the most when that has not been enough.
 _SNAPSHOTS_END_S: Final = 0.1
-_SNAPSHOTS_END_AGAIN_S: Final = 1.0
+_SNAPSHOTS_END_MAX_S: Final = 1.0
 _LOCK_WAIT_S: Final = 60.0
 # How often the file is put on disk before the log is started over: each time there is less left for when the lock is held.
 _SYNCS_AHEAD: Final = 3
@@ -63,8 +64,8 @@ class WalCheckpointer:
         self._done_pages = 0
         self._moved_pages = 0  # of the log, by the last checkpoint
         self._left_pages = 0
-        self._has_tried = False  # to start this log over
         self._start_over_at = min(settings.restart_pages, settings.truncate_pages)
+        self._patience_s = _SNAPSHOTS_END_S
         # What went wrong last, for whoever asks; a full disk passes, and the log holds everything meanwhile.
         self.failed: str = ""
         self._connection.set_busy_timeout(0)
@@ -77,7 +78,7 @@ class WalCheckpointer:
         """A commit was made, `pages` are in the log now."""
         if pages < self._pages:  # it has been started over
             self._done_pages = 0
-            self._has_tried = False
+            self._patience_s = _SNAPSHOTS_END_S
             self._start_over_at = min(self._settings.restart_pages, self._settings.truncate_pages)
         few = pages - self._pages < _PAGES_MANY
         self._pages = pages
@@ -136,30 +137,33 @@ class WalCheckpointer:
             self.checkpoint()
 
     def _start_over(self) -> None:
-        # Readers that take long must not make everybody stop again and again.
-        self._start_over_at = self._pages + self._settings.truncate_pages
-        patience_s = _SNAPSHOTS_END_AGAIN_S if self._has_tried else _SNAPSHOTS_END_S
-        self._has_tried = True
-        if not self._starts.snapshots:
-            self._restart(_LOCK_WAIT_S)
+        # Readers that take long must not make everybody stop again and again: each try comes later, and is more patient.
+        self._start_over_at = self._done_pages + min(self._done_pages, self._settings.truncate_pages)
+        patience_s, starts = self._patience_s, self._starts
+        self._patience_s = min(2 * patience_s, _SNAPSHOTS_END_MAX_S)
+        if not starts.snapshots and self._restart(_LOCK_WAIT_S):
             return
-        with self._starts.closed():
-            self._starts.wait_for_snapshots(patience_s)
-            self._restart(patience_s)
+        until_s = time.monotonic() + patience_s
+        with starts.closed():
+            while True:  # a transaction that has just passed the gate opens its snapshot later
+                starts.wait_for_snapshots(until_s - time.monotonic())
+                if self._restart(patience_s) or time.monotonic() >= until_s:
+                    return
 
-    def _restart(self, lock_wait_s: float) -> None:
+    def _restart(self, lock_wait_s: float) -> bool:
+        """False: snapshots were in the way.  They are not waited for here, for their transactions may want the write lock."""
         self._ticket = self._queue.enqueue(lock_wait_s)
         if self._stopping:
             self._ticket.interrupt()
         try:
             self._ticket.wait()
         except SqlError:
-            return
+            return True
         try:
             self.rest()
-            self._connection.set_busy_timeout(_READERS_LEAVE_MS)
+            self._connection.set_busy_timeout(0 if self._starts.snapshots else _READERS_LEAVE_MS)
             with self.reads.none() if self.reads is not None else nullcontext():
-                self._checkpoint(apsw.SQLITE_CHECKPOINT_RESTART)
+                return self._checkpoint(apsw.SQLITE_CHECKPOINT_RESTART) or not self._starts.snapshots
         finally:
             self._connection.set_busy_timeout(0)
             self._queue.release()
@@ -168,9 +172,10 @@ class WalCheckpointer:
         """Move what nobody reads in the log any more."""
         self._checkpoint(apsw.SQLITE_CHECKPOINT_PASSIVE)
 
-    def _checkpoint(self, mode: int) -> None:
+    def _checkpoint(self, mode: int) -> bool:
+        """False: readers are still in the old part of the log."""
         if self._group.failed:
-            return  # what is in the log may not be what was committed
+            return True  # what is in the log may not be what was committed
         try:
             if self.reads is not None:
                 self.reads.end()
@@ -180,8 +185,9 @@ class WalCheckpointer:
                 self.reads.end()  # those that begin now read the file, and the log can be started over
             self.failed = ""
         except apsw.BusyError:
-            pass  # readers are still in the old part of the log: next time
+            return False
         except apsw.Error as raised:
             self.failed = str(raised)
             if getattr(raised, "extendedresult", 0) == apsw.SQLITE_IOERR_FSYNC:
                 self._group.fail(self.failed)
+        return True
