@@ -40,7 +40,7 @@ def search(dice: random.Random, *, phrases: bool, depth: int = 0) -> str:
 
 @pytest.mark.parametrize("times", [100, pytest.param(20_000, marks=pytest.mark.long)])
 def test_random_searches(mariadb_server: Server, faunadb_server: Server, times: int) -> None:
-    seed = random.randrange(1 << 30)
+    seed = random.randrange(1 << 30) if times > 100 else 20261226  # make test asks the same each time
     print(f"seed {seed}")
     dice = random.Random(seed)
     # No tenth of 61: such a word after < has the relevance 0, which InnoDB takes for no match.
