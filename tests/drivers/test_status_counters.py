@@ -10,12 +10,17 @@ import pymysql
 import pytest
 
 from tests.servers import Server
+from tests.servers.local_cluster import until
 
 # What phpMyAdmin, DBeaver, MySQL Workbench, Zabbix, Datadog and the exporter for Prometheus draw their first page from.
 READ_BY_TOOLS = {
     "Aborted_clients", "Aborted_connects", "Bytes_received", "Bytes_sent", "Com_begin", "Com_commit", "Com_delete", "Com_insert",
     "Com_replace", "Com_rollback", "Com_select", "Com_update", "Connections", "Handler_delete", "Handler_update", "Handler_write", "Max_used_connections", "Prepared_stmt_count", "Queries",
     "Questions", "Slow_queries", "Threads_cached", "Threads_connected", "Threads_created", "Threads_running", "Uptime",
+    "Created_tmp_disk_tables", "Created_tmp_tables", "Handler_read_rnd_next", "Innodb_buffer_pool_pages_dirty",
+    "Innodb_buffer_pool_pages_free", "Innodb_buffer_pool_pages_total", "Innodb_buffer_pool_read_requests", "Innodb_buffer_pool_reads",
+    "Innodb_data_fsyncs", "Innodb_log_writes", "Innodb_os_log_written", "Innodb_page_size", "Open_files", "Select_full_join",
+    "Select_scan", "Sort_merge_passes", "Sort_range", "Sort_scan", "Table_locks_immediate", "Table_locks_waited",
 }  # fmt: skip
 
 
@@ -76,8 +81,11 @@ def test_slow_queries(cursor: Any) -> None:
     before = status(cursor)
     cursor.execute("SET long_query_time = 0.05")
     cursor.execute("SELECT SLEEP(0.1)")
-    cursor.execute("SELECT 1")
-    assert gained(before, status(cursor), "Slow_queries") == [1]
+    assert gained(before, status(cursor), "Slow_queries") >= [1]  # on a busy machine any statement may take so long
+    cursor.execute("SET long_query_time = 60")
+    before = status(cursor)
+    cursor.execute("SELECT SLEEP(0.1)")
+    assert gained(before, status(cursor), "Slow_queries") == [0]
 
 
 def test_clients_that_went_without_a_word(server: Server, cursor: Any) -> None:
@@ -87,11 +95,8 @@ def test_clients_that_went_without_a_word(server: Server, cursor: Any) -> None:
     connection._sock.shutdown(socket.SHUT_RDWR)  # type: ignore[attr-defined]
     connection._force_close()  # type: ignore[no-untyped-call]
     server.connect().close()
-    for _ in range(100):
-        after = status(cursor, "GLOBAL")
-        if after["Aborted_clients"] != before["Aborted_clients"]:
-            break
-    assert gained(before, after, "Aborted_clients", "Connections") == [1, 2]
+    until(lambda: status(cursor, "GLOBAL")["Aborted_clients"] != before["Aborted_clients"], "it is not missed")
+    assert gained(before, status(cursor, "GLOBAL"), "Aborted_clients", "Connections") == [1, 2]
 
 
 def test_flush_status_begins_anew(cursor: Any) -> None:

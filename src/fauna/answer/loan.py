@@ -62,3 +62,7 @@ class ReadLoan(Loan, Protocol):
     def take_count(self) -> tuple[int, int, int]:
         """What was `Answered` since the last call, and the rows of the last one."""
         ...
+
+    def take_efforts(self) -> list[tuple[int, int, int, int]]:
+        """Of each read since the last call: how many answers took an `Effort`, and the first fields of its sum."""
+        ...

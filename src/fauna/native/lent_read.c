@@ -1,6 +1,9 @@
 #include "lent_read.h"
 
+#include "effort.h"
 #include "text_arguments.h"
+
+#include <stdatomic.h>
 
 enum { SEQUENCE_AT = 3 };
 
@@ -49,11 +52,28 @@ static int is_prepared(LentRead *read, sqlite3 *database) {
   return sqlite3_bind_parameter_count(read->statement) == read->parameters && has_columns(read->statement, &read->wanted);
 }
 
+static void count_effort(LentRead *read, Effort effort) {
+  effort.sorts += read->wanted.sort != NULL;
+  if (!is_any(effort)) return;
+  read->rows_scanned += effort.rows_scanned;
+  read->sorts += effort.sorts;
+  read->rows_indexed += effort.rows_indexed;
+  read->runs++;
+}
+
+PyObject *take_efforts(LentRead *read) {
+  long long runs = atomic_exchange(&read->runs, 0);
+  if (!runs) return Py_BuildValue("iiii", 0, 0, 0, 0);
+  return Py_BuildValue("LLLL", runs, atomic_exchange(&read->rows_scanned, 0), atomic_exchange(&read->sorts, 0),
+                       atomic_exchange(&read->rows_indexed, 0));
+}
+
 int write_reply(LentRead *read, sqlite3 *database, const unsigned char *bytes, size_t size, ShortResult *result, Buffer *reply) {
   if (!is_prepared(read, database)) return 0;
   int done = is_bound(read, (const char *)bytes + HEADER_BYTES, size - HEADER_BYTES) &&
              read_result(result, read->statement, &read->wanted);
   sqlite3_reset(read->statement);
+  Effort effort = take_effort(read->statement);
   reply->size = 0;
   reply->failed = 0;
   if (done) {
@@ -63,6 +83,7 @@ int write_reply(LentRead *read, sqlite3 *database, const unsigned char *bytes, s
   }
   short_result_done(result);
   if (!done || reply->failed) return 0;
+  count_effort(read, effort);
   reply->data[reply->size - (size_t)read->end_size + SEQUENCE_AT] = (unsigned char)(read->wanted.sequence + result->count);
   return 1;
 }

@@ -13,6 +13,7 @@ typedef struct {
   Format format; /* a copy without encoders */
   Wanted wanted;
   sqlite3_stmt *statement; /* prepared when it is first asked for */
+  _Atomic long long runs, rows_scanned, sorts, rows_indexed; /* of those answers that took an effort */
 } LentRead;
 
 /* From one of the tuples that `ReaderThread.lend` gets; 0 with an exception set. */
@@ -22,5 +23,8 @@ int is_asked_for(const LentRead *read, const unsigned char *payload, size_t size
 
 /* All of its reply in `reply`; 0: the loop has to answer.  The caller has the connection's mutex. */
 int write_reply(LentRead *read, sqlite3 *database, const unsigned char *bytes, size_t size, ShortResult *result, Buffer *reply);
+
+/* Since it was asked last: how many answers took an effort, and the sum of it; NULL with an exception set. */
+PyObject *take_efforts(LentRead *read);
 
 #endif

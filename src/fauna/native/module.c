@@ -51,6 +51,7 @@ static int (*const parts[])(PyObject *) = {
     add_conversions,
     add_database_sync,
     add_digests,
+    add_efforts,
     add_first_rows,
     add_generations,
     add_inserts,

@@ -131,6 +131,17 @@ static PyObject *ReadLoan_take_count(PyObject *object, PyObject *nothing) {
   return Py_BuildValue("LLL", queried + executed, executed, (long long)self->found_rows);
 }
 
+static PyObject *ReadLoan_take_efforts(PyObject *object, PyObject *nothing) {
+  (void)nothing;
+  ReadLoan *self = (ReadLoan *)object;
+  PyObject *all = PyList_New(self->read_count);
+  for (Py_ssize_t i = 0; all != NULL && i < self->read_count; i++) {
+    PyObject *one = take_efforts(&self->reads[i]);
+    if (one == NULL || PyList_SetItem(all, i, one) < 0) Py_CLEAR(all);
+  }
+  return all;
+}
+
 static void ReadLoan_dealloc(PyObject *object) {
   free(((ReadLoan *)object)->reads);
   free_loan((Loan *)object);
@@ -139,6 +150,7 @@ static void ReadLoan_dealloc(PyObject *object) {
 static PyMethodDef ReadLoan_methods[] = {
     {"is_over", Loan_is_over, METH_NOARGS, "Whether the thread has left the socket to the loop."},
     {"take_count", ReadLoan_take_count, METH_NOARGS, "Since the last call: statements, prepared ones of them, and the last one's rows."},
+    {"take_efforts", ReadLoan_take_efforts, METH_NOARGS, "Since the last call, of each read: answers that took an effort, and its sum."},
     {"take_back", ReadLoan_take_back, METH_NOARGS, "The socket is the loop's again: what is yet to be sent, and to be answered."},
     {NULL, NULL, 0, NULL},
 };

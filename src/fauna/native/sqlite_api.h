@@ -76,6 +76,8 @@ enum { SQLITE_UTF8 = 1, SQLITE_DETERMINISTIC = 0x800, SQLITE_INNOCUOUS = 0x20000
 #define sqlite3_rollback_hook AT(90, void *, sqlite3 *, void (*)(void *), void *)
 #define sqlite3_set_auxdata AT(92, void, sqlite3_context *, int, void *, sqlite_destructor)
 #define sqlite3_step AT(94, int, sqlite3_stmt *)
+#define sqlite3_stmt_status AT(170, int, sqlite3_stmt *, int, int)
+#define sqlite3_trace_v2 AT(214, int, sqlite3 *, unsigned, int (*)(unsigned, void *, void *, void *), void *)
 #define sqlite3_user_data AT(101, void *, sqlite3_context *)
 #define sqlite3_value_blob AT(102, const void *, sqlite3_value *)
 #define sqlite3_value_bytes AT(103, int, sqlite3_value *)

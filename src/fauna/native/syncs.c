@@ -81,7 +81,7 @@ typedef struct {
   int forks; /* when it was made: a fork has no thread, and who held the lock may be missing too */
   int busy, waiting, closed;
   uint64_t named, asked; /* the latest commit that anybody has named; that the thread is to sync */
-  _Atomic uint64_t synced;
+  _Atomic uint64_t synced, times;
   _Atomic int problem; /* errno of the sync that failed: nobody knows what is on disk after it, and nothing is synced any more */
   Listener listeners[BELLS_MAX];
 } Syncs;
@@ -130,6 +130,7 @@ static void sync_log(Syncs *self) {
   pthread_mutex_unlock(&self->lock);
   do problem = fdatasync(descriptor) == 0 ? 0 : errno;
   while (problem == EINTR);
+  self->times++;
   pthread_mutex_lock(&self->lock);
   self->busy = 0;
   if (atomic_load(&self->problem) == 0) {
@@ -344,6 +345,11 @@ static PyObject *Syncs_synced(PyObject *object, void *nothing) {
   return PyLong_FromUnsignedLongLong(atomic_load(&((Syncs *)object)->synced));
 }
 
+static PyObject *Syncs_times(PyObject *object, void *nothing) {
+  (void)nothing;
+  return PyLong_FromUnsignedLongLong(atomic_load(&((Syncs *)object)->times));
+}
+
 static PyObject *Syncs_problem(PyObject *object, void *nothing) {
   (void)nothing;
   return PyLong_FromLong(atomic_load(&((Syncs *)object)->problem));
@@ -359,6 +365,7 @@ static PyMethodDef Syncs_methods[] = {
 };
 static PyGetSetDef Syncs_values[] = {
     {"synced", Syncs_synced, NULL, "The latest commit that is on disk.", NULL},
+    {"times", Syncs_times, NULL, "How often the log was synced.", NULL},
     {"problem", Syncs_problem, NULL, "The system's number for why a sync has failed, or 0.", NULL},
     {NULL, NULL, NULL, NULL, NULL},
 };

@@ -17,10 +17,14 @@ NEVER: Final = tuple(
     Qcache_queries_in_cache Qcache_total_blocks
     Binlog_cache_disk_use Binlog_cache_use Binlog_stmt_cache_disk_use Binlog_stmt_cache_use Slave_open_temp_tables
     Delayed_errors Delayed_insert_threads Delayed_writes Not_flushed_delayed_rows
-    Open_tables Opened_tables Slow_launch_threads""".split()
+    Open_tables Opened_tables Table_open_cache_hits Table_open_cache_misses Table_locks_immediate Table_locks_waited
+    Slow_launch_threads Select_range_check Handler_read_rnd
+    Innodb_log_waits Innodb_buffer_pool_wait_free Innodb_buffer_pool_pages_misc Innodb_buffer_pool_read_ahead
+    Innodb_buffer_pool_read_ahead_rnd""".split()
 )
-"""Counters that monitors compute with, of what there is not: key, query and table caches, a binary log, delayed rows, a thread
-for each client.  They stay 0, as in a MariaDB that has these switched off."""
+"""Counters that monitors compute with, of what there is not: key, query and table caches, a binary log, delayed rows, table
+locks, a thread for each client, an index that is chosen for each row, rows that are read again after a sort, a log buffer,
+reading ahead.  They stay 0, as in a MariaDB that has these switched off."""
 
 
 @dataclass(slots=True)

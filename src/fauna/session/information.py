@@ -26,13 +26,12 @@ from fauna.execute.table_sizes import Read, size_of
 from fauna.follow import status as follower_status
 from fauna.session import show_policies
 from fauna.session.accounts_named import lacks
-from fauna.session.counters import NEVER
 from fauna.session.ddl.table_expressions import compile_expression, parse_expression
 from fauna.session.node import Node
-from fauna.session.open_transactions import open_transactions, waiting_count, with_waits
+from fauna.session.open_transactions import open_transactions, with_waits
 from fauna.session.row_sight import is_held
+from fauna.session.server_status import status_rows
 from fauna.session.state import State
-from fauna.session.tally import shown
 from fauna.session.variables import SERVER_VERSION
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import Shard
@@ -51,7 +50,7 @@ def info_context(session: State) -> InfoContext:
         session.database,
         _Statistics(session),
         session.variables.rows,
-        partial(_status, session),
+        partial(status_rows, session),
         lambda: (),
         partial(_processes, session),
         node.accounts.roster,
@@ -202,39 +201,3 @@ def _readers_of(session: State, table: Table) -> list[Read]:
 
 def _read_of(shard: Shard, sql: str, params: Sequence[Stored]) -> list[Row]:
     return list(shard.autocommit_query(sql, params, inline=False))
-
-
-# ── SHOW STATUS ──────────────────────────────────────────────────────────────────────────────────────────────────
-
-
-def _status(session: State, scope: str) -> list[tuple[str, str]]:
-    """Only what is counted.  Ssl_… is the session's own, whatever the scope."""
-    node, sessions = session.node, session.node.sessions
-    counters = sessions.counters
-    received, sent = counters.traffic()
-    on_loan = counters.on_loan()
-    questions = str(counters.questions + on_loan.selects)
-    return [
-        *(shown([session.tally], session.tally.on_loan) if scope == "SESSION" else shown(sessions.tallies(), on_loan)),
-        *[(name, "0") for name in NEVER],
-        ("Aborted_clients", str(counters.aborted_clients)),
-        ("Aborted_connects", str(counters.aborted_connects)),
-        ("Bytes_received", str(received)),
-        ("Bytes_sent", str(sent)),
-        ("Connections", str(counters.connections)),
-        ("Innodb_row_lock_current_waits", str(waiting_count(session))),
-        ("Max_used_connections", str(counters.connections_max)),
-        ("Prepared_stmt_count", str(node.sessions.prepared_count.count)),
-        ("Queries", questions),
-        ("Questions", questions),
-        ("Ssl_cipher", session.client.tls_cipher),
-        ("Ssl_version", session.client.tls_version),
-        # A client is served by the event loop: no thread is made for it, and so none is kept for the next one.
-        ("Threads_cached", "0"),
-        ("Threads_created", "0"),
-        ("Threads_connected", str(len(sessions))),
-        ("Threads_running", str(sessions.running)),
-        ("Uptime", str(int(time.monotonic() - node.sessions.started))),
-        ("Uptime_since_flush_status", str(int(time.monotonic() - sessions.flushed))),
-        *(follower_status.variables(node.follower.status()) if node.follower is not None else ()),
-    ]

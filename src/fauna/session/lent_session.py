@@ -7,6 +7,7 @@ from time import time
 from typing import TYPE_CHECKING
 
 from fauna.answer import ResultColumn
+from fauna.answer.effort import Effort
 from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
 from fauna.answer.packets import PacketQuery
 from fauna.catalog.placement import SINGLE_SHARD
@@ -48,8 +49,10 @@ def lend(session: State, reads: Sequence[tuple[PacketRead, LentRead]], socket: L
     return storage.shards[SINGLE_SHARD].lend(socket, lent, grounds) if lent else None
 
 
-def answered_on_loan(session: State, answered: Answered, rows: int) -> None:
-    """A reader thread has answered so many more, the last one with so many rows."""
+def answered_on_loan(session: State, answered: Answered, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
+    """A reader thread has answered so many more, the last one with so many rows.  efforts: each of so many statements."""
+    for effort, statements in efforts:
+        session.tally.worked(effort, statements)
     session.tally.add_on_loan(answered)
     session.diagnostics.found_rows = rows
     session.statement.started_s = time()

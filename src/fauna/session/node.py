@@ -7,6 +7,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
+from resource import RLIMIT_NOFILE, getrlimit
 from typing import TYPE_CHECKING
 
 import apsw
@@ -107,7 +108,9 @@ class Node:
             storage.database, directory.path, lambda: tuple(storage.shards), past.instant, lambda: self.secrets.keys
         ))  # fmt: skip
         self.mover = Mover(storage)
-        self.variables: GlobalVariables = GlobalVariables({**settings_variables(settings), "read_only": follows})
+        self.variables: GlobalVariables = GlobalVariables(
+            {**settings_variables(settings), "read_only": follows, "open_files_limit": max(getrlimit(RLIMIT_NOFILE)[0], 0)}
+        )
         self.plans = PlanCache(settings.plan_cache_size)
         self.numbers: Numbers = Numbers(storage)
         known = KnownPasswords(directory.path / KNOWN_PASSWORDS, partial(sealing_key, directory.path))

@@ -8,6 +8,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
 from fauna.answer import MustMove, ResultColumn, Row, Stored
+from fauna.answer.effort import SORTED
 from fauna.answer.packets import PacketForms, Packets
 from fauna.answer.result import Result
 from fauna.catalog.placement import SINGLE_SHARD
@@ -190,6 +191,7 @@ def _result(
         listed = list(rows)
         if sort is not None:
             listed = short_sort.in_order(listed, sort)
+            session.watch.add_effort(SORTED)
         if plan.count is None:
             session.diagnostics.found_rows = len(listed)
         if context.insert_id is not None:

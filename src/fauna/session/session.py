@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, cast
 from fauna.access.hashes import HashesWanted
 from fauna.access.privileges import Need
 from fauna.answer import MustMove, MustWait, ResultColumn, SqlType, Stored
+from fauna.answer.effort import Effort
 from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
 from fauna.answer.packets import PacketForms, PacketQuery, Packets
 from fauna.answer.result import LocalInfile, Result
@@ -136,9 +137,7 @@ class Session(State):
                 self.transactions.statement_failed()
                 return self._run_unlifted()
         except (MustWait, MustMove):
-            self.hashes.goes_on = self.hashes.used
-            self.called_again = True
-            self.statement.note = None
+            self._put_off()
             raise
         except BaseException as problem:  # noqa: BLE001
             raise failed(self, problem, partial(literals_at, lifted, self.diagnostics.context.row)) from None
@@ -149,6 +148,13 @@ class Session(State):
                 self.statement.text = text[:SHOWN_CHARACTERS_MAX]
             self.statement.runs = False
             self.transactions.pause()
+
+    def _put_off(self) -> None:
+        """The statement is run again, and counts then."""
+        self.hashes.goes_on = self.hashes.used
+        self.called_again = True
+        self.statement.note = None
+        self.watch.effort = None
 
     def besides_left(self, *, committed: bool) -> None:
         done = PREPARED if self.transactions.is_xa else DONE
@@ -332,8 +338,8 @@ class Session(State):
         """Have a reader thread answer these on the client's socket.  None: it stays with the loop."""
         return lend(self, reads, socket)
 
-    def answered_on_loan(self, answered: Answered, rows: int) -> None:
-        answered_on_loan(self, answered, rows)
+    def answered_on_loan(self, answered: Answered, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
+        answered_on_loan(self, answered, rows, efforts)
 
     def packet_write(self, statement_id: int, types: bytes, codes: bytes) -> KeyedWrite | None:
         """What `write` takes, for a statement that has just run; None: it cannot be run so."""
@@ -353,9 +359,7 @@ class Session(State):
             with self.prepared.at_home(statement.home) if elsewhere and statement.home else contextlib.nullcontext():
                 return self.guarded(lambda: bulk.run(self, statement, rows))
         except (MustWait, MustMove):
-            self.hashes.goes_on = self.hashes.used
-            self.called_again = True
-            self.statement.note = None
+            self._put_off()
             raise
         except BaseException as problem:  # noqa: BLE001
             raise failed(self, problem) from None
@@ -391,9 +395,7 @@ class Session(State):
                 return result if result is not None else self.run_kept(statement, params, self.packet_forms)
             return self.run_statement(statement.statement, params, inline)
         except (MustWait, MustMove):
-            self.hashes.goes_on = self.hashes.used
-            self.called_again = True
-            self.statement.note = None
+            self._put_off()
             raise
         except BaseException as problem:  # noqa: BLE001
             raise failed(self, problem, partial(_values_of, params), [sql_type for sql_type, _ in params]) from None

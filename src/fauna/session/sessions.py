@@ -19,6 +19,7 @@ from fauna.session.statement import Statement
 from fauna.session.tally import Tally
 from fauna.session.transactions import Transactions
 from fauna.session.variables import SessionVariables
+from fauna.shard.watch import Watch
 from fauna.sql.information_schema import Process
 
 
@@ -34,6 +35,7 @@ class Connected(Protocol):
     tally: Tally
     transactions: Transactions
     variables: SessionVariables
+    watch: Watch
 
     def ask_rights(self) -> None: ...
     def interrupt(self) -> None: ...
@@ -74,6 +76,7 @@ class Sessions:
         with self._changing:
             if self._by_id.get(session.client.connection_id) is session:
                 del self._by_id[session.client.connection_id]
+                session.watch.tell_effort()
                 self._gone.add(session.tally)
 
     def begin_anew(self, tally: Tally) -> None:
@@ -86,7 +89,12 @@ class Sessions:
     def tallies(self) -> list[Tally]:
         """Of all sessions since the start."""
         with self._changing:
-            return [self._gone, *[session.tally for session in self._by_id.values()]]
+            untold = Tally()
+            for session in self._by_id.values():
+                effort = session.watch.effort
+                if effort is not None and not session.statement.runs:
+                    untold.worked(effort)
+            return [self._gone, untold, *[session.tally for session in self._by_id.values()]]
 
     def listed(self) -> list[Connected]:
         return list(self._by_id.values())

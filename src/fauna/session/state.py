@@ -92,6 +92,7 @@ class State:
         self.watch = Watch()
         self.tally: Tally = Tally()
         self.watch.waited = self.tally.waited_for_row
+        self.watch.worked = self.tally.worked
         self.hashes: Hashes = Hashes(node.means.hashing, leave_the_event_loop)
         self.killed = False
         self.database: str | None = None

@@ -14,6 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final
 
+from fauna.answer.effort import Effort
 from fauna.answer.loan import Answered
 from fauna.execute.run import Counts
 from fauna.plan.writing import InsertPlan
@@ -57,6 +58,21 @@ class Tally(defaultdict[str, int]):
     def waited_for_row(self, waited_s: float) -> None:
         self["Innodb_row_lock_waits"] += 1
         self["Innodb_row_lock_time"] += round(waited_s * 1000)
+
+    def worked(self, effort: Effort, statements: int = 1) -> None:
+        """So many statements of one plan have taken that together."""
+        if effort.rows_scanned:
+            self["Handler_read_rnd_next"] += effort.rows_scanned
+            self["Select_scan"] += statements
+        if effort.sorts:
+            self["Sort_scan" if effort.rows_scanned else "Sort_range"] += statements
+        if effort.rows_indexed:
+            self["Select_full_join"] += statements
+        if effort.sorts or effort.rows_indexed:
+            self["Created_tmp_tables"] += statements
+        if effort.spills:
+            self["Created_tmp_disk_tables"] += statements
+            self["Sort_merge_passes"] += effort.spills
 
     def inserted(self, plan: InsertPlan, counts: Counts) -> None:
         """An INSERT or REPLACE, of which `duplicates` have met a row that was there; to replace it is to update it."""
@@ -134,12 +150,16 @@ _OF_PLANS: Final = (
 )  # fmt: skip
 _OF_TABLES: Final = ("Com_analyze", "Com_check", "Com_checksum", "Com_optimize", "Com_repair", "Com_rollback_to_savepoint")
 _OF_SERVER: Final = ("Slow_queries", "Innodb_deadlocks", "Innodb_row_lock_time", "Innodb_row_lock_waits", RELAYED)
+_OF_EFFORTS: Final = (
+    "Handler_read_rnd_next", "Select_scan", "Select_full_join", "Sort_scan", "Sort_range", "Sort_merge_passes",
+    "Created_tmp_tables", "Created_tmp_disk_tables",
+)  # fmt: skip
 _OF_ROWS: Final = {
     "Innodb_rows_inserted": "Handler_write", "Innodb_rows_updated": "Handler_update", "Innodb_rows_deleted": "Handler_delete"
 }
 """Each is also what MariaDB asks its engines for."""
 _NAMES: Final = frozenset(
-    {*_OF_PLANS, *_OF_TABLES, *_OF_ROWS, *_COUNTED.values(), *_OF_FUNCTIONS.values(), *_SHOWN.values(), *_OF_SERVER}
+    {*_OF_PLANS, *_OF_TABLES, *_OF_EFFORTS, *_OF_ROWS, *_COUNTED.values(), *_OF_FUNCTIONS.values(), *_SHOWN.values(), *_OF_SERVER}
 )
 
 

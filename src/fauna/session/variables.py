@@ -365,6 +365,13 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("require_secure_transport", False, "global", read_only=True),
     # What monitors read and set; they change nothing here.
     Variable("innodb_buffer_pool_size", 134217728, "global", read_only=True),
+    Variable("concurrent_insert", "AUTO", "global", read_only=True),
+    Variable("innodb_log_buffer_size", 16777216, "global", read_only=True),
+    Variable("key_cache_block_size", 1024, "global", read_only=True),
+    Variable("log_error", "", "global", read_only=True),
+    Variable("log_output", "FILE", "global", read_only=True),
+    Variable("open_files_limit", 0, "global", read_only=True),
+    Variable("slow_launch_time", 2, "global", _integer(0, 31536000)),
     Variable("innodb_log_file_size", 100663296, "global", read_only=True),
     Variable("key_buffer_size", 0, "global", read_only=True),
     Variable("log_slow_filter", "", check=_text),

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Protocol
 
 from fauna import native
+from fauna.answer.effort import Paging
 from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
@@ -36,6 +37,10 @@ class ChainedShard(Shard, Protocol):
     @property
     def answered_on_loan(self) -> Answered:
         """How many statements such threads have answered."""
+        ...
+
+    def paging(self) -> Paging:
+        """From any thread; it waits for nobody."""
         ...
 
     @property

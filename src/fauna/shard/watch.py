@@ -1,10 +1,12 @@
-"""How a statement is stopped from outside."""
+"""How a statement is stopped from outside, and tells what it has taken."""
 
 from __future__ import annotations
 
+import threading
 import time
 from collections.abc import Callable
 
+from fauna.answer.effort import Effort
 from fauna.errors import SqlError, error
 
 
@@ -12,9 +14,10 @@ class Watch:
     """One per session; handed to every call that may run long.
 
     functions: how many stored functions the engine has called, which are not over: see `Postponed`
-    waited: told for how many seconds a row's lock was waited for"""
+    waited: told for how many seconds a row's lock was waited for
+    effort: of the running statement, or the last; `worked` is told when the next one starts"""
 
-    __slots__ = ("deadline_s", "functions", "interrupted", "stop_waiting", "waited")
+    __slots__ = ("_adding", "deadline_s", "effort", "functions", "interrupted", "stop_waiting", "waited", "worked")
 
     def __init__(self) -> None:
         self.interrupted = False
@@ -22,6 +25,9 @@ class Watch:
         self.deadline_s = 0.0  # on time.monotonic(); 0: none
         self.stop_waiting: Callable[[], None] | None = None  # while a lock is waited for
         self.waited: Callable[[float], None] | None = None
+        self._adding = threading.Lock()
+        self.effort: Effort | None = None
+        self.worked: Callable[[Effort], None] | None = None
 
     def interrupt(self) -> None:
         """Stop the running statement, or its wait for a lock, with error 1317.  Any thread may call it."""
@@ -32,9 +38,22 @@ class Watch:
 
     def clear(self, *, max_statement_time_s: float = 0.0) -> None:
         """A new statement starts."""
+        if self.effort is not None:
+            self.tell_effort()
         self.interrupted = False
         self.stop_waiting = None
         self.deadline_s = time.monotonic() + max_statement_time_s if max_statement_time_s else 0.0
+
+    def add_effort(self, more: Effort) -> None:
+        """From any thread: shards are read at the same time."""
+        with self._adding:
+            effort = self.effort
+            self.effort = more if effort is None else effort.plus(more)
+
+    def tell_effort(self) -> None:
+        effort, self.effort = self.effort, None
+        if effort is not None and self.worked is not None:
+            self.worked(effort)
 
     def stop_reason(self) -> SqlError | None:
         if self.interrupted:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from typing import Any, Protocol
 
 from fauna.answer import ResultColumn, SqlType, Stored
+from fauna.answer.effort import Effort
 from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
 from fauna.answer.packets import PacketForms, PacketQuery, Packets
 from fauna.answer.result import LocalInfile, Result
@@ -105,7 +106,7 @@ class Session(Protocol):
         """Have a reader thread answer these on the client's socket, each with what `answer` takes.  None: it stays here."""
         ...
 
-    def answered_on_loan(self, answered: Answered, rows: int) -> None:
+    def answered_on_loan(self, answered: Answered, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
         """That thread has answered so many more, the last one with so many rows."""
         ...
 

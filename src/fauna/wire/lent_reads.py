@@ -7,6 +7,7 @@ from functools import partial
 from typing import Final
 
 from fauna.answer import ResultColumn
+from fauna.answer.effort import Effort
 from fauna.answer.loan import Answered, LentRead, ReadLoan
 from fauna.answer.packets import PacketForm, PacketQuery
 from fauna.wire import replies
@@ -63,7 +64,8 @@ class LentReads:
     def _count(self, loan: ReadLoan) -> int:
         statements, prepared, rows = loan.take_count()
         if statements:
-            self._session.answered_on_loan(Answered(statements, prepared), rows)
+            efforts = [(Effort(*effort), times) for times, *effort in loan.take_efforts() if times]
+            self._session.answered_on_loan(Answered(statements, prepared), rows, efforts)
         return statements
 
     def _of_prepared(self, statement: PreparedStatement) -> _Found | None:

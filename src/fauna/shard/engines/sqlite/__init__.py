@@ -17,6 +17,7 @@
     recent_commits.py                   what recent commits changed, and which snapshots are open
     group_commit.py, wal_checkpoint.py  one sync for all that wait; moving the log into the file, behind everybody's back
     syncs_in_python.py                  what `fauna.native` has in C for that
+    efforts.py, page_caches.py          what SQLite counts of statements and of pages, for SHOW STATUS
     compile/                            typed statements, and operations (`shard/operations.py`), in SQLite's words
     prepared_records.py                 two-phase commit's first phase, on disk
     prepared_writes.py                  keeping what was written by then, and doing it again

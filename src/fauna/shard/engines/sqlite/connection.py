@@ -12,9 +12,12 @@ import apsw
 
 from fauna import native
 from fauna.answer import MustMove
+from fauna.answer.effort import Effort
 from fauna.catalog.row_versions import SCHEMA
+from fauna.shard.engines.sqlite.efforts import tell_efforts
 from fauna.shard.engines.sqlite.free_rows import FreeRows
 from fauna.shard.engines.sqlite.packet_reader import PacketReader
+from fauna.shard.engines.sqlite.page_caches import PageCache
 from fauna.shard.engines.sqlite.settings import EngineSettings
 from fauna.shard.sqlite_files import connect, spill_to_files
 from fauna.shard.watch import Watch
@@ -100,6 +103,15 @@ class Guard:
             return False
         raise reason
 
+    def worked(self, effort: Effort) -> None:
+        if self.watch is not None:
+            self.watch.add_effort(effort)
+
+    def forget_effort(self) -> None:
+        """The statement is run again another way."""
+        if self.watch is not None:
+            self.watch.effort = None
+
     def tick(self, *arguments: object) -> int:
         """fauna_tick(): 1, or the error that stops the statement."""
         self._ticked = True
@@ -127,13 +139,14 @@ class Handle:
     """
 
     __slots__ = (
-        "_versions", "connection", "cursor", "execute", "guard", "has_versions", "in_c", "read_transaction", "reads_at",
+        "_versions", "cache", "connection", "cursor", "execute", "guard", "has_versions", "in_c", "read_transaction", "reads_at",
     )  # fmt: skip
 
-    def __init__(self, connection: apsw.Connection, guard: Guard, versions: Path | None = None) -> None:
+    def __init__(self, connection: apsw.Connection, guard: Guard, versions: Path | None = None, cache_kib: int = 0) -> None:
         """versions: the file of row versions, which a statement may need."""
         self.connection = connection
         self.guard = guard
+        self.cache = PageCache(connection, cache_kib)
         self.in_c: PacketReader | None = None
         self.read_transaction: ReadTransaction | None = None
         self.reads_at = NOWHERE
@@ -170,6 +183,7 @@ class Handle:
         """How much of the file it may keep in memory."""
         self.guard.start(None, inline=False)
         self.execute(f"PRAGMA cache_size = -{kib}").fetchall()
+        self.cache.kib = kib
 
     def pages(self) -> int:
         """Of the file, as the open transaction has it."""
@@ -184,6 +198,7 @@ class Handle:
         return cursor
 
     def close(self) -> None:
+        self.cache.close()
         if self.in_c is not None:
             self.in_c.close()
         if self.read_transaction is not None:
@@ -202,7 +217,10 @@ def open_connection(
     connection = connect(path, flags=flags, statements=settings.statement_cache if busy else settings.reader_statement_cache)
     try:
         connection.set_busy_timeout(_BUSY_TIMEOUT_MS)
-        _set_pragmas(connection, settings, writer=writer, busy=busy)
+        cache_kib = settings.reader_cache_kib
+        if busy:
+            cache_kib = settings.writer_cache_kib if writer else settings.inline_cache_kib
+        _set_pragmas(connection, settings, cache_kib, writer=writer)
         guard = Guard(connection)
         connection.create_scalar_function("fauna_tick", guard.tick, 0)
         connection.create_scalar_function("fauna_long", guard.meet_long_row, 0)
@@ -216,14 +234,15 @@ def open_connection(
         connection.set_progress_handler(guard.look, settings.inline_steps)
         if not writer:
             connection.execute("PRAGMA query_only = ON")
-        handle = Handle(connection, guard, versions)
+        tell_efforts(connection, guard.worked)
+        handle = Handle(connection, guard, versions, cache_kib)
         library = native.library(connection)
         if library is not None and writer:
             connection.execute("PRAGMA schema_version").fetchall()  # it opens the log
             library.gather_log_writes(connection)
         elif library is not None:
             kept_max = settings.statement_cache if busy else settings.reader_statement_cache
-            handle.in_c = PacketReader(library, connection, kept_max=kept_max, rows_max=settings.inline_rows)
+            handle.in_c = PacketReader(library, connection, guard, kept_max=kept_max, rows_max=settings.inline_rows)
             handle.read_transaction = library.ReadTransaction(connection)
         return handle
     except BaseException:
@@ -235,7 +254,7 @@ def open_for_thread(path: Path, collate: Configure, settings: EngineSettings) ->
     """A reader's connection for a thread in C: it knows collations, and no function that is not SQLite's own."""
     connection = connect(path, flags=apsw.SQLITE_OPEN_READWRITE, statements=0)
     try:
-        _set_pragmas(connection, settings, writer=False, busy=True)
+        _set_pragmas(connection, settings, settings.inline_cache_kib, writer=False)
         connection.execute("PRAGMA query_only = ON")
         connection.limit(apsw.SQLITE_LIMIT_LENGTH, _INLINE_VALUE_BYTES)
         collate(connection)
@@ -249,7 +268,7 @@ def _locks_nothing(*row: object) -> int:
     return 0
 
 
-def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, *, writer: bool, busy: bool) -> None:
+def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, cache_kib: int, *, writer: bool) -> None:
     if writer:
         connection.execute(f"PRAGMA page_size = {settings.page_size}")
         connection.execute("PRAGMA journal_mode = WAL")
@@ -261,9 +280,6 @@ def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, *, write
     # What a long statement would undo, and sorts, spill to files: memory stays bounded.
     spill_to_files(connection)
     connection.execute(f"PRAGMA mmap_size = {settings.mmap_bytes}")
-    cache_kib = settings.reader_cache_kib
-    if busy:
-        cache_kib = settings.writer_cache_kib if writer else settings.inline_cache_kib
     connection.execute(f"PRAGMA cache_size = -{cache_kib}")
     connection.execute(f"PRAGMA journal_size_limit = {settings.truncate_pages * settings.page_size}")
     connection.wal_autocheckpoint(0)

@@ -7,10 +7,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 
+from fauna.answer.effort import SORTED
 from fauna.answer.packets import PacketForm, PacketQuery, Packets
 
 if TYPE_CHECKING:
     from fauna.native.library import Query
+    from fauna.shard.engines.sqlite.connection import Guard
 
 PACKETS_BYTES_MAX: Final = 256 * 1024
 """Of one result: a longer one is read in pieces."""
@@ -19,12 +21,13 @@ PACKETS_BYTES_MAX: Final = 256 * 1024
 class PacketReader:
     """What it gives is None when the query has to go another way, which finds out why; nothing has been done then."""
 
-    __slots__ = ("_connection", "_kept_max", "_library", "_queries", "_rows_max")
+    __slots__ = ("_connection", "_guard", "_kept_max", "_library", "_queries", "_rows_max")
 
-    def __init__(self, library: Any, connection: apsw.Connection, *, kept_max: int, rows_max: int) -> None:
+    def __init__(self, library: Any, connection: apsw.Connection, guard: Guard, *, kept_max: int, rows_max: int) -> None:
         """library: `fauna.native`'s.  kept_max: so many queries stay prepared."""
         self._library = library
         self._connection = connection
+        self._guard = guard
         self._queries: dict[str, Query] = {}
         self._kept_max = kept_max
         self._rows_max = rows_max
@@ -35,7 +38,7 @@ class PacketReader:
         if query is None:
             return None
         data = query.rows(params, form.format, form.sequence, self._rows_max, PACKETS_BYTES_MAX, form.sort)
-        return Packets(data, query.count, form.sequence) if data is not None else None
+        return self._answered(data, query, form)
 
     def answer(self, wanted: PacketQuery, packet: bytes) -> Packets | None:
         """All rows, for the arguments in a client's packet."""
@@ -46,7 +49,15 @@ class PacketReader:
         data = query.answer(
             packet, wanted.codes, wanted.types, form.format, form.sequence, self._rows_max, PACKETS_BYTES_MAX, form.sort
         )
-        return Packets(data, query.count, form.sequence) if data is not None else None
+        return self._answered(data, query, form)
+
+    def _answered(self, data: bytes | None, query: Query, form: PacketForm) -> Packets | None:
+        if data is None:
+            self._guard.forget_effort()
+            return None
+        if form.sort is not None:
+            self._guard.worked(SORTED)
+        return Packets(data, query.count, form.sequence)
 
     def _prepared(self, sql: str) -> Query | None:
         if len(self._queries) >= self._kept_max:

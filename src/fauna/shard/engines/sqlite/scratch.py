@@ -11,6 +11,7 @@ import apsw
 
 from fauna.answer import Row
 from fauna.shard.engines.sqlite.connection import Configure, Guard, Handle
+from fauna.shard.engines.sqlite.efforts import tell_efforts
 from fauna.shard.engines.sqlite.errors import translate
 from fauna.shard.engines.sqlite.free_rows import FreeRows
 from fauna.shard.engines.sqlite.readers import AnyRows, StreamRows, run_streamed
@@ -39,6 +40,7 @@ class SqliteScratch:
         FreeRows(connection)
         configure(connection)
         connection.set_progress_handler(guard.look, _STEPS)
+        tell_efforts(connection, lambda effort: guard.worked(effort._replace(rows_scanned=0)))  # those are the shards' rows
         self._handle = Handle(connection, guard)
         self._lock = threading.Lock()
         self._tables: list[str] = []

@@ -14,6 +14,7 @@ import apsw
 
 from fauna import native
 from fauna.answer import Row, Ticket
+from fauna.answer.effort import Paging
 from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
 from fauna.answer.packets import PacketForm, PacketQuery, Packets
 from fauna.chain.encoding import decode_header
@@ -31,6 +32,7 @@ from fauna.shard.engines.sqlite.group_commit import Foundation, GroupCommit
 from fauna.shard.engines.sqlite.lasting_reads import LastingReads
 from fauna.shard.engines.sqlite.log_room import LogRoom
 from fauna.shard.engines.sqlite.packet_stream import PacketStream, packet_stream
+from fauna.shard.engines.sqlite.page_caches import PageCache, PageCaches
 from fauna.shard.engines.sqlite.prepared_branches import PreparedBranches
 from fauna.shard.engines.sqlite.pruning import Pruning
 from fauna.shard.engines.sqlite.reader_threads import ReaderThreads
@@ -111,7 +113,9 @@ class SqliteShard(ShardParts):
         self.starts = node.starts
         self.queue = WriteQueue(timer=threads, waits=node.waits)
         self.row_locks = RowLocks(timer=threads, waits=node.waits)
+        self._caches = PageCaches()
         writer = self._open_writer(self.path)
+        self._caches.add(writer.cache)
         log = Path(str(self.path) + "-wal")
         self._group = GroupCommit(log, sync, node.foundation, threads=threads)
         checkpointing = open_connection(self.path, lambda connection: None, self.settings, writer=True)
@@ -132,7 +136,7 @@ class SqliteShard(ShardParts):
         self.pool = ReaderPool(self._open_reader, self.settings)
         self._inline_reader = self._open_reader(busy=True)
         self._reader_threads = ReaderThreads(
-            partial(open_for_thread, self.path, callbacks.collate, self.settings), self.recent_commits.generation, self.settings
+            partial(self._open_for_thread, callbacks.collate), self.recent_commits.generation, self.settings
         )
         self.lasting_reads = LastingReads(self.recent_commits, self.pool, self._inline_reader, self._reader_threads)
         self._checkpointer.reads = self.lasting_reads
@@ -322,6 +326,13 @@ class SqliteShard(ShardParts):
         """Of the latest commit, for `changes`."""
         return self.recent_commits.position
 
+    def paging(self) -> Paging:
+        page_bytes, caches, log = self.settings.page_size, self._caches.counts(), self._checkpointer
+        return Paging(
+            page_bytes, caches.bytes_max // page_bytes, caches.bytes_used // page_bytes, caches.hits, caches.misses,
+            caches.writes, log.pages_flushed, log.pages_dirty, self.position, self._group.syncs.times,
+        )  # fmt: skip
+
     def watch_changes(self) -> CommitWatch:
         return self.recent_commits.watch()
 
@@ -380,9 +391,16 @@ class SqliteShard(ShardParts):
     def _open_reader(self, *, busy: bool = False) -> Handle:
         try:
             versions = versions_file(self.path)
-            return open_connection(self.path, self._configure, self.settings, writer=False, busy=busy, versions=versions)
+            handle = open_connection(self.path, self._configure, self.settings, writer=False, busy=busy, versions=versions)
         except apsw.Error as raised:
             raise translate(raised) from None
+        self._caches.add(handle.cache)
+        return handle
+
+    def _open_for_thread(self, collate: Configure) -> apsw.Connection:
+        connection = open_for_thread(self.path, collate, self.settings)
+        self._caches.add(PageCache(connection, self.settings.inline_cache_kib))
+        return connection
 
     def _open_writer(self, path: Path) -> Handle:
         """The first connection: recovers the log after a crash, and finds out whether the file can be used at all."""

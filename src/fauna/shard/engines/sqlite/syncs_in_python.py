@@ -12,6 +12,7 @@ from collections.abc import Callable
 
 class SyncsInPython:
     """synced   the latest commit that is on disk
+    times    how often the log was synced
     problem  the system's number for why a sync has failed, or 0: nobody knows what is on disk after it, and nothing is synced
              any more
     """
@@ -22,6 +23,7 @@ class SyncsInPython:
         self._syncing = threading.Lock()
         self._named = 0
         self.synced = 0
+        self.times = 0
         self.problem = 0
 
     def is_over(self, number: int) -> bool:
@@ -37,6 +39,7 @@ class SyncsInPython:
         try:
             if not self.is_over(number):
                 latest = max(self._named, latest)
+                self.times += 1
                 try:
                     self._sync(self._descriptor)
                 except OSError as failed:

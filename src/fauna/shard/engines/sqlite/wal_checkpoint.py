@@ -64,6 +64,7 @@ class WalCheckpointer:
         self._done_pages = 0
         self._moved_pages = 0  # of the log, by the last checkpoint
         self._left_pages = 0
+        self.pages_flushed = 0  # into the file, ever
         self._start_over_at = min(settings.restart_pages, settings.truncate_pages)
         self._patience_s = _SNAPSHOTS_END_S
         # What went wrong last, for whoever asks; a full disk passes, and the log holds everything meanwhile.
@@ -77,7 +78,7 @@ class WalCheckpointer:
     def log_has(self, pages: int) -> None:
         """A commit was made, `pages` are in the log now."""
         if pages < self._pages:  # it has been started over
-            self._done_pages = 0
+            self._done_pages = self._moved_pages = 0
             self._patience_s = _SNAPSHOTS_END_S
             self._start_over_at = min(self._settings.restart_pages, self._settings.truncate_pages)
         few = pages - self._pages < _PAGES_MANY
@@ -87,6 +88,11 @@ class WalCheckpointer:
         if pages - self._done_pages >= self._settings.checkpoint_pages:
             self._done_pages = pages
             self._wanted.set()
+
+    @property
+    def pages_dirty(self) -> int:
+        """In the log alone."""
+        return max(self._pages - self._moved_pages, 0)
 
     def stop(self) -> None:
         """Nothing is moved by itself any more: the connections that it ends reads on may be closed."""
@@ -179,8 +185,9 @@ class WalCheckpointer:
         try:
             if self.reads is not None:
                 self.reads.end()
-            pages, self._moved_pages = self._connection.wal_checkpoint(mode=mode)
-            self._left_pages = pages - self._moved_pages
+            pages, moved = self._connection.wal_checkpoint(mode=mode)
+            self.pages_flushed += max(moved - self._moved_pages, 0)
+            self._moved_pages, self._left_pages = moved, pages - moved
             if self.reads is not None:
                 self.reads.end()  # those that begin now read the file, and the log can be started over
             self.failed = ""
