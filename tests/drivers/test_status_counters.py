@@ -65,6 +65,25 @@ def test_statements_and_rows(cursor: Any) -> None:
     assert gained(before, after, "Handler_update") == [3]
 
 
+def test_changes_of_several_tables(cursor: Any) -> None:
+    before = status(cursor)
+    for sql in (
+        "UPDATE t JOIN t AS u USING (id) SET t.v = 1", "DELETE t FROM t JOIN seq_1_to_2 ON id = seq", "DELETE t FROM t",
+        "UPDATE t SET v = 1 ORDER BY v LIMIT 1", "DELETE FROM t LIMIT 1",
+    ):  # fmt: skip
+        cursor.execute(sql)
+    assert gained(before, status(cursor), "Com_update_multi", "Com_delete_multi", "Com_update", "Com_delete") == [1, 2, 1, 1]
+
+
+def test_a_sessions_questions_and_bytes_are_its_own(server: Server, cursor: Any) -> None:
+    before = status(cursor)
+    server.query(f"SELECT '{'x' * 500_000}' AS x")
+    for _ in range(100):
+        cursor.execute("SELECT v FROM t WHERE id = 1")
+    questions, received, sent = gained(before, status(cursor), "Questions", "Bytes_received", "Bytes_sent")
+    assert questions == 101 and 3_000 < received < 10_000 and 3_000 < sent < 100_000
+
+
 def test_rows_of_all_sessions(server: Server, cursor: Any) -> None:
     """Also of one that is over."""
     before = status(cursor, "GLOBAL")

@@ -252,6 +252,7 @@ class RowwiseUpdatePlan:
     found_alone: bool = False
     reads_others: bool = False
     locks: tuple[InnerLock, ...] = ()
+    is_multi: bool = False  # written with a list of tables
 
 
 @dataclass(frozen=True, slots=True)
@@ -291,6 +292,7 @@ class RowwiseDeletePlan:
     found_alone: bool = False
     reads_others: bool = False
     locks: tuple[InnerLock, ...] = ()
+    is_multi: bool = False  # written with a list of tables
 
 
 RowwisePlan = RowwiseUpdatePlan | RowwiseDeletePlan

@@ -24,6 +24,7 @@ from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan
 from fauna.session import locking_reads, run_plans
 from fauna.session.arguments import Absent, BulkRow
 from fauna.session.rights import must_hold_all
+from fauna.session.tally import change_of
 from fauna.sql import ast
 from fauna.sql.parse.trees import replaced
 
@@ -205,7 +206,7 @@ def _count(session: State, plan: Plan, total: Counts) -> None:
         session.tally.inserted(plan, total)
     else:
         deletes = isinstance(plan, (DeletePlan, RowwiseDeletePlan))
-        session.tally.changed("DELETE" if deletes else "UPDATE", total.affected if deletes else total.changed)
+        session.tally.changed(change_of(plan), total.affected if deletes else total.changed)
 
 
 def _change(executor: Executor, plan: Plan, args: Args, run_: Run) -> Counts:

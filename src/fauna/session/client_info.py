@@ -28,6 +28,7 @@ class ClientInfo:
     tls_certificate       the client's own, which has been checked
     account               the account that it has logged in to; None: a program that has the files itself, and may do everything
     disconnect            ends this connection soon; safe from any thread (KILL CONNECTION calls it)
+    traffic               bytes received from it and sent to it
     """
 
     connection_id: int
@@ -45,3 +46,4 @@ class ClientInfo:
     tls_version: str = ""
     tls_certificate: Certificate | None = None
     account: Name | None = None
+    traffic: Callable[[], tuple[int, int]] = lambda: (0, 0)

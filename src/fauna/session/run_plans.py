@@ -31,6 +31,7 @@ from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.lone_insert import insert_alone
 from fauna.session.packet_rows import PacketRows
 from fauna.session.rights import must_hold_all
+from fauna.session.tally import change_of
 from fauna.session.triggers import Firing, done_once
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
 from fauna.shard.shard import Rows, Transaction
@@ -395,7 +396,7 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
         if plan.locks:
             run = locking_reads.with_parts_locked(session, run, plan.locks, args)
         counts = written(session, plan, run, lambda run: session.executor.change(run, plan, args, on_shards))
-    session.tally.changed("UPDATE" if updates else "DELETE", counts.changed if updates else counts.affected)
+    session.tally.changed(change_of(plan), counts.changed if updates else counts.affected)
     if not updates:
         return finished(session, counts, "", plan.returning if isinstance(plan, (DeletePlan, RowwiseDeletePlan)) else None)
     info = f"Rows matched: {counts.matched}  Changed: {counts.changed}  Warnings: {context.warnings_count}"

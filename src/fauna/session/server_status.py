@@ -20,11 +20,15 @@ def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
     """Ssl_… is the session's own, whatever the scope."""
     node, sessions = session.node, session.node.sessions
     counters = sessions.counters
-    received, sent = counters.traffic()
-    on_loan = counters.on_loan()
-    questions = str(counters.questions + on_loan.selects)
+    if scope == "SESSION":
+        own = session.tally
+        counted, questions, (received, sent) = shown([own], own.on_loan), own.questions, session.client.traffic()
+    else:
+        on_loan = counters.on_loan()
+        counted, questions = shown(sessions.tallies(), on_loan), counters.questions + on_loan.selects
+        received, sent = counters.traffic()
     return [
-        *(shown([session.tally], session.tally.on_loan) if scope == "SESSION" else shown(sessions.tallies(), on_loan)),
+        *counted,
         *[(name, "0") for name in NEVER],
         *_paging([shard.paging() for shard in node.storage.shards]),
         ("Aborted_clients", str(counters.aborted_clients)),
@@ -36,8 +40,8 @@ def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
         ("Max_used_connections", str(counters.connections_max)),
         ("Open_files", str(_open_files())),
         ("Prepared_stmt_count", str(node.sessions.prepared_count.count)),
-        ("Queries", questions),
-        ("Questions", questions),
+        ("Queries", str(counters.questions + counters.on_loan().selects)),
+        ("Questions", str(questions)),
         ("Ssl_cipher", session.client.tls_cipher),
         ("Ssl_version", session.client.tls_version),
         # A client is served by the event loop: no thread is made for it, and so none is kept for the next one.

@@ -17,7 +17,8 @@ from typing import Final
 from fauna.answer.effort import Effort
 from fauna.answer.loan import Answered
 from fauna.execute.run import Counts
-from fauna.plan.writing import InsertPlan
+from fauna.plan.plan import Plan
+from fauna.plan.writing import InsertPlan, RowwiseDeletePlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.sql import ast
 from fauna.sql.ast import accounts as account_ast
 from fauna.sql.ast import events as event_ast
@@ -28,6 +29,7 @@ ON_LOAN: Final = "Fauna_reader_thread_selects"
 """SELECTs that reader threads have answered.  They are part of the counters of such statements only when shown."""
 RELAYED: Final = "Fauna_relay_thread_statements"
 """What relay threads of a query node have handed on and back, up to a second ago."""
+ASKED: Final = "texts that were sent"
 _PREPARED_ON_LOAN: Final = "of these prepared"
 
 
@@ -54,6 +56,10 @@ class Tally(defaultdict[str, int]):
     @property
     def on_loan(self) -> Answered:
         return Answered(self.get(ON_LOAN, 0), self.get(_PREPARED_ON_LOAN, 0))
+
+    @property
+    def questions(self) -> int:
+        return self.get(ASKED, 0) + self.get("Com_stmt_execute", 0) + self.get(ON_LOAN, 0)
 
     def waited_for_row(self, waited_s: float) -> None:
         self["Innodb_row_lock_waits"] += 1
@@ -87,7 +93,15 @@ _CHANGES: Final = {
     "INSERT": ("Com_insert", "Innodb_rows_inserted"),
     "UPDATE": ("Com_update", "Innodb_rows_updated"),
     "DELETE": ("Com_delete", "Innodb_rows_deleted"),
+    "UPDATE MULTI": ("Com_update_multi", "Innodb_rows_updated"),
+    "DELETE MULTI": ("Com_delete_multi", "Innodb_rows_deleted"),
 }
+
+
+def change_of(plan: Plan) -> str:
+    """The word for `Tally.changed`, of an UPDATE or a DELETE."""
+    word = "UPDATE" if isinstance(plan, (UpdatePlan, RowwiseUpdatePlan)) else "DELETE"
+    return f"{word} MULTI" if isinstance(plan, (RowwiseUpdatePlan, RowwiseDeletePlan)) and plan.is_multi else word
 
 
 def counted(statement: ast.Statement) -> str | None:
@@ -146,7 +160,7 @@ _SHOWN: Final = {
 }  # fmt: skip
 _OF_PLANS: Final = (
     "Com_select", "Com_insert", "Com_insert_select", "Com_replace", "Com_replace_select", "Com_update", "Com_delete",
-    "Com_stmt_prepare", "Com_stmt_execute", "Com_stmt_close",
+    "Com_update_multi", "Com_delete_multi", "Com_stmt_prepare", "Com_stmt_execute", "Com_stmt_close",
 )  # fmt: skip
 _OF_TABLES: Final = ("Com_analyze", "Com_check", "Com_checksum", "Com_optimize", "Com_repair", "Com_rollback_to_savepoint")
 _OF_SERVER: Final = ("Slow_queries", "Innodb_deadlocks", "Innodb_row_lock_time", "Innodb_row_lock_waits", RELAYED)

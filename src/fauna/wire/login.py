@@ -28,6 +28,7 @@ from fauna.wire.protocol import (
     SERVER_CAPABILITIES,
     SERVER_STATUS_AUTOCOMMIT,
 )
+from fauna.wire.traffic import bytes_of
 
 ANSWER_BYTES_MAX: Final = 1024  # no authentication answer is longer
 
@@ -196,6 +197,7 @@ class Login:
             tls_version=connection.layers.tls_version,
             tls_certificate=connection.layers.tls_certificate,
             account=Name(*self._attempt.account) if self._attempt.account is not None else None,
+            traffic=partial(bytes_of, connection.transport),
         )
         session = self._server.backend.open_session(info)
         phase = self._server.commands_of(connection, session, capabilities)

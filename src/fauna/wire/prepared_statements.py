@@ -229,6 +229,7 @@ class PreparedStatements:
     def com_stmt_bulk_execute(self, payload: bytes) -> None:
         """MariaDB's: the statement with many sets of arguments."""
         self._counters.questions += 1
+        self._session.tally["Com_stmt_execute"] += 1
         statement_id, flags = commands.bulk_head(payload)
         statement = self._must_get(statement_id, "mysqld_stmt_execute")
         sends_types = flags == protocol.STMT_BULK_FLAG_CLIENT_SEND_TYPES

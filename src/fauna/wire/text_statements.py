@@ -8,6 +8,7 @@ from fauna.answer import MustMove, MustWait
 from fauna.answer.result import Result
 from fauna.session.charset import LONG_BYTES
 from fauna.session.counters import Counters
+from fauna.session.tally import ASKED
 from fauna.wire.client_charsets import NEVER_SET, ClientCharsets, may_set
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.execution import Execution
@@ -32,6 +33,7 @@ class TextStatements:
     def com_query(self, payload: bytes) -> None:
         """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_query.html"""
         self._counters.questions += 1
+        self._session.tally[ASKED] += 1
         charsets, execution = self._charsets, self._execution
         execution.formats = charsets.text
         execution.cursor_for = None

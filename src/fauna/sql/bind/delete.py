@@ -90,6 +90,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         distribution=distribute(context, select),
         match=wanted,
         returning=returning,
+        is_multi=bool(statement.targets),
         returned_from=returned_from,
         found_alone=locks_found_alone(context, targets),
         reads_others=reads_others(context, select, targets),

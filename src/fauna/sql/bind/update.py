@@ -101,7 +101,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     if context.guards and where is not None and not is_silent(where):
         source = fenced(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit)
-    return replace(_rowwise_update(context, rows, tables, sets, ignore=statement.ignore), notes=tuple(context.notes), match=match)
+    plan = _rowwise_update(context, rows, tables, sets, ignore=statement.ignore)
+    return replace(plan, notes=tuple(context.notes), match=match, is_multi=not isinstance(statement.source, ast.NamedTable))
 
 
 def _source_of(scope: Scope, column: ast.Name) -> str:

@@ -3,31 +3,39 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import apsw
 
-from fauna.answer.effort import SORTED
+from fauna.answer.effort import SORTED, Effort
 from fauna.answer.packets import PacketForm, PacketQuery, Packets
 
 if TYPE_CHECKING:
     from fauna.native.library import Query
-    from fauna.shard.engines.sqlite.connection import Guard
 
 PACKETS_BYTES_MAX: Final = 256 * 1024
 """Of one result: a longer one is read in pieces."""
 
 
+class EffortCounter(Protocol):
+    """Of the statement that runs on a connection."""
+
+    def worked(self, effort: Effort) -> None: ...
+    def forget_effort(self) -> None: ...
+
+
 class PacketReader:
     """What it gives is None when the query has to go another way, which finds out why; nothing has been done then."""
 
-    __slots__ = ("_connection", "_guard", "_kept_max", "_library", "_queries", "_rows_max")
+    __slots__ = ("_connection", "_counter", "_kept_max", "_library", "_queries", "_rows_max")
 
-    def __init__(self, library: Any, connection: apsw.Connection, guard: Guard, *, kept_max: int, rows_max: int) -> None:
+    def __init__(
+        self, library: Any, connection: apsw.Connection, counter: EffortCounter, *, kept_max: int, rows_max: int
+    ) -> None:
         """library: `fauna.native`'s.  kept_max: so many queries stay prepared."""
         self._library = library
         self._connection = connection
-        self._guard = guard
+        self._counter = counter
         self._queries: dict[str, Query] = {}
         self._kept_max = kept_max
         self._rows_max = rows_max
@@ -53,10 +61,10 @@ class PacketReader:
 
     def _answered(self, data: bytes | None, query: Query, form: PacketForm) -> Packets | None:
         if data is None:
-            self._guard.forget_effort()
+            self._counter.forget_effort()
             return None
         if form.sort is not None:
-            self._guard.worked(SORTED)
+            self._counter.worked(SORTED)
         return Packets(data, query.count, form.sequence)
 
     def _prepared(self, sql: str) -> Query | None:
