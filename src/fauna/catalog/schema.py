@@ -244,6 +244,11 @@ class Parameter:
     mode: str = "IN"
     type_of: tuple[str, ...] = ()
 
+    @property
+    def is_row(self) -> bool:
+        """ROW (…) or ROW TYPE OF: its own type is that of NULL too."""
+        return self.text[:3].upper() == "ROW"
+
 
 @dataclass(frozen=True, slots=True)
 class Procedure:

@@ -31,7 +31,7 @@ def create_routine(work: DdlWork, statement: ast.CreateProcedure) -> None:
         if parameter.name.lower() in seen:
             raise error("SP_DUP_PARAM", parameter.name)
         seen.add(parameter.name.lower())
-    names = [parameter.name for parameter in statement.parameters]
+    names = [(each.name, each.type if isinstance(each.type, ast.RowType) else None) for each in statement.parameters]
     must_be_definable(statement.body)
     place = Place(kind, f"{database.name}.{name}")
     code = compile_body(statement.body, place, names, must_be_setting=work.context.must_be_setting)
@@ -54,6 +54,8 @@ def create_routine(work: DdlWork, statement: ast.CreateProcedure) -> None:
 
 
 def _parameter(work: DdlWork, database: Database, parameter: ast.ProcedureParameter) -> Parameter:
+    if isinstance(parameter.type, ast.RowType):
+        return Parameter(parameter.name, NULL_TYPE, parameter.text, parameter.mode)
     if isinstance(parameter.type, tuple):
         return Parameter(parameter.name, NULL_TYPE, parameter.text, parameter.mode, parameter.type)
     sql_type = define_type(parameter.type, parameter.name, database.collation, work.context, work.notes)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import ipaddress
 import uuid
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Final
 
 from fauna.answer import BYTES_MAX, Kind, SqlType, Stored
@@ -29,12 +30,20 @@ DECLARED: Final[dict[str, SqlType]] = {
     "INET6": SqlType(Kind.CHAR, 39, collation=_ASCII),
     **{word: SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB]) for word in GEOMETRIES},
 }  # fmt: skip
+IN_VARIABLES: Final = {word: replace(sql_type) for word, sql_type in DECLARED.items()}
+"""A variable has no word beside its type: that it has this very object says what it was declared as."""
+_OF_VARIABLES: Final = {id(sql_type): word.lower() for word, sql_type in IN_VARIABLES.items()}
+
+
+def word_of_variable(sql_type: SqlType) -> str:
+    """'' for an ordinary type."""
+    return _OF_VARIABLES.get(id(sql_type), "")
 
 
 def checked(word: str, label: StoreLabel) -> Callable[[Stored], Stored]:
     """What to do to a value that is stored in a column declared as `word` (lower case)."""
     if word.upper() in GEOMETRIES:
-        return lambda value: _geometry(value, word)
+        return lambda value: _geometry(value, word, label)
     return lambda value: _text(value, word, label)
 
 
@@ -55,11 +64,16 @@ def compared(word: str, *, quiet: bool = False) -> Callable[[Stored], Stored]:
     return form
 
 
-def _geometry(value: Stored, word: str) -> Stored:
-    from fauna.sql.functions.geometry import is_geometry
+def _geometry(value: Stored, word: str, label: StoreLabel) -> Stored:
+    from fauna.sql.functions.geometry import well_known_text
 
-    if isinstance(value, bytes) and not is_geometry(value, word):
+    if value is None:
+        return None
+    text = well_known_text(value) if isinstance(value, bytes) else None
+    if text is None:
         raise error("CANT_CREATE_GEOMETRY_OBJECT")
+    if word != "geometry" and text.partition("(")[0].partition(" ")[0] != word.upper():
+        raise error("INCORRECT_FIELD_VALUE", word.upper(), text[:128], label.schema, label.table, label.column, current().row)
     return value
 
 

@@ -17,6 +17,7 @@ from fauna.session.failures import failed
 from fauna.session.routines.frame import Frame
 from fauna.session.routines.linked import Linked, Surroundings
 from fauna.session.routines.procedures import Called, called
+from fauna.session.routines.rows import packed
 from fauna.session.routines.running import Running
 from fauna.session.routines.values import give_back
 from fauna.session.statement import Params
@@ -43,7 +44,7 @@ def call(session: State, statement: ast.CallProcedure) -> Result:
     pending = _pending(session, params)
     if pending is None:
         session.new_context(storing=True).row = 0
-        values = [_value(session, arg, params) for arg in statement.args]
+        values = [_argument(session, arg, params) for arg in statement.args]
         using = session.calls.using
         found = called(session, statement.name, values, [_target(arg, using) for arg in statement.args])
         pending = ProcedureCall(session, Running(session, Frame(found.linked, found.given)), params, found)
@@ -71,6 +72,12 @@ def _pending(session: State, params: Params) -> ProcedureCall | None:
     if isinstance(pending, ProcedureCall) and pending.resumes(session.statement.text, params):
         return pending
     return None
+
+
+def _argument(session: State, arg: ast.Expr, params: Params) -> tuple[SqlType, Stored]:
+    if isinstance(arg, ast.RowExpr):
+        return packed([_value(session, each, params) for each in arg.items])
+    return _value(session, arg, params)
 
 
 def _value(session: State, arg: ast.Expr, params: Params) -> tuple[SqlType, Stored]:

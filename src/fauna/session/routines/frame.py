@@ -23,7 +23,8 @@ class Frame:
     """at       the instruction that is next, or under way
     values    of the variables, by slot, each with its type
     handled   the conditions whose handlers are running, with where each goes on
-    fields    of variables that have those of a table: their names, in its order
+    fields    of variables that have those of a table or a query: all, in that order; one that has a slot has its value there
+    typed     those of them whose fields are a table's, whatever is fetched into them
     leaves    what the caller does when it is over
     around    the statement in which it runs
     caller    the frame that has begun it, by CALL or in the middle of a statement
@@ -33,8 +34,8 @@ class Frame:
     """
 
     __slots__ = (
-        "around", "at", "caller", "code", "cursors", "fields", "group", "handled", "inner", "leaves", "linked", "values",
-        "waiting",
+        "around", "at", "caller", "code", "cursors", "fields", "group", "handled", "inner", "leaves", "linked", "typed",
+        "values", "waiting",
     )  # fmt: skip
 
     def __init__(self, linked: Linked, given: list[Value]) -> None:
@@ -46,7 +47,8 @@ class Frame:
         self.values: list[Value] = [*given, *[_NOTHING] * (len(code.names) - len(given))]
         self.cursors: list[OpenCursor | None] = [None] * code.cursors
         self.handled: list[tuple[int, Caught]] = []
-        self.fields: dict[Row, tuple[str, ...]] = {}
+        self.fields: dict[Row, dict[str, Value]] = {}
+        self.typed: set[Row] = set()
         self.leaves: Any = None
         self.around: Statement | None = None
         self.caller: Frame | None = None

@@ -18,6 +18,7 @@ from fauna.session.routines.linked import Linked
 from fauna.session.routines.procedures import Called, linked, parameter_value
 from fauna.session.routines.values import FITS, SLOWLY, give_back, quickly
 from fauna.session.routines.within import run_within
+from fauna.sql.bind.expression_text import with_values
 from fauna.sql.group_rows import rows_in
 from fauna.sql.routines.code import Return, Target
 from fauna.sql.statement_callbacks import type_of_key
@@ -68,7 +69,7 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
             if found.surroundings.definer:
                 must_exist(session.node.accounts.roster, found.surroundings.definer)
             return value  # type: ignore[no-any-return]
-    over, returned = run_within(session, Frame(found, first), "function", label)
+    over, returned = run_within(session, Frame(found, first), "function", with_values(label, values, types))
     if targets:
         give_back(session, session.bodies.frame, Called(found, first, function.parameters, targets).given_back(over))
     assert returned is not None
@@ -91,6 +92,6 @@ def _of_group(session: State, function: Procedure, types: Sequence[SqlType], row
         return None
     frame = Frame(found, _parameters(session, found, function, types, first))
     frame.group = (_parameters(session, found, function, types, row) for row in chain([first], rows))
-    _, returned = run_within(session, frame, "function", label)
+    _, returned = run_within(session, frame, "function", with_values(label, first, types))
     assert returned is not None
     return returned[1]

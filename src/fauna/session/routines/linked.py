@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from fauna.answer import Kind, SqlType, Stored, varchar
+from fauna.answer import BYTES, CHARS, Kind, SqlType, Stored, varchar
 from fauna.catalog.values import text_of
 from fauna.ddl.column_definition import define_type
 from fauna.ddl.planned import Notes
@@ -15,6 +15,7 @@ from fauna.sql import ast
 from fauna.sql.bind.assignment import is_stored_as_shown
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.convert import StoreLabel, store_conversion
+from fauna.sql.declared import checked, word_of_variable
 from fauna.sql.routines.code import Code, Expression
 
 if TYPE_CHECKING:
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
 
 _ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))  # one of its own: sql_select_limit is not for this
 _SHOWN: Final = varchar(64)
+_CONVERSIONS_MAX: Final = 1024  # what a function returns is named by its arguments
+_AS_IT_IS: Final = BYTES | CHARS
 Convert = Callable[[Any], Any] | None
 
 
@@ -72,8 +75,8 @@ class Linked:
     def type(self, session: State, written: ast.TypeName, name: str) -> SqlType:
         found = self._types.get(id(written))
         if found is None:
-            notes = Notes()
-            found = variable_type(define_type(written, name, self.surroundings.collation, ddl_context(session), notes))
+            defined = define_type(written, name, self.surroundings.collation, ddl_context(session), Notes())
+            found = variable_type(defined, written.name)
             self._types[id(written)] = found
         return found
 
@@ -81,12 +84,17 @@ class Linked:
         """A value as a variable of this type holds it."""
         if value is None or source is target:
             return value
+        word = word_of_variable(target)
+        if word:
+            return checked(word, StoreLabel("", "", name))(value if source.kind in _AS_IT_IS else text_of(source)(value))
         if source.kind is Kind.FLOAT and is_stored_as_shown(source, target):
             source, value = _SHOWN, text_of(source)(value)
         key = source, target, name
         try:
             convert = self._conversions[key]
         except KeyError:
+            if len(self._conversions) >= _CONVERSIONS_MAX:
+                self._conversions.clear()
             convert = self._conversions[key] = store_conversion(source, target, StoreLabel("", "", name))
         return value if convert is None else convert(value)
 

@@ -6,10 +6,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from fauna.access.privileges import Need
+from fauna.answer import NULL_TYPE
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.errors import error
 from fauna.session.rights import must_hold
+from fauna.session.routines import rows
 from fauna.session.routines.anchors import column_type
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked, Surroundings
@@ -30,7 +32,7 @@ def linked(session: State, routine: Procedure) -> Linked:
 
 
 def _linked(session: State, routine: Procedure) -> Linked:
-    returns = variable_type(routine.returns.sql_type) if routine.returns is not None else None
+    returns = variable_type(routine.returns.sql_type, routine.returns.text) if routine.returns is not None else None
     return Linked(code_of(routine), surroundings_of(session, routine), routine.name, returns)
 
 
@@ -42,9 +44,13 @@ def statements_of(session: State, routine: Procedure) -> Iterator[ast.Statement]
         elif isinstance(each, code.Open):
             yield each.query
         elif isinstance(each, code.CallRoutine):
-            yield ast.CallProcedure(each.name, tuple([argument.node for argument in each.arguments]))
+            yield ast.CallProcedure(each.name, tuple([_node_of(argument) for argument in each.arguments]))
         for expression in _expressions([getattr(each, part) for part in each.__slots__]):
             yield ast.Do((expression.node,))
+
+
+def _node_of(argument: code.Expression | int) -> ast.Expr:
+    return argument.node if isinstance(argument, code.Expression) else ast.Marker(0)
 
 
 def _expressions(parts: Iterable[object]) -> Iterator[code.Expression]:
@@ -78,7 +84,8 @@ class Called(NamedTuple):
     def given_back(self, over: Frame) -> Iterator[tuple[Target, str, Value]]:
         for slot, (parameter, target) in enumerate(zip(self.parameters, self.targets, strict=True)):
             if parameter.mode != "IN" and target is not None:
-                yield target, parameter.name, over.values[slot]
+                row = over.code.rows[parameter.name.lower()] if parameter.is_row else None
+                yield target, parameter.name, over.values[slot] if row is None else rows.whole(over, row)
 
 
 def called(
@@ -117,8 +124,12 @@ def _must_not_be_too_deep(session: State, called: Linked) -> None:
 
 def parameter_value(session: State, found: Linked, parameter: Parameter, value: Value) -> Value:
     """Converted as an assignment would; an OUT parameter begins as NULL."""
+    if parameter.is_row and (parameter.mode == "IN" or rows.is_packed(value)):
+        return (NULL_TYPE, None) if parameter.mode == "OUT" else value
+    if parameter.is_row or rows.is_packed(value):
+        raise error("OPERAND_COLUMNS", 1)
     if parameter.type_of:
         sql_type = column_type(session.catalog, found.surroundings.database or "", parameter.type_of)
     else:
-        sql_type = variable_type(parameter.sql_type)
+        sql_type = variable_type(parameter.sql_type, parameter.text)
     return sql_type, None if parameter.mode == "OUT" else found.stored(value[0], sql_type, parameter.name, value[1])

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.answer import MustMove, MustWait, ResultColumn, Row, SqlType, Ticket
+from fauna.answer import MustMove, MustWait, SqlType, Ticket
 from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError, error, unsupported
 from fauna.plan.context import StatementContext, this_thread
 from fauna.session.failures import failed
-from fauna.session.routines import signals
-from fauna.session.routines.anchors import column_type, column_types
+from fauna.session.routines import rows, signals
+from fauna.session.routines.anchors import column_type
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
 from fauna.session.routines.cursors import OpenCursor
 from fauna.session.routines.frame import Frame, Value
@@ -233,29 +233,17 @@ def _type_of(session: State, frame: Frame, it: code.Declare) -> SqlType:
 
 
 def _declare_row(run: Running, frame: Frame, it: code.DeclareRow) -> None:
-    columns = column_types(run.session.catalog, it.like.schema or run.session.database or "", it.like.name)
-    frame.fields[it.row] = tuple(columns)
-    for name, slot in it.row.fields.items():
-        if name not in columns:
-            raise error("ROW_VARIABLE_DOES_NOT_HAVE_FIELD", it.row.name, name)
-        frame.values[slot] = columns[name], None
+    rows.declare_row(run.session, frame, it)
 
 
-def _assign_row(run: Running, frame: Frame, row: code.Row, columns: tuple[ResultColumn, ...], values: Row) -> None:
-    """To a variable with fields: in their order; one that has none of its own takes those of the columns."""
-    names = frame.fields.get(row, tuple(row.fields) if row.fixed else None)
-    if names is None:
-        fields = {column.name.lower(): at for at, column in enumerate(columns)}
-        for name, slot in row.fields.items():
-            if name not in fields:
-                raise error("ROW_VARIABLE_DOES_NOT_HAVE_FIELD", row.name, name)
-            frame.values[slot] = columns[fields[name]].sql_type, values[fields[name]]
-        return
-    if len(names) != len(columns):
-        raise error("SP_WRONG_NO_OF_FETCH_ARGS")
-    for name, column, value in zip(names, columns, values, strict=True):
-        if name in row.fields:
-            assign(run.session, frame, row.fields[name], name, (column.sql_type, value))
+def _pack(run: Running, frame: Frame, it: code.Pack) -> None:
+    with OwnWarnings(run.session, storing=False):
+        rows.pack(run.session, frame, it)
+
+
+def _unpack(run: Running, frame: Frame, it: code.Unpack) -> None:
+    with OwnWarnings(run.session, storing=True):
+        rows.unpack(run.session, frame, it)
 
 
 def _assign(run: Running, frame: Frame, it: code.Assign) -> int | None:
@@ -398,7 +386,7 @@ def _into(run: Running, frame: Frame, into: tuple[code.Target, ...] | code.Row, 
         return
     session.diagnostics.context.row = 0
     if isinstance(into, code.Row):
-        _assign_row(run, frame, into, result.columns, row)
+        rows.fill_row(run.session, frame, into, result.columns, row)
     else:
         for target, column, value in zip(into, result.columns, row, strict=True):
             assign(session, frame, target, _name(frame, target), (column.sql_type, value))
@@ -415,7 +403,7 @@ def _name(frame: Frame, target: code.Target) -> str:
 def _call(run: Running, frame: Frame, it: code.CallRoutine) -> Result:
     from fauna.session.routines import procedures
 
-    values = [evaluated(run.session, frame, argument) for argument in it.arguments]
+    values = [frame.values[each] if isinstance(each, int) else evaluated(run.session, frame, each) for each in it.arguments]
     called = procedures.called(run.session, it.name, values, it.targets)
 
     def leaves(over: Frame) -> None:
@@ -460,7 +448,7 @@ def _fetch(run: Running, frame: Frame, it: code.Fetch) -> int | None:
         raise error("SP_FETCH_NO_DATA")
     run.session.new_context(storing=True).row = 0
     if it.row is not None:
-        _assign_row(run, frame, it.row, cursor.columns, row)
+        rows.fill_row(run.session, frame, it.row, cursor.columns, row)
         return None
     for slot, column, value in zip(it.into, cursor.columns, row, strict=True):
         assign(run.session, frame, slot, frame.code.names[slot], (column.sql_type, value))
@@ -515,6 +503,8 @@ def _diagnose(run: Running, frame: Frame, it: code.Diagnose) -> None:
 _ACTIONS: Final[dict[type[code.Instruction], Callable[[Running, Frame, Any], int | Result | None]]] = {
     code.Declare: _declare,
     code.DeclareRow: _declare_row,
+    code.Pack: _pack,
+    code.Unpack: _unpack,
     code.Assign: _assign,
     code.AssignUser: _assign_user,
     code.Keep: _keep,

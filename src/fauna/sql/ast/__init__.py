@@ -912,11 +912,19 @@ class DropSequence(Statement):
 
 
 @dataclass(frozen=True, slots=True)
+class RowType:
+    """ROW (a INT, b TEXT): fields; ROW TYPE OF t, ROW TYPE OF cursor: like"""
+
+    fields: tuple[tuple[str, TypeName], ...] = ()
+    like: TableName | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class ProcedureParameter:
     """text is its type as written.  type: or the parts of the name behind TYPE OF."""
 
     name: str
-    type: TypeName | tuple[str, ...]
+    type: TypeName | RowType | tuple[str, ...]
     text: str
     mode: OneOf["IN", "OUT", "INOUT"] = "IN"
 

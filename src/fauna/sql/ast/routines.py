@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal as OneOf
 
-from fauna.sql.ast import Expr, Query, Statement, TableName, TypeName
+from fauna.sql.ast import Expr, Query, RowType, Statement, TableName, TypeName
 
 
 class LocalName(str):
@@ -25,14 +25,6 @@ class TypeOf:
     """TYPE OF t.c, TYPE OF variable"""
 
     name: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class RowType:
-    """ROW (a INT, b TEXT): fields; ROW TYPE OF t, ROW TYPE OF cursor: like"""
-
-    fields: tuple[tuple[str, TypeName], ...] = ()
-    like: TableName | None = None
 
 
 VariableType = TypeName | TypeOf | RowType

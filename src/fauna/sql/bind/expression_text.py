@@ -1,4 +1,4 @@
-"""The text of an expression for error 1690, as MariaDB prints it: `shop`.`item`.`price` * 1000.
+"""The text of an expression for error 1690, as MariaDB prints it: `shop`.`item`.`price` * 1000; and of a function's call.
 
 A plan serves every text of its shape, so arguments are marked (`\\x01integer:0\\x02`) and filled in by `with_arguments` when
 the error has happened.
@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final
 
 from fauna.answer import BYTES, CHARS, SqlType, Stored
 from fauna.catalog.values import text_of
@@ -23,6 +23,7 @@ from fauna.sql.parse.deparse import deparse, quote_string
 from fauna.sql.parse.trees import replaced
 
 LENGTH_MAX: Final = 400  # MariaDB cuts its messages at 512 bytes
+CALL_LENGTH_MAX: Final = 64
 CHAIN_MAX: Final = 50  # operators
 _ARGUMENT: Final = re.compile("\x01(\\w+):(\\d+)\x02")
 _MARKER: Final = "marker"
@@ -105,6 +106,35 @@ def with_names(problem: SqlError, names: Sequence[str]) -> SqlError:
     if problem.errno != _OUT_OF_RANGE:
         return problem
     return SqlError(problem.errno, problem.sqlstate, _ARGUMENT.sub(lambda found: names[int(found[2])], problem.message))
+
+
+def call_text(node: ast.Call, slots: SlotTypes) -> str:
+    """As errors name the value of a stored function.  It has no literal of the text that was planned, which may be another
+    session's: one that is an argument is marked for `with_values`, one inside of an argument is a `?`."""
+
+    def is_lifted(part: object) -> bool:
+        return isinstance(part, ast.Literal) and part.index is not None and bool(slots.literals)
+
+    def shown(place: int, arg: ast.Expr) -> str:
+        if is_lifted(arg.operand if isinstance(arg, ast.Unary) and arg.op == "-" else arg):
+            return f"\x01{_MARKER}:{place}\x02"
+        without: Any = replaced(arg, lambda part: ast.Marker(0) if is_lifted(part) else None)
+        return deparse(without)[:CALL_LENGTH_MAX]
+
+    return f"{node.written or node.name}({', '.join([shown(*each) for each in enumerate(node.args)])})".replace("`", "")
+
+
+def with_values(call: str, values: Sequence[Stored], types: Sequence[SqlType]) -> str:
+    """A `call_text` with the function's arguments."""
+
+    def shown(match: re.Match[str]) -> str:
+        place = int(match[2])
+        if place >= len(values):
+            return "?"
+        value = values[place]
+        return _marker_text(value[:CALL_LENGTH_MAX] if isinstance(value, str) else value, types[place])
+
+    return _ARGUMENT.sub(shown, call)[:CALL_LENGTH_MAX]
 
 
 def _marker_text(value: Stored, sql_type: SqlType) -> str:

@@ -16,12 +16,12 @@ from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import shown, to_text
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.expression_text import call_text
 from fauna.sql.bind.variables import type_key
-from fauna.sql.parse.deparse import deparse
+from fauna.sql.declared import IN_VARIABLES
 from fauna.sql.routines.code import Target
 from fauna.sql.routines.stored import has_effects, is_aggregate, sets_user_variables
 
-_TEXT_MAX: Final = 64
 _GROUP: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB], collation="binary")
 
 
@@ -43,7 +43,7 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     args = _gathered(binder, node) if is_aggregate(function) else _arguments(binder, node)
     context.users.given_back.update([target for target in targets if target is not None])
     context.users.may_change = context.users.may_change or sets_user_variables(context.catalog, function)
-    return _called(node, function.schema, function.name.lower(), returned_type(function), args, targets)
+    return _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets)
 
 
 def calls_have_effects(context: BindContext) -> bool:
@@ -100,22 +100,17 @@ def _of_program(binder: Binder, node: ast.Call, function: ProgramFunction) -> Ty
     if not function.low <= len(node.args) <= function.high:
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", function.name)
     binder.context.needed.functions.append(("", function.name))
-    return _called(node, "", function.name, function.returns, _arguments(binder, node))
+    return _called(binder, node, "", function.name, function.returns, _arguments(binder, node))
 
 
 def _called(
-    node: ast.Call, schema: str, name: str, returns: SqlType, args: _Arguments, targets: Sequence[Target | None] = ()
+    binder: Binder, node: ast.Call, schema: str, name: str, returns: SqlType, args: _Arguments,
+    targets: Sequence[Target | None] = (),
 ) -> Typed:
     """schema: "" for a function of the program."""
     signature = json.dumps([[type_key(each) for each in args.types], targets])
-    operation = Ours("routine_", first=(schema, name, _text(node), signature))
+    operation = Ours("routine_", first=(schema, name, call_text(node, binder.context.slots), signature))
     return Op(returns, True, name, args.operands, operation, deterministic=False)
-
-
-def _text(node: ast.Call) -> str:
-    """As errors name its value."""
-    written = f"{node.written or node.name}({', '.join([deparse(arg) for arg in node.args])})"
-    return written.replace("`", "")[:_TEXT_MAX]
 
 
 def _argument(arg: Typed) -> Typed:
@@ -130,6 +125,8 @@ def returned_type(function: Procedure) -> SqlType:
     return variable_type(function.returns.sql_type)
 
 
-def variable_type(sql_type: SqlType) -> SqlType:
-    """A TIMESTAMP is in UTC only where a table has it."""
+def variable_type(sql_type: SqlType, word: str = "") -> SqlType:
+    """A TIMESTAMP is in UTC only where a table has it.  word: as the type was written."""
+    if word and word.upper() in IN_VARIABLES:
+        return IN_VARIABLES[word.upper()]
     return datetime_type(sql_type.scale) if sql_type.kind is Kind.TIMESTAMP else sql_type

@@ -201,7 +201,7 @@ def _number(value: float) -> str:
     return format_double(value + 0.0)  # without the sign of -0
 
 
-def _as_text(data: bytes) -> str | None:
+def well_known_text(data: bytes) -> str | None:
     try:
         reader = _Binary(data, 4)
         text = reader.text()
@@ -216,12 +216,6 @@ def bound(which: str, data: bytes | None) -> float | None:
     return None if box is None else box[_BOUNDS.index(which)]
 
 
-def is_geometry(data: bytes, word: str) -> bool:
-    """Whether a column declared as `word` ('geometry', 'point' …) may hold these bytes."""
-    text = _as_text(data)
-    return text is not None and (word == "geometry" or re.match(rf"{word}[ (]", text, re.I) is not None)
-
-
 def _from_binary(data: bytes, srid: int = 0) -> bytes | None:
     made = struct.pack("<I", srid & 0xFFFFFFFF) + data
     if figure_of(made) is not None:
@@ -230,12 +224,12 @@ def _from_binary(data: bytes, srid: int = 0) -> bytes | None:
 
 
 def _geometry_type(data: bytes) -> str | None:
-    text = _as_text(data)
+    text = well_known_text(data)
     return None if text is None else re.split(r"[ (]", text, maxsplit=1)[0]
 
 
 def _srid(data: bytes) -> int | None:
-    return int.from_bytes(data[:4], "little") if _as_text(data) is not None else None
+    return int.from_bytes(data[:4], "little") if well_known_text(data) is not None else None
 
 
 def _coordinate(data: bytes, place: int) -> float | None:
@@ -253,7 +247,7 @@ def _gathered(kind: int, *parts: int) -> Callable[..., bytes | None]:
         if any(shape is None for shape in shapes):
             return None
         given = [shape for shape in shapes if shape is not None]
-        if any(_as_text(shape) is None for shape in given):
+        if any(well_known_text(shape) is None for shape in given):
             raise error("ILLEGAL_VALUE_FOR_TYPE", "non geometric", "")
         if parts and any(_kind_of(shape) not in parts for shape in given):
             return None
@@ -273,7 +267,7 @@ def _kind_of(shape: bytes) -> int:
 def _little_endian(shape: bytes) -> bytes:
     if shape[4]:
         return shape
-    text = _as_text(shape)
+    text = well_known_text(shape)
     assert text is not None
     return _from_text(text) or shape
 
@@ -298,9 +292,9 @@ register(
     Function("ST_GEOMFROMWKB", (Arg.BYTES, Arg.INTEGER), 1, 2, fixed(_GEOMETRY), _from_binary),
     "GEOMFROMWKB", "ST_GEOMETRYFROMWKB", "GEOMETRYFROMWKB", *[name.replace("FROMTEXT", "FROMWKB") for name in _SAME_FROM_TEXT],
 )  # fmt: skip
-register(Function("ST_ASTEXT", _BLOB, 1, 1, text_of(BLOB_WIDTH), _as_text), "ASTEXT", "ST_ASWKT", "ASWKT")
+register(Function("ST_ASTEXT", _BLOB, 1, 1, text_of(BLOB_WIDTH), well_known_text), "ASTEXT", "ST_ASWKT", "ASWKT")
 register(
-    Function("ST_ASWKB", _BLOB, 1, 1, fixed(_GEOMETRY), lambda data: data[4:] if _as_text(data) is not None else None),
+    Function("ST_ASWKB", _BLOB, 1, 1, fixed(_GEOMETRY), lambda data: data[4:] if well_known_text(data) is not None else None),
     "ASWKB", "ST_ASBINARY", "ASBINARY",
 )  # fmt: skip
 register(Function("ST_GEOMETRYTYPE", _BLOB, 1, 1, text_of(20), _geometry_type), "GEOMETRYTYPE")

@@ -8,9 +8,12 @@ from typing import Final
 from fauna.answer import Row
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Parameter, Procedure
+from fauna.sql.ast import TableName
+from fauna.sql.declared import DECLARED
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.objects import CATALOG, column_row, databases
 from fauna.sql.information_schema.surroundings import database_collation, made_under
+from fauna.sql.parse import parse_flags_of, parse_row_type
 from fauna.sql.routines.stored import is_aggregate
 from fauna.sql.show_routines import parameters_text, returns_text
 from fauna.sql.sql_modes import bits_of, in_order
@@ -26,7 +29,7 @@ def _all(context: InfoContext) -> Iterator[Procedure]:
 def routines(context: InfoContext) -> Iterator[Row]:
     for routine in _all(context):
         body = routine.body if context.sees_body(routine) else None
-        returns = _typed(routine.returns, 0) if routine.returns is not None else ("", *(None,) * 8)
+        returns = _typed(routine.returns, 0, routine.sql_mode) if routine.returns is not None else ("", *(None,) * 8)
         yield (
             routine.name, CATALOG, routine.schema, routine.name, routine.kind, *returns, "SQL", body, None, None,
             "SQL", "YES" if routine.deterministic else "NO", routine.data_access, None, routine.security,
@@ -35,11 +38,21 @@ def routines(context: InfoContext) -> Iterator[Row]:
         )
 
 
-def _typed(parameter: Parameter, at: int) -> Row:
+def _typed(parameter: Parameter, at: int, sql_mode: str) -> Row:
     """What is said of its type."""
+    if parameter.is_row:
+        return _of_row(parse_row_type(parameter.text, parse_flags_of(sql_mode)).like)
     if parameter.type_of:
         return ("TYPE OF", *(None,) * 7, "TYPE OF " + ".".join(map(quote_name, parameter.type_of)))
-    return column_row("", "", at, Column(parameter.name, at, parameter.sql_type), "")[7:16]
+    declared = parameter.text.lower() if parameter.text.upper() in DECLARED else ""
+    return column_row("", "", at, Column(parameter.name, at, parameter.sql_type, declared=declared), "")[7:16]
+
+
+def _of_row(like: TableName | None) -> Row:
+    if like is None:
+        return ("ROW", *(None,) * 7, "ROW")
+    table = ".".join([quote_name(part) for part in (like.schema, like.name) if part])
+    return ("ROW TYPE OF", *(None,) * 7, f"ROW TYPE OF {table}")
 
 
 def sql_mode_of(procedure: Procedure) -> str:
@@ -51,9 +64,9 @@ def parameters(context: InfoContext) -> Iterator[Row]:
     for routine in _all(context):
         named = (CATALOG, routine.schema, routine.name)
         if routine.returns is not None:
-            yield (*named, 0, None, None, *_typed(routine.returns, 0), routine.kind)
+            yield (*named, 0, None, None, *_typed(routine.returns, 0, routine.sql_mode), routine.kind)
         for at, parameter in enumerate(routine.parameters, 1):
-            yield (*named, at, parameter.mode, parameter.name, *_typed(parameter, at), routine.kind)
+            yield (*named, at, parameter.mode, parameter.name, *_typed(parameter, at, routine.sql_mode), routine.kind)
 
 
 def proc(context: InfoContext) -> Iterator[Row]:

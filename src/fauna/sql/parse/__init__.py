@@ -31,7 +31,7 @@ from functools import partial
 from typing import Final, TypeVar
 
 from fauna.errors import error
-from fauna.sql.ast import Expr, Statement, TypeName
+from fauna.sql.ast import Expr, RowType, Statement, TypeName
 from fauna.sql.parse import lexer, routine_bodies
 from fauna.sql.parse.core import OR, Stream
 from fauna.sql.parse.expressions import operation
@@ -130,6 +130,11 @@ def parse_type(text: str) -> TypeName:
     if p.token.kind != lexer.END:
         p.fail()
     return found
+
+
+def parse_row_type(text: str, mode: int) -> RowType:
+    """Of a parameter, as the catalog keeps it."""
+    return _read(Stream(text, int(mode), nested_query, operation, statement), routine_bodies.row_type)
 
 
 def parse_expression(text: str, mode: int = 0) -> Expr:

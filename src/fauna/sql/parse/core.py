@@ -8,7 +8,7 @@ from typing import Final, NoReturn, TypeVar
 from fauna.errors import SqlError, error
 from fauna.sql.ast import Expr, Query, Statement
 from fauna.sql.parse import lexer
-from fauna.sql.parse.lexer import END, INTEGER, STRING, Token
+from fauna.sql.parse.lexer import DECIMAL, END, INTEGER, STRING, Token
 from fauna.sql.parse.long_literals import LongText
 
 NEAR_CHARACTERS_MAX: Final = 80
@@ -210,6 +210,12 @@ class Stream:
         value = self.advance().value
         assert isinstance(value, int)
         return value
+
+    def whole_seconds(self) -> int:
+        """After WAIT: a fraction is dropped."""
+        if self.token.kind == DECIMAL:
+            return int(self.source(self.advance().start).partition(".")[0][:20] or 0)
+        return self.integer()
 
     def signed_integer(self) -> int:
         negative = self.accept("-")

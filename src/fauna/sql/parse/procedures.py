@@ -7,11 +7,11 @@ from typing import Final
 from typing import Literal as OneOf
 
 from fauna.errors import unsupported
-from fauna.sql.ast import Characteristics, CreateProcedure, DropProcedure, ProcedureParameter
+from fauna.sql.ast import Characteristics, CreateProcedure, DropProcedure, ProcedureParameter, RowType
 from fauna.sql.ast.routines import AlterRoutine, Compound
 from fauna.sql.parse.core import Stream
 from fauna.sql.parse.names import identifier, identifier_after_dot, table_name
-from fauna.sql.parse.routine_bodies import body
+from fauna.sql.parse.routine_bodies import body, row_type
 from fauna.sql.parse.types import type_name
 
 Kind = OneOf["PROCEDURE", "FUNCTION"]
@@ -30,6 +30,8 @@ def create_routine(p: Stream, or_replace: bool) -> CreateProcedure:
     parameters = () if p.at(")") else p.list_of(lambda: _parameter(p))
     parameter_list = p.source(start) if parameters else ""
     p.expect(")")
+    if is_function and any(isinstance(each.type, RowType) for each in parameters):
+        raise unsupported("ROW as the type of a function's parameter")
     returns = _returns(p) if is_function else None
     characteristics = _characteristics(p)
     start = p.token.start
@@ -43,10 +45,8 @@ def create_routine(p: Stream, or_replace: bool) -> CreateProcedure:
 def _parameter(p: Stream) -> ProcedureParameter:
     mode = _MODES[p.accept_any("IN", "OUT", "INOUT") or "IN"]
     name = identifier(p)
-    if p.at("ROW"):
-        raise unsupported("ROW as the type of a parameter")
     start = p.token.start
-    type_ = _column(p) if p.accept_words("TYPE", "OF") else type_name(p)
+    type_ = row_type(p) if p.at("ROW") else _column(p) if p.accept_words("TYPE", "OF") else type_name(p)
     return ProcedureParameter(name, type_, p.source(start), mode)
 
 

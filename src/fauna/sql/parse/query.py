@@ -370,7 +370,7 @@ def locking_clause(p: Stream) -> Locking | None:
     elif p.accept_words("SKIP", "LOCKED"):
         wait = "SKIP LOCKED"
     elif p.accept("WAIT"):
-        wait = str(p.integer())
+        wait = str(p.whole_seconds())
     return Locking(mode, of, wait)
 
 

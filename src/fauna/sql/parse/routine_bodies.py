@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fauna.errors import error
-from fauna.sql.ast import Expr, Statement
+from fauna.sql.ast import Expr, RowType, Statement
 from fauna.sql.ast.routines import (
     Block,
     CaseStatement,
@@ -27,7 +27,6 @@ from fauna.sql.ast.routines import (
     Loop,
     OpenCursor,
     Return,
-    RowType,
     SignalCondition,
     TypeOf,
     VariableType,
@@ -133,12 +132,15 @@ def _variable_type(p: Stream) -> VariableType:
         while p.accept("."):
             parts.append(identifier_after_dot(p))
         return TypeOf(tuple(parts))
-    if p.accept_words("ROW", "TYPE", "OF"):
+    return row_type(p) if p.at("ROW") else type_name(p)
+
+
+def row_type(p: Stream) -> RowType:
+    """ROW (name type, …) | ROW TYPE OF table or cursor"""
+    p.expect("ROW")
+    if p.accept_words("TYPE", "OF"):
         return RowType(like=table_name(p))
-    if p.at("ROW") and p.peek().key == "(":
-        p.advance()
-        return RowType(p.parenthesised(lambda: (identifier(p), type_name(p))))
-    return type_name(p)
+    return RowType(p.parenthesised(lambda: (identifier(p), type_name(p))))
 
 
 def _handler(p: Stream, depth: int) -> DeclareHandler:

@@ -282,7 +282,7 @@ def alter_table(p: Stream, ignore: bool) -> AlterTable | AdminTables:
     if_exists = p.if_exists()
     table = table_name(p)
     if p.accept("WAIT"):
-        p.integer()
+        p.whole_seconds()
     else:
         p.accept("NOWAIT")
     if p.token.key in MAINTENANCE:
@@ -546,7 +546,7 @@ def _skip_lock_options(p: Stream) -> None:
     while p.token.key in _LOCK_WORDS:
         _algorithm_or_lock(p)
     if p.accept("WAIT"):
-        p.integer()
+        p.whole_seconds()
     else:
         p.accept("NOWAIT")
 

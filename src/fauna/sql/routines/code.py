@@ -106,6 +106,28 @@ class DeclareRow(Instruction):
         self.like = like
 
 
+class Pack(Instruction):
+    """All fields of a variable, or the values in ROW(…), go to one slot."""
+
+    __slots__ = ("slot", "source")
+
+    def __init__(self, slot: int, source: Row | tuple[Expression, ...]) -> None:
+        super().__init__()
+        self.slot = slot
+        self.source = source
+
+
+class Unpack(Instruction):
+    """And from there to the fields of a variable."""
+
+    __slots__ = ("row", "slot")
+
+    def __init__(self, row: Row, slot: int) -> None:
+        super().__init__()
+        self.row = row
+        self.slot = slot
+
+
 class Assign(Instruction):
     """SET of a variable."""
 
@@ -158,11 +180,14 @@ class Run(Instruction):
 
 
 class CallRoutine(Instruction):
-    """CALL.  targets: of each argument, where an OUT parameter's value goes; None: it is no variable."""
+    """CALL.  arguments: a slot stands for a row that is packed there.
+    targets: of each argument, where an OUT parameter's value goes; None: it is no variable."""
 
     __slots__ = ("arguments", "name", "targets")
 
-    def __init__(self, name: tuple[str, ...], arguments: tuple[Expression, ...], targets: tuple[Target | None, ...]) -> None:
+    def __init__(
+        self, name: tuple[str, ...], arguments: tuple[Expression | int, ...], targets: tuple[Target | None, ...]
+    ) -> None:
         super().__init__()
         self.name = name
         self.arguments = arguments

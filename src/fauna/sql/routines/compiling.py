@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.errors import error, unsupported
+from fauna.errors import error
 from fauna.sql import ast
 from fauna.sql.ast import routines as tree
 from fauna.sql.routines import code as to
@@ -20,20 +20,20 @@ _NULL: Final = Expression(ast.Literal(ast.LiteralKind.NULL), ())
 
 
 def compile_body(
-    body: ast.Statement, place: Place, variables: Sequence[str] = (), rows: Mapping[str, Row] | None = None,
-    must_be_setting: Callable[[str], object] = lambda name: None,
+    body: ast.Statement, place: Place, parameters: Sequence[tuple[str, ast.RowType | None]] = (),
+    rows: Mapping[str, Row] | None = None, must_be_setting: Callable[[str], object] = lambda name: None,
 ) -> Code:  # fmt: skip
-    """variables: those that are there from the beginning, in the first slots: a routine's parameters.
+    """parameters: of a routine, in the first slots; one that has fields comes packed, and is in `Code.rows`.
     rows: others with fields, as NEW and OLD of a trigger; each gets a slot for every field that the body names.
     must_be_setting: error 1193 for what is no system variable."""
     code = Code()
     names = Names(code)
-    for name in variables:
-        names.declare(name)
+    compiler = _Compiler(code, place, must_be_setting)
+    compiler.parameters(parameters, names)
     for row in (rows or {}).values():
         names.declare_row(row)
         code.rows[row.name.lower()] = row
-    _Compiler(code, place, must_be_setting).body(body, names.inner())
+    compiler.statement(body, names.inner())
     if place.returns and not code.returns:
         raise error("SP_NORETURN", place.name)
     return code
@@ -50,8 +50,12 @@ class _Compiler:
         self._depth = 0
         self._defaults: dict[int, Expression] = {}
 
-    def body(self, body: ast.Statement, names: Names) -> None:
-        self.statement(body, names)
+    def parameters(self, parameters: Sequence[tuple[str, ast.RowType | None]], names: Names) -> None:
+        slots = [names.declare(name) if row_type is None else names.new_slot(name) for name, row_type in parameters]
+        for slot, (name, row_type) in zip(slots, parameters, strict=True):
+            if row_type is not None:
+                row = self._code.rows[name.lower()] = self._row(name, row_type, names)
+                self._add(to.Unpack(row, slot))
 
     # ── instructions ──
 
@@ -127,8 +131,10 @@ class _Compiler:
                     value = self._defaults.get(slot, _NULL) if item.value is None else self._expression(item.value, names)
                     self._add(to.Assign(slot, parts[-1], value))
                     continue
-                if isinstance(row, Row) and len(parts) == 1:
-                    self._set_row(row, self._fields_of(item.value, names), names)
+                if isinstance(row, Row) and len(parts) == 1 and self._has_all_fields(row):
+                    first = self._here
+                    self._add(to.Unpack(row, self._packed(item.value or _NULL.node, names)))
+                    self._go_on_here(first)
                     continue
                 if len(parts) > 1:
                     raise error("UNKNOWN_STRUCTURED_VARIABLE", parts[0])
@@ -137,36 +143,47 @@ class _Compiler:
             must_be_allowed(alone, self._place)
             self._add(to.Run(*with_markers(alone, names)))
 
-    def _fields_of(self, value: ast.Expr | None, names: Names) -> ast.RowExpr:
-        """What a variable with fields is set to, field by field."""
-        if isinstance(value, ast.RowExpr):
-            return value
-        other = names.find(value.parts[0]) if isinstance(value, ast.Name) and len(value.parts) == 1 else None
-        if not isinstance(other, Row) or not other.fixed:
-            raise unsupported("SET of a whole ROW variable to anything but ROW(…) or a variable that lists its fields")
-        return ast.RowExpr(tuple([ast.Name((other.name, field)) for field in other.fields]))
+    def _row_named(self, node: ast.Expr, names: Names) -> Row | None:
+        found = names.find(node.parts[0]) if isinstance(node, ast.Name) and len(node.parts) == 1 else None
+        return found if isinstance(found, Row) and self._has_all_fields(found) else None
 
-    def _set_row(self, row: Row, value: ast.RowExpr, names: Names) -> None:
-        if len(row.fields) != len(value.items):
-            raise error("OPERAND_COLUMNS", len(row.fields))
-        kept = []
-        for (name, slot), each in zip(row.fields.items(), value.items, strict=True):
-            between = names.new_slot("")
-            self._add(to.Keep(between, self._expression(each, names)))
-            kept.append((slot, name, between))
-        for slot, name, between in kept:
-            self._add(to.Assign(slot, name, Expression(ast.Marker(0), (between,))))
+    def _has_all_fields(self, row: Row) -> bool:
+        """NEW and OLD have only those that the body names."""
+        return self._place.kind != "TRIGGER" or row not in self._code.rows.values()
+
+    def _packed(self, node: ast.Expr, names: Names) -> int:
+        """The slot to which a value goes that is meant for all fields of a variable."""
+        slot, row = names.new_slot(""), self._row_named(node, names)
+        if row is not None:
+            self._add(to.Pack(slot, row))
+        elif isinstance(node, ast.RowExpr):
+            self._add(to.Pack(slot, tuple([self._expression(each, names) for each in node.items])))
+        else:
+            self._add(to.Keep(slot, self._expression(node, names)))
+        return slot
 
     def _call(self, node: ast.CallProcedure, names: Names) -> None:
         must_be_allowed(node, self._place)
+        first = self._here
+        arguments: list[Expression | int] = []
         targets: list[Target | None] = []
+        given_back: list[to.Unpack] = []
         for argument in node.args:
+            row = self._row_named(argument, names)
+            if row is not None or isinstance(argument, ast.RowExpr):
+                slot = self._packed(argument, names)
+                arguments.append(slot)
+                targets.append(slot if row is not None else None)
+                given_back += [to.Unpack(row, slot)] if row is not None else []
+                continue
+            arguments.append(self._expression(argument, names))
             if isinstance(argument, ast.UserVariable):
                 targets.append("@" + argument.name)
             else:
                 targets.append(names.slot(argument.parts) if isinstance(argument, ast.Name) else None)
-        arguments = tuple([self._expression(argument, names) for argument in node.args])
-        self._add(to.CallRoutine(node.name, arguments, tuple(targets)))
+        for instruction in (to.CallRoutine(node.name, tuple(arguments), tuple(targets)), *given_back):
+            self._add(instruction)
+        self._go_on_here(*range(first, self._here))
 
     def _return(self, node: tree.Return, names: Names) -> None:
         if not self._place.returns:
@@ -208,11 +225,14 @@ class _Compiler:
         self._land(*label.leaving)
 
     def _variables(self, node: tree.DeclareVariables, names: Names) -> None:
-        default = self._expression(node.default, names) if node.default is not None else None
-        if isinstance(node.type, tree.RowType):
+        if isinstance(node.type, ast.RowType):
+            packed = self._packed(node.default, names) if node.default is not None else None
             for name in node.names:
-                self._row(name, node.type, default, names)
+                row = self._row(name, node.type, names)
+                if packed is not None:
+                    self._add(to.Unpack(row, packed))
             return
+        default = self._expression(node.default, names) if node.default is not None else None
         slots = []
         for name in node.names:
             slots.append(names.declare(name))
@@ -232,7 +252,7 @@ class _Compiler:
             return slot
         return type_
 
-    def _row(self, name: str, type_: tree.RowType, default: Expression | None, names: Names) -> None:
+    def _row(self, name: str, type_: ast.RowType, names: Names) -> Row:
         row = Row(name, fixed=not type_.like)
         for field, field_type in type_.fields:
             if field.lower() in row.fields:
@@ -243,11 +263,7 @@ class _Compiler:
         names.declare_row(row)
         if type_.like is not None and not is_cursor:
             self._add(to.DeclareRow(row, type_.like))
-        if default is not None:
-            if not isinstance(default.node, ast.RowExpr) or len(default.node.items) != len(row.fields):
-                raise error("OPERAND_COLUMNS", len(row.fields))
-            for (field, slot), item in zip(row.fields.items(), default.node.items, strict=True):
-                self._add(to.Assign(slot, field, Expression(item, default.slots)))
+        return row
 
     def _cursor(self, node: tree.DeclareCursor, names: Names) -> None:
         if isinstance(node.query, ast.Select) and node.query.into_variables:

@@ -8,7 +8,7 @@ from typing import Any, Final
 from fauna.errors import error
 from fauna.sql import ast
 from fauna.sql.parse.trees import replaced, walk
-from fauna.sql.routines.code import Target
+from fauna.sql.routines.code import Row, Target
 from fauna.sql.routines.names import Names
 
 _PLANNED: Final = (ast.Expr, ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
@@ -37,6 +37,9 @@ class _Marking:
         if isinstance(part, ast.Name):
             slot = self._names.slot(part.parts)
             return part if slot is None else self._variable(".".join(part.parts), slot)
+        if isinstance(part, ast.Binary) and (self._listed(part.left) or self._listed(part.right)):
+            left, right = self._listed(part.left) or part.left, self._listed(part.right) or part.right
+            return replace(part, left=self._inside(left), right=self._inside(right))
         if isinstance(part, self._also):
             return self._variable("@" + part.name, "@" + part.name.lower())
         if isinstance(part, ast.SelectItem) and part.alias is None and isinstance(part.expr, ast.Name):
@@ -53,6 +56,13 @@ class _Marking:
 
     def _inside(self, node: ast.Expr) -> Any:
         return replaced(node, self.marked)
+
+    def _listed(self, node: ast.Expr) -> ast.RowExpr | None:
+        """A variable that lists its fields is compared as the row of them."""
+        row = self._names.find(node.parts[0]) if isinstance(node, ast.Name) and len(node.parts) == 1 else None
+        if not isinstance(row, Row) or not row.fixed:
+            return None
+        return ast.RowExpr(tuple([ast.Name((row.name, field)) for field in row.fields]))
 
     def _item(self, name: ast.Name) -> ast.SelectItem | None:
         """A field's column has both names."""

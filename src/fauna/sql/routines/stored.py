@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Catalog, Procedure
 from fauna.sql import ast
-from fauna.sql.parse import parse_body, parse_flags_of
+from fauna.sql.parse import parse_body, parse_flags_of, parse_row_type
 from fauna.sql.parse.trees import walk
 from fauna.sql.routines.allowed import Place
 from fauna.sql.routines.code import Code
@@ -19,13 +19,16 @@ _EFFECTS: Final = _SETTING | {ast.Insert, ast.Update, ast.Delete, ast.NextValue,
 
 
 def code_of(routine: Procedure) -> Code:
-    names = tuple([parameter.name for parameter in routine.parameters])
-    return _compiled(routine.body, routine.sql_mode, Place(routine.kind, routine.name), names)
+    parameters = tuple([(each.name, each.text if each.is_row else "") for each in routine.parameters])
+    return _compiled(routine.body, routine.sql_mode, Place(routine.kind, routine.name), parameters)
 
 
 @lru_cache(maxsize=512)
-def _compiled(body: str, sql_mode: str, place: Place, variables: tuple[str, ...]) -> Code:
-    return compile_body(parse_body(body, parse_flags_of(sql_mode)), place, variables)
+def _compiled(body: str, sql_mode: str, place: Place, parameters: tuple[tuple[str, str], ...]) -> Code:
+    """parameters: names, and the types of those that have fields."""
+    flags = parse_flags_of(sql_mode)
+    typed = [(name, parse_row_type(text, flags) if text else None) for name, text in parameters]
+    return compile_body(parse_body(body, flags), place, typed)
 
 
 def is_aggregate(routine: Procedure) -> bool:

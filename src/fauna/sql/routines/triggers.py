@@ -66,8 +66,8 @@ def _assigned(found: Code) -> Iterator[code.Target]:
 def _calls(found: Code) -> Iterator[ast.Call]:
     """Of functions, where they may have OUT parameters."""
     for each in found.instructions:
-        for part in ("value", "condition", "default"):
-            expression = getattr(each, part, None)
+        in_row = each.source if isinstance(each, code.Pack) and isinstance(each.source, tuple) else ()
+        for expression in (*[getattr(each, part, None) for part in ("value", "condition", "default")], *in_row):
             if isinstance(expression, code.Expression):
                 yield from [node for node in walk(expression.node) if isinstance(node, ast.Call)]
 

@@ -1,0 +1,87 @@
+"""Variables with fields, taken as a whole: filled from a query, set to each other, and handed to procedures."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from fauna.answer import Kind, ResultColumn, SqlType, Stored
+from fauna.errors import error
+from fauna.session.routines.anchors import column_types
+from fauna.session.routines.frame import Frame, Value
+from fauna.session.routines.values import assign, evaluated
+from fauna.sql.routines import code
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_ROW: Final = SqlType(Kind.NULL, 1)
+"""This very object is the type of a packed row, which no expression is ever given."""
+
+
+def packed(fields: Sequence[Value]) -> Value:
+    held: Any = tuple(fields)
+    return _ROW, held
+
+
+def is_packed(value: Value) -> bool:
+    return value[0] is _ROW
+
+
+def declare_row(session: State, frame: Frame, it: code.DeclareRow) -> None:
+    columns = column_types(session.catalog, it.like.schema or session.database or "", it.like.name)
+    _give_fields(frame, it.row, {name: (sql_type, None) for name, sql_type in columns.items()})
+    frame.typed.add(it.row)
+
+
+def _give_fields(frame: Frame, row: code.Row, fields: dict[str, Value]) -> None:
+    frame.fields[row] = fields
+    for name, slot in row.fields.items():
+        if name not in fields:
+            raise error("ROW_VARIABLE_DOES_NOT_HAVE_FIELD", row.name, name)
+        frame.values[slot] = fields[name]
+
+
+def _fields(frame: Frame, row: code.Row) -> dict[str, Value]:
+    """All that it has, in their order."""
+    named = {name: frame.values[slot] for name, slot in row.fields.items()}
+    return frame.fields.get(row, {}) | named
+
+
+def fill_row(session: State, frame: Frame, row: code.Row, columns: Sequence[ResultColumn], values: Sequence[Stored]) -> None:
+    """In the order of its fields; one that has none of its own takes those of the columns."""
+    given = [(column.sql_type, value) for column, value in zip(columns, values, strict=True)]
+    if not row.fixed and row not in frame.typed:
+        _give_fields(frame, row, {column.name.lower(): value for column, value in zip(columns, given, strict=True)})
+    elif len(given) != len(_fields(frame, row)):
+        raise error("SP_WRONG_NO_OF_FETCH_ARGS")
+    else:
+        _assign_fields(session, frame, row, given)
+
+
+def _assign_fields(session: State, frame: Frame, row: code.Row, given: Sequence[Value]) -> None:
+    for (name, (own, _)), value in zip(_fields(frame, row).items(), given, strict=True):
+        if name in row.fields:
+            assign(session, frame, row.fields[name], name, value)
+        else:
+            frame.fields[row][name] = own, frame.linked.stored(value[0], own, name, value[1])
+
+
+def pack(session: State, frame: Frame, it: code.Pack) -> None:
+    if isinstance(it.source, code.Row):
+        frame.values[it.slot] = whole(frame, it.source)
+    else:
+        frame.values[it.slot] = packed([evaluated(session, frame, each) for each in it.source])
+
+
+def whole(frame: Frame, row: code.Row) -> Value:
+    return packed(list(_fields(frame, row).values()))
+
+
+def unpack(session: State, frame: Frame, it: code.Unpack) -> None:
+    """NULL makes all fields NULL."""
+    value, count = frame.values[it.slot], len(_fields(frame, it.row))
+    given: Any = value[1] if is_packed(value) else (value,) * count if value[1] is None else ()
+    if len(given) != count:
+        raise error("OPERAND_COLUMNS", count)
+    _assign_fields(session, frame, it.row, given)
