@@ -44,6 +44,7 @@ from fauna.wire.relay.kills import Kills
 from fauna.wire.relay.pool import Pool
 from fauna.wire.relay.presence import Presence
 from fauna.wire.relay.primary import Primary
+from fauna.wire.relay.primary_status import PrimaryStatus
 from fauna.wire.relay.replicas import Replicas
 from fauna.wire.relay.routes import Routes
 from fauna.wire.relay.row_views import RowViews
@@ -97,7 +98,8 @@ async def _serve(
     kills = Kills(control, node.sessions)
     await kills.start(name)
     replicas = Replicas(primary, pool, control, name, tls)
-    shared = Shared(Routes(), definitions, globals_, kills, replicas, RowViews(control))
+    status = PrimaryStatus(control, node.sessions.counters)
+    shared = Shared(Routes(), definitions, globals_, kills, replicas, RowViews(control), status)
 
     def commands_of(connection: Connection, session: Session, capabilities: int) -> RelayedCommands:
         there = ServerSession(pool, capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS)

@@ -17,6 +17,7 @@ typedef struct {
   Py_ssize_t template_size;
   Buffer types; /* of its parameters, as the client has told them last */
   int is_read;
+  _Atomic long long answered;
 } Relayed;
 
 typedef struct {
@@ -25,14 +26,13 @@ typedef struct {
   Py_ssize_t count;
   int deprecate_eof;
   /* A command that is sent and not answered: */
-  const Relayed *under_way;
+  Relayed *under_way;
   Buffer payload; /* as the client had it */
   Buffer reply;
   PlainReply following;
   /* Of the replies that the client has: */
   unsigned status, warnings;
   uint64_t insert_id;
-  _Atomic long long answered;
 } RelayLoan;
 
 typedef struct {
@@ -95,7 +95,7 @@ static int hand_back(RelayThread *thread, RelayLoan *self) {
   self->warnings = self->following.warnings;
   if (self->following.insert_id) self->insert_id = self->following.insert_id;
   if (!self->under_way->is_read) thread->written++; /* before the client can ask a replica for it */
-  self->answered++;
+  self->under_way->answered++;
   self->under_way = NULL;
   int goes_on = is_sent(&self->loan.client, &thread->borrower.room, self->reply.data, self->reply.size);
   self->reply.size = 0;
@@ -166,9 +166,15 @@ static PyObject *RelayLoan_take_back(PyObject *object, PyObject *nothing) {
                        bytes_of(&self->loan.server.unsent), bytes_of(&self->reply));
 }
 
-static PyObject *RelayLoan_take_count(PyObject *object, PyObject *nothing) {
+static PyObject *RelayLoan_take_counts(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  return PyLong_FromLongLong(atomic_exchange(&((RelayLoan *)object)->answered, 0));
+  RelayLoan *self = (RelayLoan *)object;
+  PyObject *all = PyList_New(self->count);
+  for (Py_ssize_t i = 0; all != NULL && i < self->count; i++) {
+    PyObject *times = PyLong_FromLongLong(atomic_exchange(&self->statements[i].answered, 0));
+    if (times == NULL || PyList_SetItem(all, i, times) < 0) Py_CLEAR(all);
+  }
+  return all;
 }
 
 static void RelayLoan_dealloc(PyObject *object) {
@@ -182,7 +188,7 @@ static void RelayLoan_dealloc(PyObject *object) {
 
 static PyMethodDef RelayLoan_methods[] = {
     {"is_over", Loan_is_over, METH_NOARGS, "Whether the thread has left the sockets to the loop."},
-    {"take_count", RelayLoan_take_count, METH_NOARGS, "How many statements were answered since the last call."},
+    {"take_counts", RelayLoan_take_counts, METH_NOARGS, "How often each statement was answered since the last call."},
     {"take_back", RelayLoan_take_back, METH_NOARGS, "The sockets are the loop's again: how things stand."},
     {NULL, NULL, 0, NULL},
 };

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
@@ -25,6 +25,8 @@ NEVER: Final = tuple(
 """Counters that monitors compute with, of what there is not: key, query and table caches, a binary log, delayed rows, table
 locks, a thread for each client, an index that is chosen for each row, rows that are read again after a sort, a log buffer,
 reading ahead.  They stay 0, as in a MariaDB that has these switched off."""
+OF_ENGINE: Final = ("Innodb_", "Handler_", "Select_", "Sort_", "Created_tmp_", "Table_locks_")
+"""How the counters begin that are counted where the rows are."""
 
 
 @dataclass(slots=True)
@@ -38,6 +40,7 @@ class Counters:
     aborted_connects  attempts that did not come to a session
     aborted_clients   sessions whose client went without a word
     traffic           bytes received and sent since the start
+    of_primary        on a query node: those `OF_ENGINE`, as the primary has told them last
     """
 
     questions: int = 0
@@ -47,6 +50,7 @@ class Counters:
     aborted_connects: int = 0
     aborted_clients: int = 0
     traffic: Callable[[], tuple[int, int]] = lambda: (0, 0)
+    of_primary: Mapping[str, str] | None = None
 
 
 class PreparedCount:

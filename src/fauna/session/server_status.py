@@ -10,13 +10,22 @@ from contextlib import suppress
 
 from fauna.answer.effort import Paging
 from fauna.follow import status as follower_status
-from fauna.session.counters import NEVER
+from fauna.session.counters import NEVER, OF_ENGINE
 from fauna.session.open_transactions import waiting_count
 from fauna.session.state import State
 from fauna.session.tally import shown
 
 
 def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
+    """Clients of a query node share connections to the primary, so that has no counters of theirs."""
+    rows, of_primary = _counted_here(session, scope), session.node.sessions.counters.of_primary
+    if of_primary is None:
+        return rows
+    told = [row for row in of_primary.items() if scope != "SESSION" or row[0].startswith("Innodb_")]
+    return [row for row in rows if not row[0].startswith(OF_ENGINE)] + told
+
+
+def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
     """Ssl_… is the session's own, whatever the scope."""
     node, sessions = session.node, session.node.sessions
     counters = sessions.counters

@@ -116,6 +116,19 @@ def counted(statement: ast.Statement) -> str | None:
     return _OF_FUNCTIONS[name] if name in _OF_FUNCTIONS and _is_of_function(statement) else name
 
 
+def counted_as_sent(statement: ast.Statement) -> str | None:
+    """The same for any statement, where it is not planned but handed on."""
+    if isinstance(statement, ast.QueryStatement):
+        return "Com_select"
+    if isinstance(statement, ast.Insert):
+        return ("Com_replace" if statement.replace else "Com_insert") + ("_select" if statement.query is not None else "")
+    if isinstance(statement, ast.Update):
+        return "Com_update" if isinstance(statement.source, ast.NamedTable) else "Com_update_multi"
+    if isinstance(statement, ast.Delete):
+        return "Com_delete_multi" if statement.targets else "Com_delete"
+    return counted(statement)
+
+
 def _is_of_function(statement: ast.Statement) -> bool:
     if isinstance(statement, ast.CreateProcedure):
         return statement.returns is not None

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from fauna.answer.loan import LentSocket
-from fauna.session.tally import RELAYED
+from fauna.session.tally import ASKED, RELAYED
 from fauna.sql.shape import lift
 from fauna.sql.text_template import text_template
 from fauna.wire.client_charsets import ClientCharsets
@@ -19,7 +19,8 @@ from fauna.wire.connection import Connection
 from fauna.wire.protocol import COM_QUERY, COM_STMT_EXECUTE
 from fauna.wire.relay.client_statements import ClientStatements
 from fauna.wire.relay.relay_threads import NOT_UNDER_WAY, Left, Relayed
-from fauna.wire.relay.server_session import READ, Command, ServerSession
+from fauna.wire.relay.routing import Route
+from fauna.wire.relay.server_session import READ, Command
 from fauna.wire.relayed_prepared import RelayedPrepared
 
 if TYPE_CHECKING:
@@ -59,7 +60,7 @@ class LentCommands:
     def lend(self) -> None:
         self.earned = False
         if not self._statements.server.in_transaction:
-            self._connection.lending.lend(self._borrow, self._count)
+            self._connection.lending.lend(self._borrow, _Loan.take_count)
 
     def _borrow(self, socket: LentSocket) -> _Loan | None:
         statements, server = self._statements, self._statements.server
@@ -72,12 +73,7 @@ class LentCommands:
         lent = [each for each in found if each is not None]
         relayed = [statement for statement, _ in lent]
         loan = server.lend(socket, grounds, relayed, self._connection.lending.recall) if lent else None
-        return _Loan(loan, server, lent, self._adopt) if loan is not None else None
-
-    def _count(self, loan: _Loan) -> int:
-        answered = loan.take_count()
-        self._statements.session.tally[RELAYED] += answered
-        return answered
+        return _Loan(loan, statements, lent, self._adopt) if loan is not None else None
 
     def _learn(self) -> None:
         """What has come lately, in the place of what came longest ago."""
@@ -94,20 +90,20 @@ class LentCommands:
         self._numbers = dict.fromkeys([*self._numbers][-LENT_MAX:])
         self._texts = dict([*self._texts.items()][-LENT_MAX:])
 
-    def _of_prepared(self, number: int) -> tuple[Relayed, Command] | None:
+    def _of_prepared(self, number: int) -> tuple[Relayed, Route] | None:
         prepared = self._statements.server.remembered.prepared.get(number)
-        command = self._prepared.plain_command(number)
-        if prepared is None or command is None or not prepared.is_ready:
+        route = self._prepared.plain_route(number)
+        if prepared is None or route is None or not prepared.is_ready:
             return None
-        return Relayed(number, prepared.there, prepared.types, b"", command is READ), command
+        return Relayed(number, prepared.there, prepared.types, b"", route.command is READ), route
 
-    def _of_text(self, text: str) -> tuple[Relayed, Command] | None:
+    def _of_text(self, text: str) -> tuple[Relayed, Route] | None:
         """By the session as it is now: what is a literal depends on its sql_mode, and on its character set."""
         template = _template(text, self._statements.session.scope.flags) if self._charsets.client_utf8 else None
-        command = self._statements.plain_command(text) if template is not None else None
-        if template is None or command is None:
+        route = self._statements.plain_route(text) if template is not None else None
+        if template is None or route is None:
             return None
-        return Relayed(0, 0, b"", template.encode("utf-8", "surrogateescape"), command is READ), command
+        return Relayed(0, 0, b"", template.encode("utf-8", "surrogateescape"), route.command is READ), route
 
 
 def _template(text: str, flags: int) -> str | None:
@@ -121,9 +117,10 @@ def _template(text: str, flags: int) -> str | None:
 class _Loan:
     """An `answer.loan.Loan`, with which the door comes back too."""
 
-    def __init__(self, loan: RelayLoan, server: ServerSession, lent: list[tuple[Relayed, Command]], adopt: Adopt) -> None:
+    def __init__(self, loan: RelayLoan, statements: ClientStatements, lent: list[tuple[Relayed, Route]], adopt: Adopt) -> None:
         self._loan = loan
-        self._server = server
+        self._statements = statements
+        self._server = statements.server
         self._lent = lent
         self._adopt = adopt
 
@@ -131,7 +128,18 @@ class _Loan:
         return self._loan.is_over()
 
     def take_count(self) -> int:
-        return self._loan.take_count()
+        """The session counts what the thread has answered since the last call."""
+        counts = self._loan.take_counts()
+        for place, times in enumerate(counts):
+            if times:
+                self._count(place, times)
+        self._statements.session.tally[RELAYED] += sum(counts)
+        return sum(counts)
+
+    def _count(self, place: int, times: int) -> None:
+        statement, route = self._lent[place]
+        self._statements.asked("Com_stmt_execute" if statement.number else ASKED, times)
+        self._statements.count(route, times)
 
     def take_back(self) -> tuple[bytes, bytes]:
         left = Left(*self._loan.take_back())
@@ -139,6 +147,7 @@ class _Loan:
             if statement.number:
                 self._server.remembered.prepared[statement.number].types = types
         if left.under_way != NOT_UNDER_WAY:
-            self._adopt(left.payload, self._lent[left.under_way][1])
+            self._count(left.under_way, 1)
+            self._adopt(left.payload, self._lent[left.under_way][1].command)
         self._server.taken_back(left)
         return left.unsent, left.unanswered

@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any, Final
 
 from fauna.session.charset import LONG_BYTES
+from fauna.session.tally import ASKED
 from fauna.wire import commands, protocol
 from fauna.wire.backend import Session
 from fauna.wire.command_phase import CommandPhase
@@ -19,7 +20,7 @@ from fauna.wire.framing import frame
 from fauna.wire.lent_commands import LentCommands
 from fauna.wire.relay.client_statements import ClientStatements, Forward
 from fauna.wire.relay.reply_end import ROWS
-from fauna.wire.relay.routing import Route, Way
+from fauna.wire.relay.routing import STATUS, Route, Way
 from fauna.wire.relay.server_session import Command, ServerSession
 from fauna.wire.relay.shared_statements import SharedStatements
 from fauna.wire.relayed_prepared import RelayedPrepared
@@ -69,6 +70,7 @@ class RelayedCommands(CommandPhase):
     # --- texts -------------------------------------------------------------------------------------------------------
 
     def _com_query(self, payload: bytes) -> None:
+        self._statements.asked(ASKED)
         if len(payload) > LONG_BYTES:
             self.reply.work(partial(self._route_of, payload), partial(self._go, payload))
         else:
@@ -80,6 +82,7 @@ class RelayedCommands(CommandPhase):
     def _go(self, payload: bytes, route: Route) -> None:
         way = route.way
         if way is Way.DOOR or way is Way.LISTS:
+            self._statements.count(route)
             if self._statements.reads_replicas and self._statements.wants_replica(route):
                 self._await(self._statements.at_replica(self._charsets.decoded(payload[1:])), payload)
                 return
@@ -93,8 +96,10 @@ class RelayedCommands(CommandPhase):
         elif way is Way.HERE:
             if route.command.commits and self._server.in_transaction:
                 self._await(self._shared.commit(), payload)
+            elif route is STATUS:
+                self._await(self._statements.status.refresh(), payload)
             else:
-                self._texts.com_query(payload)
+                self._texts.answer(payload)
         else:
             self._await(self._shared.run(self._charsets.decoded(payload[1:])), payload)
 
@@ -153,6 +158,9 @@ class RelayedCommands(CommandPhase):
         found = task.result()
         if found is None:
             self._statements.stay_here()
+            if payload[0] == protocol.COM_QUERY:
+                self._texts.answer(payload)
+                return
             here = super()._function(payload[0])
             del self._used[payload[0]]  # the next one may go there again
             here(payload)

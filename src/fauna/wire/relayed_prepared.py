@@ -110,11 +110,13 @@ class RelayedPrepared:
         secured = route is not None and self._statements.must_be_allowed(self._texts[number], route)
         if route is None:
             here(payload)
-        elif secured or number in self._secured:
-            self._statements.go_there()
+            return
+        self._statements.asked("Com_stmt_execute")
+        self._statements.count(route)
+        self._statements.go_there()
+        if secured or number in self._secured:
             self._reply_with(self._run_secured(_with_number(payload, number), number, secured=secured), payload)
         else:
-            self._statements.go_there()
             self._prepared[number].begin_execution()
             self._forward(route, _with_number(payload, number))
 
@@ -155,12 +157,12 @@ class RelayedPrepared:
         prepared.parameters = 0
         return await self._server.whole(_EXECUTE % number.to_bytes(4, "little"), self._routes[number].command)
 
-    def plain_command(self, number: int) -> Command | None:
-        """Of a statement whose executions may go to the server as they are: see `ClientStatements.plain_command`."""
+    def plain_route(self, number: int) -> Route | None:
+        """Of a statement whose executions may go to the server as they are: see `ClientStatements.plain_route`."""
         route = self._routes.get(number)
         if route is None or number in self._secured:
             return None
-        return self._statements.plain_command(self._texts[number], route)
+        return self._statements.plain_route(self._texts[number], route)
 
     def text_of(self, payload: bytes) -> str:
         """Of the statement that is executed, as the client has it."""

@@ -17,7 +17,7 @@ from fauna.session.statement import Params
 from fauna.sql.parse.lexer import tokenize
 from fauna.wire.protocol import CLIENT_DEPRECATE_EOF, CLIENT_MULTI_RESULTS, MARIADB_CLIENT_EXTENDED_METADATA
 from fauna.wire.relay.client_statements import ClientStatements, Forward
-from fauna.wire.relay.routing import Way
+from fauna.wire.relay.routing import STATUS, Way
 from fauna.wire.relay.shared_statements import SharedStatements
 from fauna.wire.relay.text_results import result_of
 
@@ -78,7 +78,10 @@ class RelayedSession:
         if route.way is Way.HERE:
             if route.command.commits and self._server.in_transaction:
                 await self._shared.commit()
+            elif route is STATUS:
+                await statements.status.refresh()
             return None
+        statements.count(route)
         found: bytes | Forward | None = Forward(route, text)
         if route.way is not Way.DOOR and route.way is not Way.LISTS:
             found = await self._shared.run(text)

@@ -34,6 +34,10 @@ class TextStatements:
         """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_query.html"""
         self._counters.questions += 1
         self._session.tally[ASKED] += 1
+        self.answer(payload)
+
+    def answer(self, payload: bytes) -> None:
+        """A COM_QUERY that has been counted."""
         charsets, execution = self._charsets, self._execution
         execution.formats = charsets.text
         execution.cursor_for = None

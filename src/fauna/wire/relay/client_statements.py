@@ -30,6 +30,7 @@ from fauna.wire.relay.key_errors import without_hidden_names
 from fauna.wire.relay.kills import Kills
 from fauna.wire.relay.local_catalog import ROUTINES, Named
 from fauna.wire.relay.permission import Permission
+from fauna.wire.relay.primary_status import PrimaryStatus
 from fauna.wire.relay.replicas import Replicas
 from fauna.wire.relay.routes import Routes
 from fauna.wire.relay.routing import HERE, Route, Way
@@ -64,6 +65,7 @@ class Shared(NamedTuple):
     kills: Kills
     replicas: Replicas
     row_views: RowViews
+    status: PrimaryStatus
 
 
 class ClientStatements:
@@ -78,6 +80,7 @@ class ClientStatements:
         self.permission = Permission(session, shared.definitions.hashed_tables)
         self.settings = shared.settings
         self.kills = shared.kills
+        self.status = shared.status
         self._loop = asyncio.get_running_loop()
         self._stopping: asyncio.Task[None] | None = None
         self._replicas = shared.replicas
@@ -141,13 +144,13 @@ class ClientStatements:
             self.go_there()
         return route
 
-    def plain_command(self, text: str, route: Route | None = None) -> Command | None:
+    def plain_route(self, text: str, route: Route | None = None) -> Route | None:
         """Of a text that may go to the primary as it is, until the catalog or the rights change; else None.
 
         For a session that is not held back.  route: that with which it was prepared."""
         try:
             route = route or self._routes.find(text, self.session.scope.flags, self.session.database)
-            return route.command if route.is_plain and not self.must_be_allowed(text, route) else None
+            return route if route.is_plain and not self.must_be_allowed(text, route) else None
         except SqlError:
             return None
 
@@ -170,6 +173,16 @@ class ClientStatements:
         if self._reader is not None:
             self._reader.end()
             self._reader = None
+
+    def count(self, route: Route, times: int = 1) -> None:
+        """For SHOW STATUS: it is sent there."""
+        for name in route.counted:
+            self.session.tally[name] += times
+
+    def asked(self, counter: str, times: int = 1) -> None:
+        """Likewise a client's commands.  counter: `ASKED` for texts, else that of executions."""
+        self.session.tally[counter] += times
+        self.session.node.sessions.counters.questions += times
 
     def go_there(self) -> None:
         """The server is about to answer.  Whoever stops the session then stops it there."""
@@ -305,4 +318,5 @@ def _of_all(routes: list[Route]) -> Route:
         tuple([each for route in routes for each in route.leaves]),
         tuple([each for route in routes for each in route.takes]),
         tuple([each for route in routes for each in route.defines]),
+        counted=tuple([name for route in routes for name in route.counted]),
     )

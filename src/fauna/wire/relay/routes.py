@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.session.system_tables import SYSTEM_SCHEMAS
+from fauna.session.tally import counted_as_sent
 from fauna.sql.parse import parse_full
 from fauna.sql.shape import lift
 from fauna.wire.relay.dialect import Dialect
@@ -56,6 +57,7 @@ class Routes:
 def _route(text: str, flags: int, system: str) -> Route:
     statement = parse_full(text, flags).statement
     route = route_of(statement, system)
-    if route.way in (Way.DOOR, Way.LISTS) and Dialect(text, flags, statement, str).written() is not text:
-        return replace(route, written=True)
+    if route.way in (Way.DOOR, Way.LISTS):
+        name, written = counted_as_sent(statement), Dialect(text, flags, statement, str).written() is not text
+        return replace(route, written=written, counted=(name,) if name else ())
     return route

@@ -52,6 +52,7 @@ class Route:
     written      the text that goes there is another one: see `dialect`
     calls        it is a procedure, of which its definer must have had the rights, whoever calls it
     secured      row policies hold on its tables for this client: see `secured_text`
+    counted      the names under which SHOW STATUS counts its statements
     """
 
     way: Way
@@ -63,6 +64,7 @@ class Route:
     written: bool = False
     calls: bool = False
     secured: bool = False
+    counted: tuple[str, ...] = ()
     after: bool = field(init=False, default=False)
 
     def __post_init__(self) -> None:
@@ -75,6 +77,8 @@ class Route:
 
 
 HERE: Final = Route(Way.HERE)
+STATUS: Final = Route(Way.HERE)
+"""This very one: the primary is asked for its counters first."""
 _HERE_AFTER_COMMIT: Final = Route(Way.HERE, COMMIT)
 _READS: Final = Route(Way.DOOR)
 _WRITES: Final = Route(Way.DOOR, WRITE)
@@ -84,7 +88,7 @@ _OF_VALUES: Final = (ast.QueryStatement, ast.Do, ast.SetStatement)
 _LOCKS: Final = "locks of GET_LOCK"
 _TABLE_LOCKS: Final = "locks of LOCK TABLES"
 _SHOWN_HERE: Final = frozenset({
-    "GRANTS", "CREATE USER", "CREATE VIEW", "PRIVILEGES", "PROCESSLIST", "VARIABLES", "STATUS", "PLUGINS", "MASTER STATUS",
+    "GRANTS", "CREATE USER", "CREATE VIEW", "PRIVILEGES", "PROCESSLIST", "VARIABLES", "PLUGINS", "MASTER STATUS",
     "BINARY LOGS", "SLAVE STATUS", "PROFILES", "POLICIES", "CREATE POLICY", "ENGINES", "ENGINE STATUS", "DATABASES",
 })  # fmt: skip
 _SHOWN_LAST: Final = frozenset({"WARNINGS", "ERRORS", "COUNT WARNINGS", "COUNT ERRORS"})
@@ -113,6 +117,8 @@ def _query(statement: ast.Statement, database: str) -> Route:
     used = Used(statement)
     system, others = _schemas(used, database)
     if system and not others:
+        if _names(used) & {"global_status", "session_status"}:
+            return STATUS
         return HERE if system - _LISTED or _names(used) & _INFORMATION_HERE else _LISTS
     if not others and not used.needs_server and (used.asks_for_client or used.asks_for_node):
         return HERE
@@ -237,6 +243,8 @@ def _temporary(table: ast.TableName) -> str:
 
 
 def _show(statement: ast.Show, database: str) -> Route:
+    if statement.what == "STATUS":
+        return STATUS
     if statement.what in _SHOWN_HERE or (statement.database or database).lower() in SYSTEM_SCHEMAS:
         return HERE
     return Route(Way.LAST) if statement.what in _SHOWN_LAST else _LISTS
