@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, NamedTuple, Protocol
+import os
+from collections.abc import Callable
+from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
 from fauna.answer.packets import PacketQuery
 
@@ -66,3 +68,24 @@ class ReadLoan(Loan, Protocol):
     def take_efforts(self) -> list[tuple[int, int, int, int]]:
         """Of each read since the last call: how many answers took an `Effort`, and the first fields of its sum."""
         ...
+
+
+class Borrower(Protocol):
+    """A thread in C."""
+
+    def loans(self) -> int: ...
+
+
+_Borrower = TypeVar("_Borrower", bound=Borrower)
+
+
+def threads_max() -> int:
+    """Of each kind: one for each processor."""
+    return min(len(os.sched_getaffinity(0)), THREADS_MAX)
+
+
+def least_busy(threads: list[_Borrower], most: int, start: Callable[[], None]) -> _Borrower | None:
+    """The one that has the fewest loans.  start: adds another to them if it can, which is asked only when all have a client."""
+    if len(threads) < most and all(thread.loans() for thread in threads):
+        start()
+    return min(threads, key=lambda thread: thread.loans(), default=None)

@@ -1,17 +1,16 @@
 """Threads in C that hand a client's commands on to its door, and the replies back (`native/relay_thread.c`).
 
-There is at most one for each processor.  Another is started only when all have a client, and stays until the node ends.
+One that has been started stays until the node ends.
 """
 
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna import native
-from fauna.answer.loan import THREADS_MAX, LentSocket
+from fauna.answer.loan import LentSocket, least_busy, threads_max
 from fauna.wire.relay.door import Door
 
 if TYPE_CHECKING:
@@ -60,7 +59,7 @@ class RelayThreads:
     def __init__(self) -> None:
         self._library = native.compiled()
         self._threads: list[RelayThread] = []
-        self._threads_max = min(len(os.sched_getaffinity(0)), THREADS_MAX) if self._library is not None else 0
+        self._threads_max = threads_max() if self._library is not None else 0
         self._until_s = 0.0
 
     def allow(self, for_s: float) -> None:
@@ -76,11 +75,9 @@ class RelayThreads:
         line = door.quiet_line()
         if line is None:
             return None
-        if len(self._threads) < self._threads_max and all(thread.loans() for thread in self._threads):
-            self._start()
-        if not self._threads:
+        thread = least_busy(self._threads, self._threads_max, self._start)
+        if thread is None:
             return None
-        thread = min(self._threads, key=lambda each: each.loans())
         return thread.lend(
             socket, tuple(grounds), *line, door.deprecate_eof, door.end.status, door.end.warnings, tuple(statements)
         )

@@ -1,18 +1,17 @@
 """Threads in C that read the latest state for clients whose sockets are lent to them (`native/reader_thread.c`).
 
-There is at most one for each processor.  Another is started only when all have a client, and stays until the shard is closed.
+One that has been started stays until the shard is closed.
 """
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 import apsw
 
 from fauna import native
-from fauna.answer.loan import THREADS_MAX, Answered, LentRead, LentSocket, ReadLoan
+from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan, least_busy, threads_max
 from fauna.shard.engines.sqlite.packet_reader import PACKETS_BYTES_MAX
 from fauna.shard.engines.sqlite.settings import EngineSettings
 
@@ -31,20 +30,18 @@ class ReaderThreads:
         self._library = native.compiled()
         self._threads: list[ReaderThread] = []
         self._connections: list[apsw.Connection] = []
-        self._threads_max = min(len(os.sched_getaffinity(0)), THREADS_MAX) if self._library is not None else 0
+        self._threads_max = threads_max() if self._library is not None else 0
         self._may_last = True
 
     def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> ReadLoan | None:
         """To the thread that has the fewest.  None: none takes it."""
-        if len(self._threads) < self._threads_max and all(thread.loans() for thread in self._threads):
-            self._start()
-        if not self._threads:
+        thread = least_busy(self._threads, self._threads_max, self._start)
+        if thread is None:
             return None
         terms = tuple(
             (number, text, each.sql, each.codes, each.types, each.form.format, each.form.sequence, each.form.sort, head, end)
             for number, text, each, head, end in reads
         )
-        thread = min(self._threads, key=lambda each: each.loans())
         return thread.lend(socket, tuple(grounds), terms, self._settings.inline_rows, PACKETS_BYTES_MAX)
 
     def _start(self) -> None:
