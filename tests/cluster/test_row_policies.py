@@ -124,3 +124,11 @@ def test_followers_and_backups_have_them(server: Server, tmp_path: Path) -> None
     assert done.returncode == 0, done.stdout + done.stderr
     with faunadb.start(data=tmp_path / "restored") as restored:
         assert ann(restored) == SEEN
+
+
+def test_counters_do_not_tell_how_many_rows_there_are(server: Server) -> None:
+    asked = "SHOW GLOBAL STATUS LIKE 'Handler_read_rnd_next'"
+    before = int(ann(server, asked)[0][1])
+    assert ann(server) == SEEN and int(ann(server, asked)[0][1]) == before
+    rows = len(server.query(READ, database="shop"))
+    assert int(ann(server, asked)[0][1]) == before + rows

@@ -64,6 +64,14 @@ def test_pages_and_scans_are_the_primarys(group, cursor):
     assert "Handler_read_rnd_next" not in status(cursor), "clients share connections there"
 
 
+def test_who_may_not_see_all_rows_is_not_told_how_many_were_read(group, cursor):
+    cursor.execute("CREATE USER ann IDENTIFIED BY 'anns-Pass1'")
+    asked = "SHOW GLOBAL STATUS LIKE 'Handler_read_rnd_next'"
+    assert group.node.query(asked, user="ann", password="anns-Pass1")
+    cursor.execute("ALTER TABLE t ENABLE ROW LEVEL SECURITY")
+    assert group.node.query(asked) and not group.node.query(asked, user="ann", password="anns-Pass1")
+
+
 def test_without_a_primary_it_answers(group, cursor):
     before = status(cursor, "GLOBAL")
     group.slam()

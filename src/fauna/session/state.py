@@ -173,6 +173,7 @@ class State:
             client=values["character_set_client"],
             reader=self.security.reader() if catalog.is_secured else None,
         )
+        self.watch.counts_effort = settings.reader is None or settings.reader.holds_everything
         transaction = self.transactions.current
         if transaction is not None and not transaction.spans_shards and self.storage.gate is not None:
             self._left_alone()

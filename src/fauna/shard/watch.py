@@ -15,9 +15,12 @@ class Watch:
 
     functions: how many stored functions the engine has called, which are not over: see `Postponed`
     waited: told for how many seconds a row's lock was waited for
-    effort: of the running statement, or the last; `worked` is told when the next one starts"""
+    effort: of the running statement, or the last; `worked` is told when the next one starts
+    counts_effort: else it would tell of rows that the session may not see"""
 
-    __slots__ = ("_adding", "deadline_s", "effort", "functions", "interrupted", "stop_waiting", "waited", "worked")
+    __slots__ = (
+        "_adding", "counts_effort", "deadline_s", "effort", "functions", "interrupted", "stop_waiting", "waited", "worked",
+    )  # fmt: skip
 
     def __init__(self) -> None:
         self.interrupted = False
@@ -25,7 +28,8 @@ class Watch:
         self.deadline_s = 0.0  # on time.monotonic(); 0: none
         self.stop_waiting: Callable[[], None] | None = None  # while a lock is waited for
         self.waited: Callable[[float], None] | None = None
-        self._adding = threading.Lock()
+        self._adding = threading.RLock()  # the collector may close a forgotten result in a thread that has it
+        self.counts_effort = True
         self.effort: Effort | None = None
         self.worked: Callable[[Effort], None] | None = None
 
@@ -46,6 +50,8 @@ class Watch:
 
     def add_effort(self, more: Effort) -> None:
         """From any thread: shards are read at the same time."""
+        if not self.counts_effort:
+            return
         with self._adding:
             effort = self.effort
             self.effort = more if effort is None else effort.plus(more)
