@@ -98,9 +98,10 @@ def test_rows_of_all_sessions(server: Server, cursor: Any) -> None:
 
 def test_slow_queries(cursor: Any) -> None:
     before = status(cursor)
-    cursor.execute("SET long_query_time = 0.05")
-    cursor.execute("SELECT SLEEP(0.1)")
-    assert gained(before, status(cursor), "Slow_queries") >= [1]  # on a busy machine any statement may take so long
+    cursor.execute("SET long_query_time = 1")  # more than a busy machine holds up the short ones
+    cursor.execute("SELECT SLEEP(1.1)")
+    cursor.execute("SELECT 1")
+    assert gained(before, status(cursor), "Slow_queries") == [1]
     cursor.execute("SET long_query_time = 60")
     before = status(cursor)
     cursor.execute("SELECT SLEEP(0.1)")
