@@ -30,12 +30,13 @@ def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
     """Ssl_… is the session's own, whatever the scope."""
     node, sessions = session.node, session.node.sessions
     counters = sessions.counters
+    on_loan = counters.on_loan()
+    queries = counters.questions + on_loan.selects
     if scope == "SESSION":
         own = session.tally
         counted, questions, (received, sent) = shown([own], own.on_loan), own.questions, session.client.traffic()
     else:
-        on_loan = counters.on_loan()
-        counted, questions = shown(sessions.tallies(), on_loan), counters.questions + on_loan.selects
+        counted, questions = shown(sessions.tallies(), on_loan), queries
         received, sent = counters.traffic()
     return [
         *counted,
@@ -50,7 +51,7 @@ def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
         ("Max_used_connections", str(counters.connections_max)),
         ("Open_files", str(_open_files())),
         ("Prepared_stmt_count", str(node.sessions.prepared_count.count)),
-        ("Queries", str(counters.questions + counters.on_loan().selects)),
+        ("Queries", str(queries)),
         ("Questions", str(questions)),
         ("Ssl_cipher", session.client.tls_cipher),
         ("Ssl_version", session.client.tls_version),

@@ -144,8 +144,8 @@ class _Compiler:
             self._add(to.Run(*with_markers(alone, names)))
 
     def _row_named(self, node: ast.Expr, names: Names) -> Row | None:
-        found = names.find(node.parts[0]) if isinstance(node, ast.Name) and len(node.parts) == 1 else None
-        return found if isinstance(found, Row) and self._has_all_fields(found) else None
+        found = names.row(node)
+        return found if found is not None and self._has_all_fields(found) else None
 
     def _has_all_fields(self, row: Row) -> bool:
         """NEW and OLD have only those that the body names."""

@@ -8,7 +8,7 @@ from typing import Any, Final
 from fauna.errors import error
 from fauna.sql import ast
 from fauna.sql.parse.trees import replaced, walk
-from fauna.sql.routines.code import Row, Target
+from fauna.sql.routines.code import Target
 from fauna.sql.routines.names import Names
 
 _PLANNED: Final = (ast.Expr, ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
@@ -59,8 +59,8 @@ class _Marking:
 
     def _listed(self, node: ast.Expr) -> ast.RowExpr | None:
         """A variable that lists its fields is compared as the row of them."""
-        row = self._names.find(node.parts[0]) if isinstance(node, ast.Name) and len(node.parts) == 1 else None
-        if not isinstance(row, Row) or not row.fixed:
+        row = self._names.row(node)
+        if row is None or not row.fixed:
             return None
         return ast.RowExpr(tuple([ast.Name((row.name, field)) for field in row.fields]))
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from fauna.errors import error
+from fauna.sql.ast import Expr, Name
 from fauna.sql.ast.routines import Condition, DeclareCursor
 from fauna.sql.routines.code import Code, Row
 
@@ -89,6 +90,11 @@ class Names:
         if isinstance(found, Row):
             return self.field(found, parts[1]) if len(parts) == 2 else None
         return found if len(parts) == 1 else None
+
+    def row(self, node: Expr) -> Row | None:
+        """The variable with fields, if the expression is no more than its name."""
+        found = self.find(node.parts[0]) if isinstance(node, Name) and len(node.parts) == 1 else None
+        return found if isinstance(found, Row) else None
 
     def field(self, row: Row, name: str) -> int:
         slot = row.fields.get(name.lower())
