@@ -369,6 +369,7 @@ class Catalog:
     databases: Mapping[str, Database] = field(default_factory=dict)
     slots: SlotMap = ONE_SHARD
     _lookup: _Lookup | None = field(default=None, compare=False, repr=False)
+    _shared: Catalog | None = field(default=None, compare=False, repr=False)
 
     def with_slots(self, slots: SlotMap) -> Catalog:
         return replace(self, version=self.version + 1, slots=slots)
@@ -473,7 +474,12 @@ class Catalog:
             if schema in databases:
                 database = databases[schema]
                 databases[schema] = replace(database, relations={**database.relations, name: table})
-        return replace(self, databases=databases, _lookup=None)
+        return replace(self, databases=databases, _lookup=None, _shared=self.without_temporaries())
+
+    def without_temporaries(self) -> Catalog:
+        """Return the catalog that all sessions share, in which views and row policies find their tables."""
+        return self._shared or self
+
 
 ScriptLine = tuple[str, tuple[Stored, ...]]
 

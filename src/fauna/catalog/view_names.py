@@ -72,7 +72,9 @@ class _All:
             home = table.schema or ""
             named = source.alias in (None, table.name) and not isinstance(self._catalog.relation(home, table.name), View)
             return {source.alias or table.name: home if named else ""}
-        return {source.alias: ""} if isinstance(source, ast.DerivedTable) and source.alias is not None else {}
+        if isinstance(source, (ast.DerivedTable, ast.JsonTable)) and source.alias is not None:
+            return {source.alias: ""}
+        return {}
 
     def table(self, table: ast.TableName) -> ast.TableName:
         if table.schema is not None or table.name.lower() in self._ctes:

@@ -26,7 +26,6 @@ from fauna.ddl import (
     rebuild,
     triggers,
 )
-from fauna.ddl.collation_clause import bytes_per_character, resolve
 from fauna.ddl.column_definition import check_column_name, define_column, with_default
 from fauna.ddl.create_table import add_attributes, add_column, add_foreign_key, with_options
 from fauna.ddl.ddl_work import DdlWork
@@ -36,6 +35,7 @@ from fauna.ddl.placement_clause import check_keeps_places, check_shard_key, plac
 from fauna.errors import error, unsupported
 from fauna.sql import ast
 from fauna.sql.ast.partitions import PartitionBy
+from fauna.sql.collation_clause import bytes_per_character, resolve
 
 
 class Alteration:

@@ -12,8 +12,7 @@ from fauna.catalog.retention import FOREVER, retention_of
 from fauna.catalog.schema import Check, Column, Table
 from fauna.catalog.sqlite_secrets import json_check
 from fauna.ddl import drop, foreign_keys, hashed_columns, keys, partitions, policies, sqlite_tables
-from fauna.ddl.collation_clause import resolve
-from fauna.ddl.column_definition import NAME_MAX, define_column, sized_text
+from fauna.ddl.column_definition import NAME_MAX, define_column
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.draft import Draft, finish
 from fauna.ddl.placement_clause import place
@@ -21,6 +20,8 @@ from fauna.errors import error, unsupported
 from fauna.sql import ast
 from fauna.sql.ast.partitions import PartitionBy
 from fauna.sql.bind.forms import HASH, HASHED
+from fauna.sql.collation_clause import resolve
+from fauna.sql.column_types import sized_text
 from fauna.sql.declared import DECLARED
 
 # What other engines' names are taken for: tables are ours in any case, and SHOW CREATE TABLE says what was asked for.

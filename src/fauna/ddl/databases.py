@@ -7,11 +7,11 @@ from dataclasses import replace
 from fauna.answer import DEFAULT_COLLATION
 from fauna.catalog.schema import Database, Table, is_reserved
 from fauna.ddl import foreign_keys
-from fauna.ddl.collation_clause import resolve
 from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
 from fauna.sql import ast
+from fauna.sql.collation_clause import resolve
 
 
 def _check_name(work: DdlWork, name: str) -> None:

@@ -11,11 +11,11 @@ from typing import Final, Literal
 
 from fauna.answer import BLOBS, BYTES, CHARS, FLOATS, INT_BYTES, TEXTS, Kind, SqlType
 from fauna.catalog.schema import Column, Index, IndexPart
-from fauna.ddl.collation_clause import bytes_per_character
 from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.planned import Notes
 from fauna.errors import error, unsupported
 from fauna.sql import ast
+from fauna.sql.collation_clause import bytes_per_character
 from fauna.sql.declared import GEOMETRIES
 
 KEY_BYTES_MAX: Final = 3072

@@ -77,7 +77,7 @@ def _sources(ref: ast.TableRef) -> list[str] | None:
     """The names that FROM's items go by, in order; None when one has no name or two have the same."""
     if isinstance(ref, ast.NamedTable):
         return [ref.alias or ref.table.name]
-    if isinstance(ref, ast.DerivedTable):
+    if isinstance(ref, (ast.DerivedTable, ast.JsonTable)):
         return [ref.alias] if ref.alias is not None else None
     if isinstance(ref, ast.Join):
         left, right = _sources(ref.left), _sources(ref.right)

@@ -217,6 +217,7 @@ class Frame:
 class FrameBound:
     kind: OneOf["UNBOUNDED PRECEDING", "PRECEDING", "CURRENT ROW", "FOLLOWING", "UNBOUNDED FOLLOWING"]
     offset: Expr | None = None
+    unit: str = ""  # of `INTERVAL offset unit`
 
 
 @dataclass(frozen=True, slots=True)
@@ -385,6 +386,37 @@ class DerivedTable(TableRef):
 
 
 @dataclass(frozen=True, slots=True)
+class JsonResponse:
+    """The ON EMPTY or ON ERROR clause of a JSON_TABLE column.  value: the text of DEFAULT."""
+
+    kind: OneOf["NULL", "ERROR", "DEFAULT"] = "NULL"
+    value: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class JsonColumn:
+    """One entry of JSON_TABLE's COLUMNS.  NESTED has only a path and columns, ORDINALITY only a name."""
+
+    kind: OneOf["PATH", "EXISTS", "ORDINALITY", "NESTED"]
+    name: str = ""
+    type: TypeName | None = None
+    path: str = ""
+    on_empty: JsonResponse = JsonResponse()
+    on_error: JsonResponse = JsonResponse()
+    columns: tuple[JsonColumn, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class JsonTable(TableRef):
+    """JSON_TABLE(document, path COLUMNS (…)) alias"""
+
+    document: Expr
+    path: str
+    columns: tuple[JsonColumn, ...]
+    alias: str
+
+
+@dataclass(frozen=True, slots=True)
 class Join(TableRef):
     """kind: INNER (also CROSS and comma), LEFT, RIGHT; natural or using or on or nothing."""
 
@@ -402,6 +434,7 @@ class Cte:
     name: str
     columns: tuple[str, ...]
     query: Query
+    cycle: tuple[str, ...] = ()  # CYCLE columns RESTRICT
 
 
 @dataclass(frozen=True, slots=True)
@@ -462,6 +495,7 @@ class ValuesQuery(Query):
     order_by: tuple[OrderItem, ...] = ()
     limit: Limit | None = None
     with_: With | None = None
+    row_keyword: bool = False  # MySQL's VALUES ROW(…), whose columns are column_0, column_1 …
 
 
 # ── statements ───────────────────────────────────────────────────────────────────────────────────────────────────

@@ -35,6 +35,8 @@ from fauna.sql.ast import (
     InsertedValue,
     IsTest,
     Join,
+    JsonColumn,
+    JsonTable,
     Known,
     Like,
     Limit,
@@ -470,6 +472,9 @@ def _aggregate(expr: AggregateCall) -> tuple[str, int]:
 def _window_call(expr: WindowCall) -> tuple[str, int]:
     function = _print(expr.function, _ATOM)
     spec = expr.window
+    if expr.function.name in ("PERCENTILE_CONT", "PERCENTILE_DISC"):
+        function += f" within group ( order by {_order(spec.order_by)})"
+        spec = WindowSpec(spec.name, spec.partition_by)
     if spec.name and not spec.partition_by and not spec.order_by and spec.frame is None:
         return f"{function} over {quote_name(spec.name)}", _ATOM
     return f"{function} over {_window(spec)}", _ATOM
@@ -492,6 +497,8 @@ def _frame(frame: Frame) -> str:
 
 
 def _bound(bound: FrameBound) -> str:
+    if bound.offset is not None and bound.unit:
+        return f"interval {_print(bound.offset, _SUM)} {bound.unit.lower()} {bound.kind.lower()}"
     if bound.offset is not None:
         return f"{_print(bound.offset, _SUM)} {bound.kind.lower()}"
     return " " + bound.kind.lower().replace(" ", "  " if bound.kind.startswith("UNBOUNDED") else " ") + " "
@@ -509,7 +516,7 @@ def deparse_query(query: Query) -> str:
         text = f"{_set_operand(query.left, query.op)} {word} {_set_operand(query.right, None)}"
         return _with(query.with_) + text + _tail(query.order_by, query.limit)
     assert isinstance(query, ValuesQuery)
-    rows = ",".join(f"({_list(row)})" for row in query.rows)
+    rows = ",".join(f"{'row' if query.row_keyword else ''}({_list(row)})" for row in query.rows)
     return f"{_with(query.with_)}values {rows}{_tail(query.order_by, query.limit)}"
 
 
@@ -552,7 +559,11 @@ def _select_item(item: SelectItem) -> str:
 def _with(with_: With | None) -> str:
     if with_ is None:
         return ""
-    ctes = ",".join(f"{quote_name(cte.name)}{_columns(cte.columns)} as ({deparse_query(cte.query)})" for cte in with_.ctes)
+    ctes = ",".join(
+        f"{quote_name(cte.name)}{_columns(cte.columns)} as ({deparse_query(cte.query)})"
+        + (f" cycle {','.join(map(quote_name, cte.cycle))} restrict" if cte.cycle else "")
+        for cte in with_.ctes
+    )
     return f"with {'recursive ' if with_.recursive else ''}{ctes} "
 
 
@@ -590,8 +601,39 @@ def _table(source: TableRef) -> str:
         lateral = "lateral " if source.lateral else ""
         query = f"{lateral}({deparse_query(source.query)}){_system_time(source.system_time)}"
         return f"{query} {quote_name(source.alias or '')}{_columns(source.columns)}"
+    if isinstance(source, JsonTable):
+        rows = _json_columns(source.path, source.columns)
+        return f"JSON_TABLE({_print(source.document, _OR)}, {rows}) {quote_name(source.alias)}"
     assert isinstance(source, Join)
     return _join(source)
+
+
+def _json_columns(path: str, columns: tuple[JsonColumn, ...]) -> str:
+    return f"{quote_string(path)} COLUMNS ({', '.join(map(_json_column, columns))})"
+
+
+def _json_column(column: JsonColumn) -> str:
+    if column.kind == "NESTED":
+        return f"NESTED PATH {_json_columns(column.path, column.columns)}"
+    if column.type is None:
+        return f"{quote_name(column.name)} FOR ORDINALITY"
+    exists = " EXISTS" if column.kind == "EXISTS" else ""
+    text = f"{quote_name(column.name)} {_column_type(column.type)}{exists} PATH {quote_string(column.path)}"
+    for event, response in (("EMPTY", column.on_empty), ("ERROR", column.on_error)):
+        if response.kind != "NULL":
+            text += f" DEFAULT {quote_string(response.value)} ON {event}" if response.kind == "DEFAULT" else f" ERROR ON {event}"
+    return text
+
+
+def _column_type(written: TypeName) -> str:
+    sizes = [quote_string(member) for member in written.members]
+    sizes += [str(size) for size in (written.length, written.scale) if size is not None]
+    words = [written.name.lower() + (f"({','.join(sizes)})" if sizes else "")]
+    words += [word for word, wanted in (("unsigned", written.unsigned), ("zerofill", written.zerofill)) if wanted]
+    words += [f"CHARSET {written.charset}"] if written.charset else []
+    words += ["BINARY"] if written.binary else []
+    words += [f"COLLATE {written.collation}"] if written.collation else []
+    return " ".join(words)
 
 
 def _system_time(clause: SystemTime | None) -> str:

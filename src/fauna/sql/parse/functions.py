@@ -17,6 +17,8 @@ from fauna.sql.ast import (
     Frame,
     FrameBound,
     InsertedValue,
+    Literal,
+    LiteralKind,
     Match,
     Name,
     NextValue,
@@ -80,7 +82,14 @@ def call(p: Stream) -> Expr:
     name = token.key
     if name in AGGREGATES:
         return _aggregate(p, name)
-    return _windowed(p, Call(name, _arguments(p), None, str(token.value)))
+    function = Call(name, _arguments(p), None, str(token.value))
+    if name in ("PERCENTILE_CONT", "PERCENTILE_DISC") and p.at("WITHIN"):
+        return _percentile(p, function)
+    if name == "MEDIAN" and len(function.args) == 1 and p.at("OVER"):
+        window = _partition_only(p)
+        half = Call("PERCENTILE_CONT", (Literal(LiteralKind.DECIMAL, "0.5"),))
+        return WindowCall(half, WindowSpec(window.name, window.partition_by, (OrderItem(function.args[0]),)))
+    return _windowed(p, function)
 
 
 def _arguments(p: Stream) -> tuple[Expr, ...]:
@@ -158,7 +167,11 @@ def _frame(p: Stream) -> Frame:
     else:
         first = _frame_bound(p)
     if p.at("EXCLUDE"):
-        raise unsupported("EXCLUDE in a window frame")
+        p.advance()
+        if not p.accept_words("NO", "OTHERS"):
+            if not p.accept_words("CURRENT", "ROW"):
+                p.expect_any("GROUP", "TIES")
+            raise error("FRAME_EXCLUSION")
     return Frame("ROWS" if rows else "RANGE", first, end)
 
 
@@ -169,8 +182,30 @@ def _frame_bound(p: Stream) -> FrameBound:
     if p.accept("CURRENT"):
         p.expect("ROW")
         return FrameBound("CURRENT ROW")
-    offset = p.expression()
-    return FrameBound("PRECEDING" if p.expect_any("PRECEDING", "FOLLOWING") == "PRECEDING" else "FOLLOWING", offset)
+    interval = interval_operand(p) if p.at("INTERVAL") else None
+    offset, interval_unit = (interval[0], interval[1].name) if interval is not None else (p.expression(), "")
+    preceding = p.expect_any("PRECEDING", "FOLLOWING") == "PRECEDING"
+    return FrameBound("PRECEDING" if preceding else "FOLLOWING", offset, interval_unit)
+
+
+def _percentile(p: Stream, function: Call) -> Expr:
+    """Parse WITHIN GROUP (ORDER BY key) OVER (…); the key becomes the ORDER BY of the window."""
+    p.expect_words("WITHIN", "GROUP", "(", "ORDER", "BY")
+    keys = order_items(p)
+    if len(keys) != 1 or len(function.args) != 1:
+        p.fail()
+    p.expect(")")
+    window = _partition_only(p)
+    return WindowCall(function, WindowSpec(window.name, window.partition_by, keys))
+
+
+def _partition_only(p: Stream) -> WindowSpec:
+    """Parse the OVER clause of a percentile, which has neither an order nor a frame."""
+    p.expect("OVER")
+    window = window_spec(p) if p.at("(") else WindowSpec(identifier(p))
+    if window.order_by or window.frame is not None:
+        p.fail()
+    return window
 
 
 # ── functions with a syntax of their own; each is called at its name, which a parenthesis follows ──
