@@ -77,7 +77,8 @@ MODULES = [
     wire/replies wire/row_sender wire/rows wire/short_texts wire/simple_commands wire/text_statements wire/values
     wire/relay/door wire/relay/remembered wire/relay/reply_end wire/relay/routes
     wire/relay/client_statements
-    sql/shape session/plan_cache link/interface link/placeholders link/stored_values client/embedded_statements
+    sql/shape sql/multi_statements session/plan_cache link/interface link/placeholders link/stored_values
+    client/embedded_statements
     wire/relay/server_session wire/relayed_commands wire/relayed_prepared cluster/door cluster/gate cluster/tls_line
     """.split()
 ]

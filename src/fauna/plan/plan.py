@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
@@ -39,20 +39,42 @@ Plan = QueryPlan | InsertPlan | UpdatePlan | RowwiseUpdatePlan | DeletePlan | Ro
 
 @dataclass(frozen=True, slots=True)
 class CachedPlan:
-    """A plan and the literal values it depends on: argument number -> value; and the times whose catalogs it was made for."""
+    """A plan with everything besides the statement's shape that it depends on.
+
+    pinned    argument number and value of the literals whose values the plan depends on
+    moments   the times whose catalogs it was made for
+    widths    argument number and `width_of` of the literals whose widths decide the type of a result column
+    spelling  checks how a text writes the literals and comments that are part of a column's name
+    """
 
     plan: Plan
     pinned: tuple[tuple[int, object], ...] = field(default=())
     moments: tuple[Moment, ...] = ()
+    widths: tuple[tuple[int, tuple[int, int]], ...] = ()
+    spelling: Callable[[str], bool] | None = None
 
     @property
     def key(self) -> tuple[object, ...]:
         """What it was made for."""
-        return self.pinned, tuple([moment.version for moment in self.moments])
+        return self.pinned, self.widths, self.spelling, tuple([moment.version for moment in self.moments])
 
-    def serves(self, literals: Sequence[object]) -> bool:
-        """Whether the pinned literals are these."""
+    def serves(self, literals: Sequence[object], text: str = "") -> bool:
+        """Check whether the plan is valid for a text of its shape with these literals."""
         for index, value in self.pinned:
             if literals[index] != value or type(literals[index]) is not type(value):
                 return False
-        return True
+        for index, width in self.widths:
+            if width_of(literals[index]) != width:
+                return False
+        return self.spelling is None or self.spelling(text)
+
+    def depends_on(self, index: int) -> bool:
+        """Check whether the plan depends on more than the class of this literal."""
+        return index in dict(self.pinned) or index in dict(self.widths)
+
+
+def width_of(literal: object) -> tuple[int, int]:
+    """Measure what decides a literal's type within its class: its length, and that without a decimal's leading zeros."""
+    if isinstance(literal, str):
+        return len(literal), len(literal.lstrip("0"))
+    return len(literal) if isinstance(literal, bytes) else len(str(literal)) if isinstance(literal, int) else 0, 0

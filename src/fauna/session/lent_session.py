@@ -24,16 +24,16 @@ def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], quer
     """For texts that differ from this one only in literals which its plan takes as they are; and their template."""
     scope = session.scope
     lifted = lift(text, scope.flags)
-    cached = session.node.plans.kept(lifted.shape, scope.key, lifted.literals) if lifted is not None else None
+    cached = session.node.plans.kept(lifted.shape, scope.key, lifted) if lifted is not None else None
     if lifted is None or cached is None:
         return None
     plan = plain_query(session, cached.plan)
     if plan is None or plan.columns is not columns:
         return None
     holes = run_by(plan, query)
-    if holes < 0 or any(place < holes for place, _ in cached.pinned):
+    if holes < 0 or any(cached.depends_on(place) for place in range(holes)):
         return None
-    template = text_template(text, lifted, holes)
+    template = text_template(text, lifted, holes, scope.flags)
     return (PacketRead(text, plan, scope.key, query), template) if template is not None else None
 
 

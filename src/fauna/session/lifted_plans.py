@@ -7,16 +7,17 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fauna.answer import Stored
 from fauna.errors import SqlError, error
-from fauna.plan.plan import CachedPlan, Plan
+from fauna.plan.plan import CachedPlan, Plan, width_of
 from fauna.plan.writing import InsertPlan
 from fauna.session import system_time
 from fauna.session.binding import bind_context, planned
 from fauna.session.plan_cache import with_variables
 from fauna.sql import ast
 from fauna.sql.bind.context import ListOutOfPlace, SlotTypes
+from fauna.sql.bind.literal_widths import exposed_literals
 from fauna.sql.bind.used_variables import VariableRead
 from fauna.sql.parse import Parsed
-from fauna.sql.shape import Lifted
+from fauna.sql.shape import Lifted, spelling_of
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -33,15 +34,15 @@ def plan_of(session: State, lifted: Lifted, parsed: Parsed | None) -> Plan:
     plan: Plan | None = None
     statement, plans, key = session.statement, session.node.plans, session.scope.key
     if not (statement.wide or statement.constants_by_row):  # else it needs a plan of its own kind
-        plan = plans.find(lifted.shape, key, lifted.literals)
+        plan = plans.find(lifted.shape, key, lifted)
         if plan is not None:
             return plan
         kept = plans.find_past(lifted.shape, key)
-        plan = system_time.kept_plan(session, kept, lifted.literals) if kept else None
+        plan = system_time.kept_plan(session, kept, lifted.literals, lifted.text) if kept else None
         variables = plans.variables.get((lifted.shape, key))
         if variables is not None:
             values = [session.system_variable(name, scope) for name, scope in variables]
-            plan = plans.find(with_variables(lifted.shape, values), key, lifted.literals)
+            plan = plans.find(with_variables(lifted.shape, values), key, lifted)
     return plan if plan is not None else _bound(session, lifted, parsed)
 
 
@@ -53,7 +54,8 @@ def _bound(session: State, lifted: Lifted, parsed: Parsed | None = None) -> Plan
     lists = frozenset([i for i, value in enumerate(literals) if type(value) is tuple])
     if not lists.isdisjoint(parsed.naming):
         raise ListOutOfPlace
-    context = bind_context(session, SlotTypes(lifted=True, lists=lists), literals)
+    exposed = exposed_literals(parsed.statement)
+    context = bind_context(session, SlotTypes(lifted=True, lists=lists, exposed=exposed), literals)
     statement = parsed.statement
     free: set[int] = set()
     if isinstance(statement, ast.SetForStatement):
@@ -68,8 +70,15 @@ def _bound(session: State, lifted: Lifted, parsed: Parsed | None = None) -> Plan
             plans.keep_variables(shape, key, tuple(held))
             shape = with_variables(shape, list(held.values()))
         unused = set(range(parsed.literals)) - context.slots.used
-        pinned = (set(context.slots.pinned) | set(parsed.structural) | unused) - free
-        plans.add(shape, key, CachedPlan(plan, tuple((i, literals[i]) for i in sorted(pinned)), tuple(context.times.moments)))
+        pinned = (context.slots.pinned | set(parsed.structural) | set(parsed.naming) | unused) - free
+        cached = CachedPlan(
+            plan,
+            tuple([(i, literals[i]) for i in sorted(pinned)]),
+            tuple(context.times.moments),
+            tuple([(i, width_of(literals[i])) for i in sorted(exposed - pinned)]),
+            spelling_of(lifted.text, session.scope.flags, parsed.naming_spans),
+        )
+        plans.add(shape, key, cached)
     return plan
 
 
@@ -85,7 +94,7 @@ def insert_plans(session: State, lifted: Lifted) -> list[tuple[InsertPlan, list[
     for segment in segments:
         rows = _rows(segment)
         kept = not (statement.wide or statement.constants_by_row)
-        plan = plans.find(segment.shape, key, rows[0]) if kept else None
+        plan = plans.find(segment.shape, key, segment._replace(literals=rows[0])) if kept else None
         try:
             plan = plan or _bound(session, segment)
         except SqlError as problem:
@@ -96,7 +105,7 @@ def insert_plans(session: State, lifted: Lifted) -> list[tuple[InsertPlan, list[
             raise error("UNKNOWN_ERROR", "an INSERT was expected")
         if statement.times or plan.locks:
             raise TogetherOnly  # which rows name the times of the statement, and lock rows?
-        if any(not plans.serves(segment.shape, key, plan, row) for row in rows[1:]):
+        if not plans.serves(segment, key, plan, rows[1:]):
             raise TogetherOnly
         found.append((plan, rows))
     return found

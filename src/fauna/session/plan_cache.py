@@ -9,8 +9,9 @@ from fauna.plan.plan import CachedPlan, Plan
 from fauna.session.parsed_texts import ParsedTexts
 from fauna.sql import ast
 from fauna.sql.bind.used_variables import VariableRead
+from fauna.sql.shape import Lifted, Spelling
 
-VARIANTS_MAX: Final = 16  # plans of one shape that differ in their pinned literals
+VARIANTS_MAX: Final = 16  # plans of one shape that differ in the literals that they depend on
 SCOPES_MAX: Final = 4096
 LONG_CHARACTERS: Final = 4096  # of a shape and its pinned literals; a plan takes some 60 bytes for each
 LONG_CHARACTERS_MAX: Final = 1_000_000  # of all long ones together
@@ -43,26 +44,30 @@ class PlanCache:
         if key is None:
             if len(self._scopes) >= SCOPES_MAX:
                 self._scopes.clear()
-                self._plans.clear()
-                self._past.clear()
-                self.variables.clear()
-                self._long.clear()
+                self.clear()
             key = self._next_scope
             self._next_scope += 1
             self._scopes[scope] = key
         return key
 
-    def find(self, shape: str, scope: int, literals: Sequence[object]) -> Plan | None:
-        """The plan that serves a text of this shape with these literals."""
-        cached = self.kept(shape, scope, literals)
+    def clear(self) -> None:
+        """Forget all plans."""
+        self._plans.clear()
+        self._past.clear()
+        self.variables.clear()
+        self._long.clear()
+
+    def find(self, shape: str, scope: int, lifted: Lifted) -> Plan | None:
+        """Find the plan that is cached under `shape` and valid for this text."""
+        cached = self.kept(shape, scope, lifted)
         return cached.plan if cached is not None else None
 
-    def kept(self, shape: str, scope: int, literals: Sequence[object]) -> CachedPlan | None:
+    def kept(self, shape: str, scope: int, lifted: Lifted) -> CachedPlan | None:
         """The same with what it depends on."""
         variants = self._plans.get((shape, scope))
         if variants is not None:
             for cached in variants:
-                if not cached.pinned or cached.serves(literals):
+                if cached.serves(lifted.literals, lifted.text):
                     return cached
         return None
 
@@ -70,12 +75,12 @@ class PlanCache:
         """The plans of a shape that names times: which of them serves a text depends on those, too."""
         return tuple(self._past.get((shape, scope), ()))
 
-    def serves(self, shape: str, scope: int, plan: Plan, literals: Sequence[object]) -> bool:
-        """Whether `plan` also serves these literals; a plan that is not kept serves only its own."""
-        for cached in self._plans.get((shape, scope), ()):
+    def serves(self, lifted: Lifted, scope: int, plan: Plan, rows: Sequence[Sequence[object]]) -> bool:
+        """Check whether `plan` is also valid for further rows of an INSERT; an uncached plan is valid only for its own."""
+        for cached in self._plans.get((lifted.shape, scope), ()):
             if cached.plan is plan:
-                return cached.serves(literals)
-        return False
+                return all(cached.serves(row, lifted.text) for row in rows)
+        return not rows
 
     def keep_variables(self, shape: str, scope: int, variables: tuple[VariableRead, ...]) -> None:
         if len(self.variables) >= self._plans_max:
@@ -101,6 +106,7 @@ class PlanCache:
 
     def add(self, shape: str, scope: int, cached: CachedPlan) -> None:
         characters = len(shape) + sum([len(v) for _, v in cached.pinned if isinstance(v, (str, bytes))])
+        characters += len(cached.spelling.text) if isinstance(cached.spelling, Spelling) else 0
         if characters > LONG_CHARACTERS and not self._has_room((shape, scope), characters):
             return
         plans = self._past if cached.moments else self._plans

@@ -56,10 +56,11 @@ from fauna.sql import ast
 from fauna.sql.bind.context import ListOutOfPlace, SlotTypes
 from fauna.sql.bind.target_table import SystemTableWritten
 from fauna.sql.functions import user_locks
+from fauna.sql.multi_statements import split_statements
 from fauna.sql.narrow import NarrowOverflow
 from fauna.sql.parse import Parsed, parse
 from fauna.sql.parse.long_literals import Charset, LongText, take_out
-from fauna.sql.shape import Lifted, lift, split_statements
+from fauna.sql.shape import Lifted, lift
 
 if TYPE_CHECKING:
     from fauna.session.node import Node
@@ -127,7 +128,7 @@ class Session(State):
                     return self._run_listed(*listed)
             lifted = lift(text, scope.flags)
             try:
-                plan = self.node.plans.find(lifted.shape, scope.key, lifted.literals) if lifted is not None else None
+                plan = self.node.plans.find(lifted.shape, scope.key, lifted) if lifted is not None else None
                 if lifted is not None and plan is not None:
                     return self._run_lifted(lifted, None, plan)
                 if lifted is not None and self.node.plans.find_past(lifted.shape, scope.key):
@@ -228,7 +229,7 @@ class Session(State):
         if inline and len(text) > PLANNED_INLINE_CHARACTERS_MAX:
             raise MustMove
         texts, flags = self.node.plans.texts, self.scope.flags
-        if lifted is not None and text.lstrip()[:7].lower().startswith(_LIFTED):
+        if lifted is not None and lifted.text[:7].lower().startswith(_LIFTED):
             if lifted.rows > 1 or lifted.more:
                 return self._run_rows(lifted)
             try:
@@ -237,7 +238,7 @@ class Session(State):
                 parsed = texts.parse(text, flags)  # whose error quotes the text as it is
             if isinstance(parsed.statement, CACHED):
                 return self._run_lifted(lifted, parsed)
-        if lifted is not None and text.lstrip()[:3].lower() == "set":
+        if lifted is not None and lifted.text[:3].lower() == "set":
             settings = statement_settings.settings_of(self, lifted)
             if settings is not None:
                 self.new_context(storing=False)

@@ -61,13 +61,13 @@ class SessionPastReader:
             self._session.statement.past_states.append((table_id, us))
 
 
-def kept_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Stored]) -> Plan | None:
+def kept_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Stored], text: str = "") -> Plan | None:
     """The plan among these that was made for the catalogs of the times that the arguments come to."""
     past = session.node.past
     if past is None:
         return None
     for cached in kept:
-        if cached.serves(args):
+        if cached.serves(args, text):
             times = _times(session, past, cached.moments, args)
             if times is not None:
                 session.statement.times = times

@@ -1,8 +1,9 @@
 """Statement shapes: the text with its literals lifted out, by one pass of a regular expression.
 
 Two texts of the same shape have the same syntax tree but for the values of its literals, and literals of the same
-classes, so that one plan serves both.  A class is what a literal's type depends on: an integer's width, a decimal's
-digits before and after the point, string, float, hex, bit.
+classes: an integer's size in bits, a decimal's digits before and after the point, string, float, hex, bit.  Whatever
+else a plan depends on is recorded with the cached plan (`plan.plan.CachedPlan`).  The text of comments is not part of
+the shape, so a trace id does not defeat the cache.
 
     lift("select a from t where id = 5")  ->  shape "select a from t where id = \\x01", literals (5,)
 
@@ -16,7 +17,8 @@ caller parses the text.  Lexer and lift number the literals alike; a property te
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
 from functools import partial
 from itertools import chain
 from typing import Final, NamedTuple
@@ -25,6 +27,7 @@ from fauna.errors import SqlError
 from fauna.sql.long_lists import LISTED_MIN, shorten
 from fauna.sql.parse.lexer import (
     ANSI_QUOTES,
+    GAP,
     NAME_CHAR,
     NO_BACKSLASH_ESCAPES,
     bits_to_bytes,
@@ -33,7 +36,6 @@ from fauna.sql.parse.lexer import (
     read_float,
     read_integer,
     string_pattern,
-    tokenize,
 )
 from fauna.sql.parse.long_literals import LongText
 
@@ -51,6 +53,7 @@ STRING: Final = "\x07"
 HEX: Final = "\x08"
 BIT: Final = "\x0e"
 BYTES: Final = "\x11"  # x'41', which is no number among numbers as 0x41 is
+COMMENT: Final = "/**/"
 
 SHAPE_CHARACTERS_MAX: Final = 65_536  # a longer shape is not worth a place in a cache
 ROW_SHAPES_MAX: Final = 64  # row shapes of one INSERT
@@ -61,7 +64,7 @@ class Lifted(NamedTuple):
     """shape    what to look a plan up by
     literals  the values, as the lexer numbers them; a long list of an IN is one, a tuple; of an INSERT of several rows, those
               of its rows one after another
-    text      a text of this shape, for the parser: the statement itself, or cut to one row
+    text      a text of this shape, for the parser: the statement without leading comments, or cut to one row
     rows      how many rows share the shape (1 for everything but an INSERT)
     tail      literals after the rows, when rows > 1 or more is not empty (ON DUPLICATE KEY UPDATE a = 5)
     more      the further segments of an INSERT whose rows differ in shape, each with its own rows and literals
@@ -73,6 +76,22 @@ class Lifted(NamedTuple):
     rows: int = 1
     tail: tuple[LiteralValue, ...] = ()
     more: tuple[Lifted, ...] = ()
+
+
+@dataclass(frozen=True)
+class Spelling:
+    """The literals and comments of `text` that appear in column names, each with its position among the text's pieces."""
+
+    flags: int
+    text: str
+    parts: tuple[tuple[int, str], ...]
+
+    def __call__(self, text: str) -> bool:
+        """Check that a text of the same shape writes them the same way."""
+        if text == self.text:
+            return True
+        parts = _split(text, self.flags)
+        return all(place < len(parts) and parts[place] == part for place, part in self.parts)
 
 
 # ── finding literals ──
@@ -93,7 +112,7 @@ _ODD: Final = rf"(?<=[{_CONTROL}])|(?<=[xXbB@]')|(?<=@\")|(?<=['\"`])[\s\S]*|(?<
 
 
 def _literal_pattern(flags: int, quiet: bool) -> re.Pattern[str]:
-    """Captures literals; unless `quiet` also quoted names and comments, which stay in the shape."""
+    """Captures literals; unless `quiet` also quoted names and comments."""
     single = rf"(?<=')(?<![xXbB@]'){string_pattern(chr(39), flags)[1:]}"
     double = rf'(?<=")(?<!@"){string_pattern(chr(34), flags)[1:]}'
     if flags & ANSI_QUOTES:
@@ -137,6 +156,7 @@ def _splitters(flags: int) -> tuple[_Splitter, _Splitter]:
 
 
 _SCAN_FLAGS: Final = ANSI_QUOTES | NO_BACKSLASH_ESCAPES
+_LEADING_COMMENTS: Final = re.compile(GAP)
 
 
 def lift(text: str, flags: int = 0) -> Lifted | None:
@@ -146,6 +166,8 @@ def lift(text: str, flags: int = 0) -> Lifted | None:
         lifted = lift(str(text), flags)
         return _with_long_literals(lifted, text) if lifted is not None else None
     text = text.strip(" \t\r\n;")
+    if text[:1] in "/-#":
+        text = _LEADING_COMMENTS.sub("", text, 1)
     try:
         if text[:1] in "iIrR" and _SEVERAL_ROWS.search(text):
             lifted = _lift_rows(text, flags)
@@ -207,6 +229,8 @@ def _lift_plain(text: str, flags: int, split: _Splitter | None = None) -> Lifted
                     return None
                 add(decode_string(source, flags))
                 parts[position] = STRING
+            elif first in "#-" or first == "/" and source.endswith("*/", 2):
+                parts[position] = COMMENT
         elif first in "0123456789.":
             value_, parts[position] = _number(source)
             add(value_)
@@ -220,13 +244,33 @@ def _lift_plain(text: str, flags: int, split: _Splitter | None = None) -> Lifted
 
 def _with_lists(lifted: Lifted, flags: int) -> Lifted:
     """Long lists of constants as one literal each."""
-    short = shorten(lifted.shape, lifted.literals, partial(_pieces, lifted.text, flags))
+    short = shorten(lifted.shape, lifted.literals, partial(pieces, lifted.text, flags))
     return Lifted(short.shape, short.literals, short.text) if short is not None else lifted  # type: ignore[arg-type]
 
 
-def _pieces(text: str, flags: int) -> tuple[list[str], list[int]]:
-    """The text in pieces, and which of them are literals."""
-    parts = _bytes_splitter(flags)(text) if _QUOTED_BYTES.search(text) else _splitters(flags)[1](text)
+def _split(text: str, flags: int) -> list[str]:
+    flags &= _SCAN_FLAGS
+    return _bytes_splitter(flags)(text) if _QUOTED_BYTES.search(text) else _splitters(flags)[1](text)
+
+
+def spelling_of(text: str, flags: int, spans: Sequence[tuple[int, int]]) -> Spelling | None:
+    """Record how the literals and comments inside `spans` (sorted offsets) are written; None if there are none."""
+    if not spans:
+        return None
+    found: list[tuple[int, str]] = []
+    offset = span = 0
+    for place, part in enumerate(_split(text, flags)):
+        while span < len(spans) and spans[span][1] <= offset:
+            span += 1
+        if place % 2 and part[0] != "`" and span < len(spans) and spans[span][0] <= offset:
+            found.append((place, part))
+        offset += len(part)
+    return Spelling(flags, text, tuple(found)) if found else None
+
+
+def pieces(text: str, flags: int) -> tuple[list[str], list[int]]:
+    """Split the text into pieces, and list which of them are literals."""
+    parts = _split(text, flags)
     stay = _STAY if flags & ANSI_QUOTES else _STAY - {'"'}
     return parts, [place for place in range(1, len(parts), 2) if parts[place][0] not in stay]
 
@@ -279,7 +323,9 @@ def _number(source: str) -> tuple[LiteralValue, str]:
 # ── INSERT of many rows ──
 
 _SEVERAL_ROWS: Final = re.compile(r"\)\s*,\s*\(")
-_COMMA: Final = re.compile(r"\s*,\s*(?=\()")
+_COMMA: Final = re.compile(rf"{GAP},{GAP}(?=\()")
+# The clauses that apply to each row separately; any other tail needs the whole statement.
+_TAIL: Final = re.compile(rf"{GAP}(?:\Z|(?:ON|AS|RETURNING)\b)", re.I)
 
 
 class _Grammar(NamedTuple):
@@ -319,8 +365,7 @@ class _RowShape:
     __slots__ = ("shape", "pattern", "decoders", "sample")
 
     def __init__(self, shape: str, row: str, flags: int) -> None:
-        quiet, full = _splitters(flags)
-        parts = _bytes_splitter(flags)(row) if _QUOTED_BYTES.search(row) else full(row)
+        parts = _split(row, flags)
         pattern = [r"\s*,\s*"]
         self.decoders: list[Callable[[str], LiteralValue] | None] = []
         for position, part in enumerate(parts):
@@ -487,6 +532,8 @@ def _read_rows(text: str, position: int, segment: _Segment) -> int:
 
 
 def _assembled(head: str, segments: list[_Segment], tail_text: str, flags: int) -> Lifted | None:
+    if not _TAIL.match(tail_text):
+        return None
     tail = _lift_plain(tail_text, flags) if tail_text else Lifted("", (), "")
     if tail is None:
         return None
@@ -504,86 +551,3 @@ def _assembled(head: str, segments: list[_Segment], tail_text: str, flags: int) 
     if len(found[0].shape) > SHAPE_CHARACTERS_MAX:
         return None
     return found[0]._replace(more=tuple(found[1:])) if len(found) > 1 else found[0]
-
-
-# ── several statements in one text ──
-
-
-def _statement_pattern(flags: int) -> re.Pattern[str]:
-    double = string_pattern('"', flags & ~NO_BACKSLASH_ESCAPES if not flags & ANSI_QUOTES else flags | NO_BACKSLASH_ESCAPES)
-    single = string_pattern("'", flags)
-    return re.compile(
-        rf"['\"`\#;/-](?:(?<=;)|(?<='){single[1:]}|(?<=\"){double[1:]}|(?<=`)[^`]*`|(?<=\#)[^\n]*"
-        rf"|(?<=-)-(?=[\x00-\x20]|\Z)[^\n]*|(?<=/)\*.*?\*/|(?<=['\"`])[\s\S]*|(?<=/)\*[\s\S]*)",
-        re.S,
-    )
-
-
-_STATEMENT_PATTERNS: Final[dict[int, re.Pattern[str]]] = {}
-
-
-_HAS_BODY: Final = re.compile(
-    r"\s*(?:CREATE\s+(?:OR\s+REPLACE\s+)?(?:DEFINER\s*=\s*\S+\s+)?(?:AGGREGATE\s+)?(?:PROCEDURE|FUNCTION|TRIGGER|EVENT)"
-    r"|BEGIN\s+NOT\s+ATOMIC|IF|CASE|LOOP|WHILE|REPEAT|FOR)\b",
-    re.I,
-)
-_CONTROL_WORDS: Final = frozenset({"IF", "LOOP", "WHILE", "REPEAT", "FOR"})
-# After these a statement of a body begins.  IF and REPEAT are functions, too, and FOR has other uses.
-_BEFORE_CONTROL: Final = frozenset({
-    ";", ":", "THEN", "ELSE", "DO", "BEGIN", "LOOP", "REPEAT", "ROW", "DETERMINISTIC", "SQL", "DATA", "INVOKER", "DEFINER",
-    "SQLEXCEPTION", "SQLWARNING", "FOUND",
-})  # fmt: skip
-
-
-def _blocks_opened(text: str, flags: int) -> int:
-    """How many blocks and control statements, which all have their END, the text opens and does not close; it begins and ends at
-    a semicolon."""
-    try:
-        words = [token.key for token in tokenize(text, flags)]
-    except SqlError:
-        return 0
-    opened = 0
-    for before, word in zip([";", *words[:-1]], words, strict=True):
-        if word == "END":
-            opened -= 1
-        elif before == "END":
-            continue
-        elif word in ("BEGIN", "CASE"):
-            opened += 1
-        elif word in _CONTROL_WORDS and (before in _BEFORE_CONTROL or before == ")" and word != "FOR"):
-            opened += 1
-    return opened
-
-
-def split_statements(text: str, flags: int = 0) -> list[str]:
-    """The statements of a text, without the semicolons between them.
-
-    An empty statement between two semicolons is kept (the server answers 1065); what follows the last one is not.
-    """
-    if ";" not in text:
-        return [text]
-    if type(text) is LongText:
-        return [LongText.of(statement, text.values) for statement in split_statements(str(text), flags)]
-    flags &= _SCAN_FLAGS
-    pattern = _STATEMENT_PATTERNS.get(flags)
-    if pattern is None:
-        pattern = _STATEMENT_PATTERNS[flags] = _statement_pattern(flags)
-    statements: list[str] = []
-    start = piece = depth = 0
-    for found in pattern.finditer(text):
-        if found[0] != ";":
-            continue
-        if _HAS_BODY.match(text, start):  # semicolons within its BEGIN … END are its own
-            depth += _blocks_opened(text[piece : found.start()], flags)
-            piece = found.end()
-            if depth > 0:
-                continue
-        statements.append(text[start : found.start()].strip())
-        start = piece = found.end()
-        depth = 0
-    rest = text[start:].strip(" \t\r\n\0")
-    if rest:
-        statements.append(rest)
-    while len(statements) > 1 and not statements[-1]:
-        statements.pop()
-    return statements

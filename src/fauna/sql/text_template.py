@@ -5,21 +5,21 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fauna.sql.shape import INT32, STRING, Lifted
+from fauna.sql.shape import INT32, STRING, Lifted, pieces
 
 _PLACEHOLDERS: Final = re.compile(f"([{INT32}{STRING}])")
 
 
-def text_template(text: str, lifted: Lifted, holes: int) -> str | None:
+def text_template(text: str, lifted: Lifted, holes: int, flags: int = 0) -> str | None:
     """`text` with the placeholder of each of its first `holes` literals in that one's place; the others stay.
 
     None unless all of them are small whole numbers and strings in single quotes, written as plainly as they can be."""
-    pieces = _PLACEHOLDERS.split(lifted.shape)
-    before, found, after = text.partition(lifted.text)
-    if not found or len(pieces) != 2 * len(lifted.literals) + 1 or _PLACEHOLDERS.search(text):
+    placeholders = _PLACEHOLDERS.findall(lifted.shape)
+    parts, places = pieces(text, flags)
+    if not len(placeholders) == len(places) == len(lifted.literals) or _PLACEHOLDERS.search(text):
         return None
-    written = pieces.copy()
-    written[1::2] = [f"'{value}'" if isinstance(value, str) else str(value) for value in lifted.literals]
-    if "".join(written) != lifted.text:
+    if [parts[place] for place in places] != [f"'{v}'" if isinstance(v, str) else str(v) for v in lifted.literals]:
         return None
-    return before + "".join(pieces[: 2 * holes] + written[2 * holes :]) + after
+    for place, placeholder in zip(places[:holes], placeholders, strict=False):
+        parts[place] = placeholder
+    return "".join(parts)

@@ -111,7 +111,7 @@ def _template(text: str, flags: int) -> str | None:
     lifted = lift(text, flags)
     if lifted is None or not lifted.shape or ";" in lifted.shape or lifted.rows > 1 or lifted.more:
         return None
-    return text_template(text, lifted, len(lifted.literals))
+    return text_template(text, lifted, len(lifted.literals), flags)
 
 
 class _Loan:

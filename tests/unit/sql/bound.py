@@ -74,7 +74,7 @@ class Bench:
         """The shape of a text and the plan that is kept for it, if one serves it."""
         lifted = lift(text, 0)
         assert lifted is not None
-        return lifted, self.node.plans.find(lifted.shape, self.session.scope.key, lifted.literals)
+        return lifted, self.node.plans.find(lifted.shape, self.session.scope.key, lifted)
 
     def decimal(self, expression: str, table: str = "item") -> tuple[Decimal | None, SqlType]:
         """A DECIMAL or integer value as the client would see it, and its type."""

@@ -9,10 +9,11 @@ from collections.abc import Callable
 import pytest
 
 from fauna.session.charset import CHARSETS
+from fauna.sql.multi_statements import split_statements
 from fauna.sql.parse import lexer, long_literals, parse
 from fauna.sql.parse.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES, tokenize
 from fauna.sql.parse.long_literals import LongText, take_out
-from fauna.sql.shape import lift, split_statements
+from fauna.sql.shape import lift
 
 UTF8 = CHARSETS["utf8mb4"]
 _LONG = "0123456789abcdef" * 3

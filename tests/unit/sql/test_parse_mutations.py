@@ -6,11 +6,12 @@ import random
 from pathlib import Path
 
 from fauna.errors import FaunaError
+from fauna.sql.multi_statements import split_statements
 from fauna.sql.parse import parse
 from fauna.sql.parse.deparse import deparse_query
 from fauna.sql.parse.keywords import RESERVED
 from fauna.sql.parse.lexer import tokenize
-from fauna.sql.shape import lift, split_statements
+from fauna.sql.shape import lift
 
 VALID = (Path(__file__).parent / "statements" / "valid.sql").read_text().splitlines()
 _WORDS = (

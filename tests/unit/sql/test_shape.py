@@ -7,9 +7,10 @@ import time
 
 import pytest
 
+from fauna.sql.multi_statements import split_statements
 from fauna.sql.parse import lexer, parse_full
 from fauna.sql.parse.lexer import ANSI_QUOTES, LITERALS, NO_BACKSLASH_ESCAPES, tokenize
-from fauna.sql.shape import lift, split_statements
+from fauna.sql.shape import lift
 
 _FRAGMENTS = (
     "select", "a", "t1", "`x 1'2`", "`b``c`", "from", "(", ")", ",", "=", "+", "-", "--1", "/", "*", ".", "t.5", "t2.c3", "a1.b2c",

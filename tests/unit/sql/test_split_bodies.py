@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from fauna.sql.shape import split_statements
+from fauna.sql.multi_statements import split_statements
 
 BODY = "CREATE OR REPLACE PROCEDURE p() BEGIN SELECT CASE WHEN 1 THEN ';' END; IF 1 THEN SELECT 2; END IF; CASE 1 WHEN 1 THEN SELECT 3; END CASE; END"
 

@@ -46,11 +46,17 @@ class ListOutOfPlace(Exception):
 
 
 class SlotTypes:
-    """Types of a statement's arguments: lifted literals by index, then markers.  lists: the literals that are whole lists."""
+    """Types of a statement's arguments: lifted literals by index, then markers.
 
-    __slots__ = ("lists", "literals", "markers", "pinned", "used")
+    lists: the literals that are whole lists.  exposed: see `literal_widths`."""
 
-    def __init__(self, markers: Sequence[SqlType] = (), *, lifted: bool = False, lists: frozenset[int] = frozenset()) -> None:
+    __slots__ = ("exposed", "lists", "literals", "markers", "pinned", "used")
+
+    def __init__(
+        self, markers: Sequence[SqlType] = (), *, lifted: bool = False, lists: frozenset[int] = frozenset(),
+        exposed: frozenset[int] = frozenset(),
+    ) -> None:  # fmt: skip
+        self.exposed = exposed
         self.markers = tuple(markers)
         self.literals = lifted
         self.lists = lists

@@ -29,6 +29,7 @@ from fauna.shard.typed import Const, Convert, Op, RawText, Slot, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import ListOutOfPlace, SessionScope
+from fauna.sql.bind.literal_widths import widest_type
 from fauna.sql.convert import Mode, conversion
 from fauna.sql.parse.raw_text import as_text, is_text, kept, raw
 
@@ -50,12 +51,14 @@ def literal(binder: Binder, node: ast.Literal) -> Typed:
     if slots.literals and node.index is not None:
         if node.index in slots.lists:
             raise ListOutOfPlace
-        if not binder.context.conditionals:
+        conditional = binder.context.conditionals > 0
+        if not (conditional and binder.context.anew.constants_by_row):
             slots.used.add(node.index)
-            return Slot(sql_type, False, node.index, literal_convert(node, sql_type, scope))
-        if not binder.context.anew.constants_by_row:
-            slots.used.add(node.index)
-            return Slot(sql_type, False, node.index, literal_convert(node, sql_type, scope), conditional=True)
+            if node.index not in slots.exposed:
+                sql_type = widest_type(node, sql_type)
+            elif node.charset:  # its length in characters does not follow from its width
+                binder.pin(node)
+            return Slot(sql_type, False, node.index, literal_convert(node, sql_type, scope), conditional=conditional)
         binder.pin(node)
     if isinstance(value, str) and not is_text(value):
         value = as_text(value, string_codec(sql_type.collation))

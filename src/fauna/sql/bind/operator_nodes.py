@@ -40,11 +40,11 @@ def unary(binder: Binder, node: ast.Unary) -> Typed:
         return not_(binder.scalar(node.operand))
     if node.op == "-":
         operand_ = node.operand
-        if isinstance(operand_, ast.Literal) and isinstance(operand_.value, int) and operand_.value > INT64_MAX + 1:
-            # Past BIGINT a negative integer literal is a DECIMAL.
+        if isinstance(operand_, ast.Literal) and isinstance(operand_.value, int) and operand_.value > INT64_MAX:
             binder.pin(operand_)
-            digits = len(str(operand_.value))
-            return Const(decimal_type(digits, 0, wide=True), False, to_wide(-operand_.value))
+            if operand_.value > INT64_MAX + 1:  # past BIGINT a negative integer literal is a DECIMAL
+                digits = len(str(operand_.value))
+                return Const(decimal_type(digits, 0, wide=True), False, to_wide(-operand_.value))
         return told_apart(negated(binder.context, binder.scalar(node.operand)), node, binder.scope, binder.context.slots)
     if node.op == "+":
         return binder.scalar(node.operand)

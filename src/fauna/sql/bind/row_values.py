@@ -7,6 +7,7 @@ from fauna.errors import error, unsupported
 from fauna.shard.typed import Slot, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.literal_widths import widest_type
 from fauna.sql.bind.literals import literal_convert, literal_value
 from fauna.sql.bind.operators import all_of, any_of, compare, in_lifted_list, in_list, not_, rows_in_list
 from fauna.sql.bind.subqueries import in_query
@@ -65,7 +66,7 @@ def _in_lifted_list(binder: Binder, node: ast.InList, first: ast.Literal) -> Typ
     assert first.index is not None
     binder.context.slots.used.add(first.index)
     scope = binder.context.scope
-    sql_type = literal_value(first, scope)[0]
+    sql_type = widest_type(first, literal_value(first, scope)[0])
     if sql_type.kind in INTEGERS:
         sample = Slot(BIGINT_TYPE, False, first.index)
     else:

@@ -77,13 +77,15 @@ class Parsed:
     markers        how many `?` it has
     structural     numbers of the literals that shaped the tree itself and have no slot in it
     naming         numbers of the literals whose text is part of a column's name, as in SELECT a + 1: a plan whose
-                   result columns carry names may be shared only between texts that agree on those, too"""
+                   result columns carry names may be shared only between texts that agree on those, too
+    naming_spans   the sorted offsets of the select items that are named by their text"""
 
     statement: Statement
     literals: int
     markers: int
     structural: tuple[int, ...]
     naming: tuple[int, ...]
+    naming_spans: tuple[tuple[int, int], ...] = ()
 
 
 def parse(text: str, mode: int = 0, *, markers: bool = True) -> Statement:
@@ -102,7 +104,7 @@ def parse_full(text: str, mode: int = 0, *, markers: bool = True) -> Parsed:
         p.fail()
     literals = sum(1 for token in p.tokens if token.literal_index is not None)
     structural = tuple(index for index in range(literals) if index not in p.used_literals)
-    return Parsed(found, literals, p.markers, structural, tuple(sorted(p.naming_literals)))
+    return Parsed(found, literals, p.markers, structural, tuple(sorted(p.naming_literals)), tuple(sorted(p.naming_spans)))
 
 
 def _read(p: Stream, rule: Callable[[Stream], T]) -> T:

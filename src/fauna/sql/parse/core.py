@@ -59,6 +59,7 @@ class Stream:
         "markers_allowed",
         "used_literals",
         "naming_literals",
+        "naming_spans",
         "query",
         "operation",
         "statement",
@@ -84,6 +85,7 @@ class Stream:
         self.closing: dict[int, int] | None = None
         self.used_literals: set[int] = set()
         self.naming_literals: set[int] = set()
+        self.naming_spans: list[tuple[int, int]] = []
         self.query = query
         self.operation = operation
         self.statement = statement
@@ -235,6 +237,12 @@ class Stream:
     def source(self, start: int) -> str:
         """The text from `start` to the end of the last token read, as written."""
         return lexer.without_executable_marks(self.text[start : self.tokens[self.position - 1].end]) if self.position else ""
+
+    def note_column_name(self, first: int) -> None:
+        """Record that the text from token `first` to the last token read names a result column."""
+        tokens = self.tokens[first : self.position]
+        self.naming_literals.update(token.literal_index for token in tokens if token.literal_index is not None)
+        self.naming_spans.append((tokens[0].start, tokens[-1].end))
 
     def at_end(self) -> bool:
         token = self.token

@@ -81,6 +81,9 @@ NAME_CHAR: Final = r"0-9A-Za-z_$\x80-\U0010ffff"
 AROUND: Final = "; \t\r\n\v\f\0"
 """What may stand around a statement and is none."""
 
+GAP: Final = r"(?:[ \t\r\n\v\f]++|(?:--(?=[\x00-\x20]|\Z)|\#)[^\n]*+|(?>/\*(?!M?!)[\s\S]*?\*/))*+"
+"""A regular expression for what may separate two tokens: white space and comments that are not executed."""
+
 ESCAPES: Final = {"0": "\0", "n": "\n", "t": "\t", "r": "\r", "b": "\b", "Z": "\x1a", "%": "\\%", "_": "\\_"}
 _ESCAPE: Final = re.compile(r"\\(.)", re.S)
 

@@ -296,7 +296,7 @@ def _select_item(p: Stream) -> SelectItem:
             p.advance()
             alias = str(token.value)
     if alias is None and not isinstance(expr, Name):
-        p.naming_literals.update(t.literal_index for t in p.tokens[first : p.position] if t.literal_index is not None)
+        p.note_column_name(first)
     return SelectItem(expr, alias, text)
 
 

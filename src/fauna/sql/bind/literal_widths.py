@@ -1,0 +1,54 @@
+"""Types of lifted literals that are valid for every text which a cached plan serves.
+
+A literal's type includes its length, which the statement's shape does not.  A literal that can decide the type of a result
+column is *exposed*: it keeps its exact type, and the plan is cached for that width only.  Every other literal gets the widest
+type of its class, so one plan serves all widths.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fauna.answer import Kind, SqlType, decimal_type
+from fauna.sql import ast
+from fauna.sql.parse.trees import walk
+
+_STRING_LENGTH_MAX: Final = 1 << 30  # the largest max_allowed_packet
+_INT32_MAX: Final = (1 << 31) - 1
+# Their types do not depend on their operands' types; the select list of a subquery is visited on its own.
+_OPAQUE: Final = (ast.Query, ast.InList, ast.InQuery, ast.Like, ast.Between, ast.IsTest, ast.Match)
+_COMPARISONS: Final = frozenset({"=", "<=>", "<>", "<", "<=", ">", ">="})
+
+
+def exposed_literals(statement: ast.Statement) -> frozenset[int]:
+    """Find the literals of select lists and table value constructors, other than operands of predicates."""
+    found: set[int] = set()
+    for node in walk(statement):
+        if isinstance(node, ast.SelectItem):
+            found |= _value_literals(node.expr)
+        elif isinstance(node, ast.ValuesQuery):
+            found |= _value_literals(node.rows)
+    return frozenset(found)
+
+
+def _value_literals(tree: object) -> set[int]:
+    literals: set[int | None] = set()
+    compared: set[int | None] = set()
+    for node in walk(tree, without=_OPAQUE):
+        if isinstance(node, ast.Literal):
+            literals.add(node.index)
+        elif isinstance(node, ast.Binary) and node.op in _COMPARISONS:
+            compared.update(side.index for side in (node.left, node.right) if isinstance(side, ast.Literal))
+    return {index for index in literals - compared if index is not None}
+
+
+def widest_type(node: ast.Literal, exact: SqlType) -> SqlType:
+    """Return the type that holds every literal of this literal's class (see `sql.shape`)."""
+    if node.kind is ast.LiteralKind.INTEGER:
+        if exact.kind is Kind.DECIMAL or exact.unsigned:
+            return exact
+        assert isinstance(node.value, int)
+        return SqlType(Kind.INT, 10) if node.value <= _INT32_MAX else SqlType(Kind.BIGINT, 19)
+    if node.kind is ast.LiteralKind.DECIMAL:
+        return decimal_type(len(str(node.value)) - 1, exact.scale)
+    return exact if node.kind is ast.LiteralKind.FLOAT else exact.with_(length=_STRING_LENGTH_MAX)
