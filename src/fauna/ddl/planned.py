@@ -73,6 +73,8 @@ class DdlContext:
     select_columns      of a query
     evaluate            type and value of an expression that names no column
     character_set_client, collation_connection  which views and procedures keep
+    time_zone           the session's
+    compile_instant     as compile_expression, for a TIMESTAMP column: a value of that type is in UTC
     now_utc, now_local  'YYYY-MM-DD HH:MM:SS.ffffff'
     temporaries         the session's temporary tables
     temporary_id        a number for a new one, from TEMPORARY_IDS: unlike other ids it is in no catalog
@@ -92,6 +94,8 @@ class DdlContext:
     store_expression: Callable[[SqlType, SqlType, str, str], str]
     select_columns: Callable[[ast.Query], Sequence[SelectedColumn]]
     sql_mode: frozenset[str] = STRICT_MODES
+    time_zone: str = field(default="UTC", kw_only=True)
+    compile_instant: Callable[[Table, ast.Expr], tuple[str, SqlType]] | None = field(default=None, kw_only=True)
     now_utc: str = "1970-01-01 00:00:00.000000"
     now_local: str = ""
     foreign_key_checks: bool = True

@@ -23,6 +23,7 @@ from fauna.catalog.values import implicit_default, keeps_values
 from fauna.ddl import sqlite_tables
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.drop import with_new_id
+from fauna.ddl.stored_expressions import stored_expression, stored_value
 
 _NOW: Final = "current_timestamp("
 
@@ -260,7 +261,7 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
     if source.kind in FLOATS and column.sql_type.kind in CHARS | BYTES and not previous.is_encrypted:  # as it was shown
         text, source = work.context.compile_expression(old, work.context.parse_expression(f"CONCAT({quote_name(previous.name)})"))
     if not keeps_values(previous.sql_type, column.sql_type):
-        text = work.context.store_expression(source, column.sql_type, text, column.name)
+        text = stored_value(work.context, source, text, column)
     if column.is_hashed and not previous.is_hashed:  # values that are hashes already are taken for those of its passwords
         text = f"hash_of({text}, {sqlite_literal(quote_name(column.name))}, 1)"
         work.hashes = True
@@ -278,9 +279,7 @@ def _added_value(work: DdlWork, old: Table, new: Table, column: Column) -> str:
     if column.auto_increment:
         return f"row_number() OVER ({_order(old).strip()})"
     if column.default_expr and not column.default_expr.startswith(_NOW):
-        expr = work.context.parse_expression(column.default_expr)
-        sql, source = work.context.compile_expression(new, expr)
-        return work.context.store_expression(source, column.sql_type, sql, column.name)
+        return stored_expression(work.context, new, column.default_expr, column)
     return sqlite_literal(_value_for_old_rows(work, column))
 
 

@@ -20,6 +20,7 @@ from fauna.catalog.sqlite_schema import ROWID, collate_clause, column_class, col
 from fauna.catalog.sqlite_secrets import json_check
 from fauna.ddl import fulltext_keys, spatial_keys
 from fauna.ddl.planned import DdlContext
+from fauna.ddl.stored_expressions import stored_expression
 
 _KEPT_BY_TRIGGERS: Final = ("FULLTEXT", "SPATIAL")
 
@@ -30,8 +31,7 @@ def column_text(table: Table, column: Column, context: DdlContext, checks: Seque
         text += " PRIMARY KEY"
     text += column_collation(column)
     if column.generated:
-        sql, source = context.compile_expression(table, context.parse_expression(column.generated))
-        sql = context.store_expression(source, column.sql_type, sql, column.name)
+        sql = stored_expression(context, table, column.generated, column)
         text += f" GENERATED ALWAYS AS ({sql}) {'STORED' if column.stored else 'VIRTUAL'}"
     elif not column.nullable:
         text += " NOT NULL"

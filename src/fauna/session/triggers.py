@@ -23,7 +23,7 @@ from fauna.session.routines.linked import Linked, Surroundings
 from fauna.session.routines.within import run_within
 from fauna.sql.ast.triggers import RowEvent, Time
 from fauna.sql.convert import StoreLabel
-from fauna.sql.convert.timestamp import store_timestamp, timestamp_from_utc
+from fauna.sql.convert.timestamp import shown_with_instant, store_timestamp
 from fauna.sql.routines.triggers import Body, body_of, check_columns, columns_set
 
 if TYPE_CHECKING:
@@ -80,13 +80,13 @@ def _shown(column: Column, value: Stored, zone: str) -> Stored:
     """As an expression has it: a TIMESTAMP in the session's time zone."""
     if column.sql_type.kind is not Kind.TIMESTAMP or value is None:
         return value
-    return timestamp_from_utc(str(value), zone, column.sql_type.scale)
+    return shown_with_instant(str(value), zone, column.sql_type.scale)
 
 
 def _kept(column: Column, value: Stored, zone: str) -> Stored:
     if column.sql_type.kind is not Kind.TIMESTAMP or value is None:
         return value
-    return store_timestamp(str(value), zone, StoreLabel("", "", column.name))
+    return store_timestamp(value if isinstance(value, str) else str(value), zone, StoreLabel("", "", column.name))
 
 
 def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linked]:

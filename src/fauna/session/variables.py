@@ -17,6 +17,7 @@ from fauna.plan.context import current
 from fauna.session.as_of import as_of_shown
 from fauna.session.audit import rules as audit_rules
 from fauna.sql.collation import is_supported
+from fauna.sql.convert.timestamp import system_zone_name, zone
 from fauna.sql.sql_modes import SQL_MODES, in_order
 
 SERVER_VERSION: Final = "10.11.14-MariaDB-FaunaDB"
@@ -169,8 +170,6 @@ def _collation(name: str, value: Value) -> Value:
 
 
 def _time_zone(name: str, value: Value) -> Value:
-    from fauna.sql.convert.timestamp import zone
-
     text = str(value)
     if text.upper() == "SYSTEM":
         return "SYSTEM"
@@ -328,7 +327,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("sql_warnings", False, check=_boolean),
     Variable("storage_engine", "InnoDB", check=_text),
     Variable("standard_compliant_cte", True, check=_boolean),
-    Variable("system_time_zone", "UTC", "global", read_only=True),
+    Variable("system_time_zone", system_zone_name(), "global", read_only=True),
     Variable("system_versioning_alter_history", "ERROR", check=_text),
     Variable("system_versioning_asof", "DEFAULT", check=_text),  # in UTC: see session.as_of
     Variable("table_definition_cache", 400, "global", _integer(400, 2097152)),

@@ -34,6 +34,7 @@ from fauna.answer import Kind, SqlType, scaled_of, to_unsigned
 from fauna.catalog.charsets import find_charset, must_charset
 from fauna.errors import CONDITIONS, error, unsupported
 from fauna.plan.context import LEFT, READ, SequenceValues, current
+from fauna.sql import index_bounds
 from fauna.sql.arithmetic import rounded
 from fauna.sql.convert import Mode, StoreLabel, conversion, timestamp_from_utc
 from fauna.sql.convert.modes import report
@@ -392,6 +393,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("row_key", _row_key, -1, True),
     ("tsl", _tsl, 3, True),
     ("ts_utc", _ts_utc, 5, False),
+    ("instant_", _ts_utc, 5, True),  # for generated columns, which may call deterministic functions only
     ("refuse_row", _refuse_row, 3, False),
     ("refuse_auto", _refuse_auto, 2, False),
     ("refuse_changing", _refuse_changing, 1, False),
@@ -436,6 +438,8 @@ def register_statement_callbacks(connection: apsw.Connection) -> None:
     """Make the functions above known to `connection`."""
     for name, function, arguments, deterministic in _FUNCTIONS:
         connection.create_scalar_function(name, function, arguments, deterministic=deterministic)
+    for name, function in index_bounds.FUNCTIONS.items():
+        connection.create_scalar_function(name, function, deterministic=True)
     for name, factory, arguments in _AGGREGATES:
         connection.create_window_function(name, factory, arguments)
     connection.create_aggregate_function("first_", _First, 1)

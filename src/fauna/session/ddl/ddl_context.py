@@ -46,6 +46,8 @@ def ddl_context(session: State) -> DdlContext:
         evaluate=lambda expr: evaluate(session, expr),
         now_utc=session.now(utc=True),
         now_local=session.now(),
+        time_zone=session.zone(),
+        compile_instant=lambda table, expr: compile_expression(session, table, expr, as_instant=True),
         foreign_key_checks=bool(session.variables.values["foreign_key_checks"]),
         character_set_client=str(session.variables.values["character_set_client"]),
         collation_connection=str(session.variables.values["collation_connection"]),

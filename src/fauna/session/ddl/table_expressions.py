@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from fauna.answer import SqlType, Stored
+from fauna.answer import Kind, SqlType, Stored
 from fauna.catalog.schema import Column, Table
 from fauna.errors import error
 from fauna.plan.context import current, using
@@ -17,9 +17,11 @@ from fauna.sql.bind.assignment import stored
 from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext, SlotTypes
 from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.instants import instant_or_datetime
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.convert import StoreLabel, store_conversion
+from fauna.sql.convert.timestamp import instant_of_shown
 from fauna.sql.parse import parse
 from fauna.sql.parse.deparse import deparse
 
@@ -39,8 +41,10 @@ def parse_expression(text: str) -> ast.Expr:
     return statement.query.items[0].expr
 
 
-def compile_expression(session: State, table: Table, expr: ast.Expr) -> tuple[str, SqlType]:
-    """SQLite text over the table's own columns; for generated columns and CHECKs."""
+def compile_expression(session: State, table: Table, expr: ast.Expr, *, as_instant: bool = False) -> tuple[str, SqlType]:
+    """SQLite text over the table's own columns; for generated columns and CHECKs.
+
+    as_instant  the value is for a TIMESTAMP column.  It is in UTC if its type is TIMESTAMP, and a local time otherwise."""
     context = fresh_context(session)
     scope = Scope(clause=STORED_CLAUSE)
     columns: list[tuple[str, Typed]] = [
@@ -50,6 +54,7 @@ def compile_expression(session: State, table: Table, expr: ast.Expr) -> tuple[st
     scope.add(ScopeSource(table.name, table.schema, "", columns))
     with using(replace(current(), muted=True)):  # nothing is left for a run to say
         bound = unrounded(ExpressionBinder(context, scope, QueryBinder(context).subquery).scalar(expr))
+        bound = instant_or_datetime(context, bound) if as_instant else bound
     text = context.compiler.expression(bound)
     if text is None:
         raise error("GENERATED_FUNCTION_NOT_ALLOWED", deparse(expr), "CHECK or GENERATED ALWAYS AS", table.name)
@@ -59,12 +64,15 @@ def compile_expression(session: State, table: Table, expr: ast.Expr) -> tuple[st
 def compile_generated(session: State, table: Table, column: Column) -> tuple[str, Callable[[Stored], Stored]]:
     """SQLite text of a generated column's expression, and what makes of its value the column's.  That says nothing of what
     does not fit: the writing of the row does."""
-    text, source = compile_expression(session, table, parse_expression(column.generated))
+    is_timestamp = column.sql_type.kind is Kind.TIMESTAMP
+    text, source = compile_expression(session, table, parse_expression(column.generated), as_instant=is_timestamp)
+    zone = session.zone() if is_timestamp and source.kind is not Kind.TIMESTAMP else "UTC"
     convert = store_conversion(source, column.sql_type, StoreLabel("", "", column.name))
 
     def held(value: Stored) -> Stored:
         with using(replace(current(), muted=True, strict=False)):
-            return value if convert is None else convert(value)
+            value = value if convert is None else convert(value)
+        return instant_of_shown(zone, value) if is_timestamp else value
 
     return text, held
 

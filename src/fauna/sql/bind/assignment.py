@@ -15,6 +15,7 @@ from fauna.sql.bind.coerce import hex_to_store, is_hex, mapped, retyped, to_text
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import in_bytes
 from fauna.sql.bind.hashed import stored_hash
+from fauna.sql.bind.instants import instant_to_store
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sql.convert.timestamp import store_timestamp
 from fauna.sql.declared import TEXTUAL, checked
@@ -27,6 +28,10 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     given = node = unrounded(node)
     target = column.sql_type
     label = StoreLabel(table.schema, table.name, column.name)
+    zone = context.scope.time_zone
+    if target.kind is Kind.TIMESTAMP and (instant := instant_to_store(context, node)) is not None:
+        given = node = instant
+        zone = "UTC"
     if is_hex(node) and holds_numbers(column):
         node = hex_to_store(node)
     if is_stored_as_shown(node.type, target) and (isinstance(node, ColumnRef) or isinstance(node, Slot) and node.declared):
@@ -42,7 +47,6 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
         else:
             node = retyped(node, target)
         if target.kind is Kind.TIMESTAMP:
-            zone = context.scope.time_zone
             node = mapped(
                 node,
                 target,
@@ -85,7 +89,8 @@ def _hashed(context: BindContext, node: Typed, table: Table, column: Column, *, 
 
 def assigned(context: BindContext, node: Typed, table: Table, column: Column) -> Typed:
     """As `stored`, of SET: a constant that does not fit is an error only when there is a row to write it to."""
-    if column.is_hashed or not isinstance(node, (Slot, Const, SessionValue)):
+    is_instant = column.sql_type.kind is Kind.TIMESTAMP and instant_to_store(context, node) is not None
+    if column.is_hashed or is_instant or not isinstance(node, (Slot, Const, SessionValue)):
         return stored(context, node, table, column)
     by_row = Op(node.type, node.nullable, "VALUE", (node,), SAME)
     if context.anew.constants_by_row:

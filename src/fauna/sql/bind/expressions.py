@@ -18,6 +18,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expression_text import told_apart
 from fauna.sql.bind.fulltext import match
 from fauna.sql.bind.hashed import check_call, hidden, must_not_have
+from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literals import known, literal, marker
 from fauna.sql.bind.names import inserted_value, name
 from fauna.sql.bind.operator_nodes import between_node, binary, case, is_node, like_node, unary
@@ -96,6 +97,10 @@ class ExpressionBinder:
 
 
 def _default_value(binder: ExpressionBinder, node: ast.DefaultValue) -> Typed:
+    return in_session_zone(binder.context, _stored_default(binder, node))
+
+
+def _stored_default(binder: ExpressionBinder, node: ast.DefaultValue) -> Typed:
     if node.column is None or binder.default_of is None and not binder.scope.sources:
         raise error("PARSE", "DEFAULT", 1)
     if binder.default_of is not None:

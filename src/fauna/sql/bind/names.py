@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from fauna.answer import NULL_TYPE, Kind
-from fauna.shard.operations import Ours
-from fauna.shard.typed import ColumnRef, Const, Op, Typed
+from fauna.shard.typed import ColumnRef, Const, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.hashed import exposed
+from fauna.sql.bind.instants import column_in_session_zone, converted_instant
 
 
 def name(binder: Binder, node: ast.Name) -> Typed:
@@ -25,21 +25,23 @@ def name(binder: Binder, node: ast.Name) -> Typed:
 
 def loaded(context: BindContext, node: Typed) -> Typed:
     """A TIMESTAMP column as the session's time zone shows it, a HASHED one as the session may see it."""
-    zone = context.scope.time_zone
-    if zone != "UTC" and node.type.kind is Kind.TIMESTAMP and isinstance(node, ColumnRef) and node.table is not None:
-        return Op(node.type, node.nullable, "TIMESTAMP", (node,), Ours("tsl", (zone, node.type.scale)))
-    return exposed(node)
+    return exposed(column_in_session_zone(context, node))
 
 
 def as_stored(node: Typed) -> Typed | None:
-    """The TIMESTAMP in UTC that was `loaded`; None for all else."""
-    if isinstance(node, Op) and isinstance(node.operation, Ours) and node.operation.name == "tsl":
-        node = node.args[0]
+    """Return the UTC value of a TIMESTAMP that was `loaded`; None for all else."""
+    if (instant := converted_instant(node)) is not None and _is_derived(instant):
+        return instant
+    node = converted_instant(node) or node
     is_plain = isinstance(node, ColumnRef) and node.table is not None and node.column is not None and not node.column.secret
     return node if is_plain and node.type.kind is Kind.TIMESTAMP else None
+
+
+def _is_derived(node: Typed) -> bool:
+    return not isinstance(node, ColumnRef) or node.table is None
 
 
 def inserted_value(binder: Binder, node: ast.InsertedValue) -> Typed:
     if binder.inserted is None:
         return Const(NULL_TYPE, True, None)
-    return exposed(binder.inserted(node.column.parts[-1]))
+    return loaded(binder.context, binder.inserted(node.column.parts[-1]))

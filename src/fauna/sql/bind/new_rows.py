@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import BIGINT_TYPE, BOOL_TYPE, Kind, SqlType
+from fauna.answer import BIGINT_TYPE, BOOL_TYPE, SqlType
 from fauna.catalog.schema import Column, Table
 from fauna.errors import unsupported
 from fauna.shard.operations import Case, Exists, Ours
@@ -30,6 +30,7 @@ from fauna.shard.typed import (
 )
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.hashed import as_hash
+from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.operators import all_of, any_of, compare, is_test
 from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.place import spread_of
@@ -59,7 +60,7 @@ def columns_of(context: BindContext, table: Table, given: Given) -> list[tuple[s
     scope.add(ScopeSource(table.name, table.schema, "", nodes))
     for column in table.columns:
         if column.generated:
-            node = generated_value(context, table, column, scope)
+            node = in_session_zone(context, generated_value(context, table, column, scope))
         else:
             node = known.get(column.number) or Const(column.sql_type, True, None)
         nodes.append((column.name, node))
@@ -217,10 +218,7 @@ def _repeated(context: BindContext, column: Column, value: Typed) -> Typed:
         value = as_hash(value)
     if not _is_fixed(value, variables=not context.users.assignments):
         return Op(column.sql_type, True, "CHANGING", (), Ours("refuse_changing", (column.name,)), deterministic=False)
-    zone = context.scope.time_zone
-    if column.sql_type.kind is Kind.TIMESTAMP and zone != "UTC":
-        return Op(column.sql_type, value.nullable, "TIMESTAMP", (value,), Ours("tsl", (zone, column.sql_type.scale)))
-    return value
+    return in_session_zone(context, value)
 
 
 def _is_fixed(node: Typed, *, variables: bool) -> bool:

@@ -8,8 +8,6 @@ Integers and narrow DECIMALs are SQLite integers, so + - * % and comparison are 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from decimal import Decimal
-from functools import lru_cache
 from typing import Final
 
 from fauna.answer import (
@@ -31,7 +29,6 @@ from fauna.answer import (
     datetime_type,
     decimal_type,
     from_unsigned,
-    from_wide,
     time_type,
     to_wide,
 )
@@ -79,7 +76,9 @@ from fauna.sql.bind.coerce import (
 )
 from fauna.sql.bind.context import BindContext, ListOutOfPlace
 from fauna.sql.bind.declared import in_declared_form
+from fauna.sql.bind.exact_constants import constants_against
 from fauna.sql.bind.hashed import compared, hidden, must_not_have
+from fauna.sql.bind.instants import all_instants
 from fauna.sql.bind.merge import aggregate_collation, operand_length, operand_precision, precision_of
 from fauna.sql.bind.years import with_years
 from fauna.sql.collation import sort_key
@@ -304,6 +303,8 @@ def comparable(b: BindContext, operands: list[Typed], operation: str) -> tuple[l
     """`operands` in one form in which SQLite's own comparison gives MySQL's answer, and the collation ('' for none)."""
     must_not_have(operation, operands)
     operands = with_years(in_declared_form(operands))
+    if operation not in ("greatest", "least"):  # they return an operand, as a local time
+        operands = all_instants(b, operands) or operands
     kinds = [n.type.kind for n in operands if n.type.kind is not Kind.NULL]
     if not kinds:
         return operands, ""
@@ -313,7 +314,7 @@ def comparable(b: BindContext, operands: list[Typed], operation: str) -> tuple[l
             return temporal, ""
     if all(k in STRINGS for k in kinds):
         return _string_operands(b, operands, operation)
-    return _number_operands([hex_number(n) if is_hex(n) else n for n in operands]), ""
+    return _number_operands([hex_number(n) if is_hex(n) else n for n in operands], operation), ""
 
 
 def _string_operands(b: BindContext, operands: list[Typed], operation: str) -> tuple[list[Typed], str]:
@@ -440,7 +441,7 @@ def _date_or_datetime(convert: Convert, no_date: str | None) -> Convert:
     return shorten
 
 
-def _number_operands(operands: list[Typed]) -> list[Typed]:
+def _number_operands(operands: list[Typed], operation: str) -> list[Typed]:
     """Numbers, and strings that meet numbers."""
     columns = [n for n in operands if n.type.kind is not Kind.NULL and not isinstance(n, Constant)]
     if (
@@ -448,7 +449,7 @@ def _number_operands(operands: list[Typed]) -> list[Typed]:
         and columns[0].type.kind in EXACT_KINDS
         and all(isinstance(n, Constant) or n is columns[0] or n.type.kind is Kind.NULL for n in operands)
     ):
-        against = _constants_against(columns[0], operands)
+        against = constants_against(columns[0], operands, operation)
         if against is not None:
             return against
     if any(n.type.kind in EXACT_KINDS for n in operands) and not any(n.type.kind in FLOATS for n in operands):
@@ -465,92 +466,6 @@ def _number_operands(operands: list[Typed]) -> list[Typed]:
         if n.type.kind is not Kind.NULL and runtime_scale(n) < scale
     )
     return [n if n.type.kind is Kind.NULL else _at_scale(n, scale, wide) for n in numbers]
-
-
-def _constants_against(column: Typed, operands: list[Typed]) -> list[Typed] | None:
-    """Constants brought to the column's own scale, as ints where they fit and floats where not, so that the bare
-    column is compared and its index serves.  None where that would not be exact."""
-    if column.type.wide or column.type.is_big_unsigned:
-        return None
-    scale = runtime_scale(column)
-    out: list[Typed] = []
-    for node in operands:
-        if node is column or node.type.kind is Kind.NULL:
-            out.append(node)
-        elif node.type.kind in INTEGERS or node.type.kind in (Kind.YEAR, Kind.BIT):
-            if node.type.is_big_unsigned and scale:
-                return None
-            out.append(mapped(node, column.type, _scaled_integer(10**scale), "SCALE", SAME) if scale else node)
-        elif node.type.kind is Kind.DECIMAL:
-            if node.type.wide or node.type.scale > scale and column.type.kind is Kind.DECIMAL or precision_of(node.type) > 15:
-                return None
-            out.append(mapped(node, column.type, _scaled_decimal(scale - node.type.scale), "SCALE", SAME))
-        elif node.type.kind in FLOATS or node.type.kind in CHARS:
-            if scale and node.type.kind in FLOATS:
-                return None
-            number = _number_of(node.type)
-            out.append(mapped(node, column.type, _scaled_real(number, scale), "SCALE", SAME))
-        else:
-            return None
-    return out
-
-
-def _scaled_integer(factor: int) -> Convert:
-    def convert(value: Stored) -> Stored:
-        if value is None:
-            return None
-        assert isinstance(value, int)
-        scaled = value * factor
-        return scaled if -(1 << 63) <= scaled < 1 << 63 else float(scaled)
-
-    return convert
-
-
-def _scaled_decimal(digits: int) -> Convert:
-    def convert(value: Stored) -> Stored:
-        if value is None:
-            return None
-        assert isinstance(value, int)
-        if digits >= 0:
-            return value * int(10**digits)
-        unit = int(10**-digits)
-        whole, rest = divmod(value, unit)
-        return whole if rest == 0 else value / unit
-
-    return convert
-
-
-@lru_cache(maxsize=256)
-def _number_of(sql_type: SqlType) -> Convert:
-    if sql_type.kind in FLOATS:
-        return lambda value: value
-    exact = decimal_type(65, 30, wide=True)
-    convert = conversion(sql_type, exact, Mode.IMPLICIT)
-    assert convert is not None
-
-    def number(value: Stored) -> Stored:
-        scaled = from_wide(convert(value))  # type: ignore[arg-type]
-        whole, rest = divmod(scaled, 10**30)
-        return whole if not rest and -(1 << 63) <= whole < 1 << 63 else float(Decimal(scaled).scaleb(-30))
-
-    return number
-
-
-def _scaled_real(number: Convert, scale: int) -> Convert:
-    def convert(value: Stored) -> Stored:
-        real = None if value is None else number(value)
-        if real is None:
-            return None
-        assert isinstance(real, (int, float))
-        if isinstance(real, int):
-            whole = real * 10**scale
-            return whole if -(1 << 63) <= whole < 1 << 63 else float(whole)
-        scaled = Decimal(repr(real)).scaleb(scale) if scale else Decimal(real)
-        if abs(scaled) < 1e18 and scaled == int(scaled):
-            return int(scaled)
-        return float(scaled)
-
-    return convert
 
 
 def collation_beside(node: Typed, collation: str) -> str:

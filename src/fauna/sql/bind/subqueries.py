@@ -9,6 +9,7 @@ from fauna.shard.typed import BoundQuery, BoundSelect, BoundValues, ColumnRef, C
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.hashed import must_not_have
+from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
 from fauna.sql.bind.operators import compare, not_
 from fauna.sql.bind.terms import conjuncts, mentions
 
@@ -32,7 +33,7 @@ def exists(binder: Binder, node: ast.Exists) -> Typed:
 
 def in_query(binder: Binder, node: ast.InQuery) -> Typed:
     operands = list(node.operand.items) if isinstance(node.operand, ast.RowExpr) else [node.operand]
-    query = binder.bind_query(node.query, binder.scope)
+    query = with_instants(binder.context, binder.bind_query(node.query, binder.scope))
     if len(query.outputs) != len(operands):
         raise error("OPERAND_COLUMNS", len(operands))
     alias = binder.context.new_alias()
@@ -42,9 +43,10 @@ def in_query(binder: Binder, node: ast.InQuery) -> Typed:
     plain = True
     for operand, output in zip(operands, query.outputs, strict=True):
         column = ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name)
+        value = in_session_zone(binder.context, column) if output.form == INSTANT else column
         given = binder.scalar(operand)
         must_not_have("IN (SELECT …)", [given, output.expr])
-        test = compare(binder.context, "=", given, column)
+        test = compare(binder.context, "=", given, value)
         assert isinstance(test, Op) and isinstance(test.operation, Comparison)
         left.append(test.args[0])
         collations.append(test.operation.collation)
@@ -62,7 +64,7 @@ def quantified(binder: Binder, node: ast.Quantified) -> Typed:
         return in_query(binder, ast.InQuery(node.left, node.query, True))
     if node.quantifier == "ALL":
         return not_(quantified(binder, ast.Quantified(_SWAPPED[node.op], node.left, "ANY", node.query)))
-    query = binder.bind_query(node.query, binder.scope)
+    query = with_instants(binder.context, binder.bind_query(node.query, binder.scope))
     if len(query.outputs) != 1:
         raise error("OPERAND_COLUMNS", 1)
     alias = binder.context.new_alias()
@@ -70,7 +72,8 @@ def quantified(binder: Binder, node: ast.Quantified) -> Typed:
     column = ColumnRef(output.expr.type, True, alias, output.alias, output.name)
     given = binder.scalar(node.left)
     must_not_have(node.quantifier, [given, output.expr])
-    test = compare(binder.context, node.op, given, column)
+    value = in_session_zone(binder.context, column) if output.form == INSTANT else column
+    test = compare(binder.context, node.op, given, value)
     return QueryOp(BOOL_TYPE, True, "ANY", (test,), AnyRow(alias), query)
 
 

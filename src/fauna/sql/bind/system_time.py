@@ -23,6 +23,7 @@ from fauna.sql.bind.binder import BindQuery
 from fauna.sql.bind.coerce import converted, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.instants import instant_or_datetime
 from fauna.sql.bind.needed import Needed
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.bind.times import PastReader, Period
@@ -260,10 +261,15 @@ def generated_value(context: BindContext, table: Table, column: Column, scope: S
     assert isinstance(query, ast.Select)
     own = replace(context, slots=type(context.slots)(), needed=Needed())
     node = unrounded(ExpressionBinder(own, scope, _no_query).scalar(query.items[0].expr))
+    is_timestamp = column.sql_type.kind is Kind.TIMESTAMP
+    node = instant_or_datetime(own, node) if is_timestamp else node
     label = StoreLabel("", "", column.name)
     fits = store_conversion(node.type, column.sql_type, label) is None
     rule = "" if fits else spec(node.type, column.sql_type, Mode.STORE, label)
-    return Op(column.sql_type, True, "GENERATED", (node,), Generated(rule))
+    value = Op(column.sql_type, True, "GENERATED", (node,), Generated(rule))
+    if is_timestamp and node.type.kind is not Kind.TIMESTAMP:
+        return Op(column.sql_type, True, "UTC", (value,), Ours("instant_", (context.scope.time_zone, "", "", column.name)))
+    return value
 
 
 def _no_query(query: ast.Query, scope: Scope | None) -> NoReturn:

@@ -15,6 +15,8 @@ from fauna.sql.bind.barrier import allowed_or_none, among_allowed
 from fauna.sql.bind.coerce import to_boolean
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.index_conditions import with_index_conditions
+from fauna.sql.bind.instants import instant_keys
 from fauna.sql.bind.place import found_place, spread_of
 from fauna.sql.bind.query import QueryBinder, subqueries
 from fauna.sql.bind.routes import route_of
@@ -31,7 +33,7 @@ def condition(queries: QueryBinder, scope: Scope, statement: ast.Update | ast.De
     if statement.where is None:
         return among_allowed(scope, None)
     where = ExpressionBinder(queries.context, scope, queries.subquery).scalar(statement.where)
-    return among_allowed(scope, to_boolean(where))
+    return with_index_conditions(queries.context, among_allowed(scope, to_boolean(where)) or where)
 
 
 def reads_rows(statement: ast.Update | ast.Delete) -> bool:
@@ -72,7 +74,7 @@ def turns(
     scope.clause = "ORDER"
     binder, none = ExpressionBinder(queries.context, scope, queries.subquery), SelectNames()
     order = tuple([queries._order_key(item, binder, [], none) for item in statement.order_by])
-    return order, queries._limit(statement.limit, scope)[0]
+    return instant_keys(queries.context, order), queries._limit(statement.limit, scope)[0]
 
 
 def route_to(context: BindContext, source: TableSource, where: Typed | None) -> Route | None:

@@ -21,6 +21,10 @@ NATIVE: Final[dict[str, str]] = {
     "BIT_LENGTH": "octet_length({0})*8",
     # Its first operand is mentioned because each parameter of a statement must be.
     "NAME_CONST": "iif(1, {1}, {0})",
+    # A unary plus removes the affinity of a column.
+    "UNTYPED": "(+{0})",
+    # The second operand is the ending, followed by '$', which the first one does not contain.
+    "WITHOUT ENDING": "rtrim(replace({0}||'$', {1}, ''), '$')",
     # Of a DATE or a DATETIME, which are text:
     "DATE": "substr({0},1,10)",
     "YEAR": "CAST(substr({0},1,4) AS INTEGER)",

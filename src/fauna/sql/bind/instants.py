@@ -1,0 +1,234 @@
+"""TIMESTAMP values as instants.
+
+A TIMESTAMP is stored in UTC.  An expression that reads one is wrapped in the conversion to the session's time zone
+(`in_session_zone`), which maps two instants to one local time when clocks go back.  Whatever stores, compares, sorts or groups
+TIMESTAMPs therefore takes the conversion off again (`instant_of`), which also leaves indexes usable.  In UTC nothing is wrapped.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+from fauna.answer import CHARS, Kind, SqlType
+from fauna.shard.operations import Case, Ours
+from fauna.shard.typed import (
+    AggregateOp,
+    BoundQuery,
+    BoundSelect,
+    BoundSetOperation,
+    ColumnRef,
+    DerivedSource,
+    Op,
+    OrderKey,
+    OutputColumn,
+    QueryOp,
+    SessionValue,
+    Slot,
+    Typed,
+    WindowOp,
+    has_query,
+    has_window,
+)
+from fauna.sql.bind.context import BindContext
+from fauna.sql.convert.timestamp import instant_of_shown
+
+INSTANT: Final = "instant"
+"""The form of a derived table's TIMESTAMP column that holds UTC, as a base table's does."""
+_TO_LOCAL: Final = "tsl"
+_EXTREMES: Final = frozenset({"MIN", "MAX", "ANY_VALUE"})
+_ROW_VALUES: Final = frozenset({"FIRST_VALUE", "LAST_VALUE", "NTH_VALUE", "LAG", "LEAD"})
+
+
+def in_session_zone(context: BindContext, node: Typed) -> Typed:
+    """Convert a stored value to the session's time zone, if it is a TIMESTAMP."""
+    zone = context.scope.time_zone
+    if zone == "UTC" or node.type.kind is not Kind.TIMESTAMP:
+        return node
+    return Op(node.type, node.nullable, "TIMESTAMP", (node,), Ours(_TO_LOCAL, (zone, node.type.scale)))
+
+
+def column_in_session_zone(context: BindContext, node: Typed) -> Typed:
+    """Convert a column that holds instants; return any other expression unchanged."""
+    holds_instants = isinstance(node, ColumnRef) and (node.table is not None or node.form == INSTANT)
+    return in_session_zone(context, node) if holds_instants else node
+
+
+def converted_instant(node: Typed) -> Typed | None:
+    """Return the operand of `in_session_zone`, if `node` is its result."""
+    if isinstance(node, Op) and isinstance(node.operation, Ours) and node.operation.name == _TO_LOCAL:
+        return node.args[0]
+    return None
+
+
+def instant_of(context: BindContext, node: Typed) -> Typed | None:
+    """Return the expression for the UTC value of a TIMESTAMP expression; None if only its local time is known."""
+    if node.type.kind is not Kind.TIMESTAMP or context.scope.time_zone == "UTC":
+        return None
+    if (stored := converted_instant(node)) is not None:
+        return stored
+    if isinstance(node, Slot) and node.declared and not node.convert:  # a trigger's OLD or NEW
+        return replace(node, convert=(partial(instant_of_shown, context.scope.time_zone),))
+    if isinstance(node, QueryOp) and node.name == "SUBQUERY":
+        query = with_instants(context, node.query)
+        return replace(node, query=query) if query.outputs[0].form == INSTANT else None
+    if isinstance(node, WindowOp):
+        function = instant_of(context, node.function)
+        return None if function is None else replace(node, function=function)
+    if not isinstance(node, (Op, AggregateOp)):
+        return None
+    places = _value_places(node)
+    instants = all_instants(context, [node.args[place] for place in places])
+    if instants is None:
+        return None
+    found = dict(zip(places, instants, strict=True))
+    return replace(node, args=tuple([found.get(place, arg) for place, arg in enumerate(node.args)]))
+
+
+def _value_places(node: Op | AggregateOp) -> range:
+    """Return the positions of the arguments of which `node` returns one."""
+    count = len(node.args)
+    if isinstance(node.operation, Case):
+        return range(count // 2, count)
+    if node.name in ("IF", "NULLIF", "NVL2"):
+        return range(1, count)
+    if node.name in _ROW_VALUES:
+        return range(0, count, 2)
+    return range(count if node.name in _EXTREMES or node.name in ("COALESCE", "IFNULL", "CONVERT") else 0)
+
+
+def all_instants(context: BindContext, nodes: Sequence[Typed]) -> list[Typed] | None:
+    """Return the instants of operands that are all TIMESTAMPs or NULL; otherwise None."""
+    instants: list[Typed] = []
+    for node in nodes:
+        instant = node if node.type.kind is Kind.NULL else instant_of(context, node)
+        if instant is None:
+            return None
+        instants.append(instant)
+    return instants if any(node.type.kind is not Kind.NULL for node in nodes) else None
+
+
+def instant_to_store(context: BindContext, node: Typed) -> Typed | None:
+    """Return `instant_of` a value that a TIMESTAMP column is assigned.  Here NOW() is an instant too."""
+    if isinstance(node, Op) and node.name == "NOW" and context.scope.time_zone != "UTC":
+        args = [replace(arg, name="utc_now") if isinstance(arg, SessionValue) and arg.name == "now" else arg for arg in node.args]
+        return replace(node, type=SqlType(Kind.TIMESTAMP, scale=node.type.scale), name="UTC_TIMESTAMP", args=tuple(args))
+    return instant_of(context, node)
+
+
+def instant_or_datetime(context: BindContext, node: Typed) -> Typed:
+    """Return a value whose type is TIMESTAMP only if it is in UTC."""
+    if node.type.kind is not Kind.TIMESTAMP or context.scope.time_zone == "UTC":
+        return node
+    return instant_of(context, node) or replace(node, type=node.type.with_(kind=Kind.DATETIME))
+
+
+def with_instants(context: BindContext, query: BoundQuery, stored: Container[int] = ()) -> BoundQuery:
+    """Make a query that another one reads return instants, marked with the form INSTANT.
+
+    stored  the positions of the outputs that go straight into TIMESTAMP columns"""
+    if context.scope.time_zone == "UTC" or not isinstance(query, BoundSelect):
+        return query
+    outputs = []
+    for place, output in enumerate(query.outputs):
+        instant = (instant_to_store if place in stored else instant_of)(context, output.expr)
+        outputs.append(output if instant is None else replace(output, expr=instant, form=INSTANT))
+    return replace(query, outputs=tuple(outputs))
+
+
+def ordered_by_instants(context: BindContext, query: BoundQuery) -> BoundQuery:
+    """Make a query sort, group and remove duplicates by instants.  Its outputs stay local times."""
+    if context.scope.time_zone == "UTC":
+        return query
+    if isinstance(query, BoundSetOperation):
+        return _set_operation(context, query)
+    if not isinstance(query, BoundSelect):
+        return query
+    select = _distinct_as_groups(context, query)
+    return replace(
+        select,
+        outputs=tuple([replace(output, expr=_aggregated(context, output.expr)) for output in select.outputs]),
+        group_by=instant_keys(context, select.group_by),
+        having=None if select.having is None else _aggregated(context, select.having),
+        order_by=select.order_by if select.distinct else instant_keys(context, select.order_by),
+    )
+
+
+def instant_keys(context: BindContext, keys: Sequence[OrderKey]) -> tuple[OrderKey, ...]:
+    """Replace the TIMESTAMPs among sort or group keys with their instants."""
+    out = []
+    for key in keys:
+        instant = None if key.expr is None else instant_of(context, key.expr)
+        out.append(key if instant is None else replace(key, expr=_aggregated(context, instant), position=0))
+    return tuple(out)
+
+
+def _distinct_as_groups(context: BindContext, select: BoundSelect) -> BoundSelect:
+    """DISTINCT would compare the local times; GROUP BY can compare what is not an output."""
+    exprs = [output.expr for output in select.outputs]
+    if not select.distinct or select.aggregate or has_window(select) or any(map(has_query, exprs)):
+        return select
+    if all(instant_of(context, expr) is None for expr in exprs):
+        return select
+    keys = tuple([OrderKey(expr, collation=expr.type.collation if expr.type.kind in CHARS else "") for expr in exprs])
+    return replace(select, distinct=False, aggregate=True, group_by=keys)
+
+
+def _aggregated(context: BindContext, node: Typed) -> Typed:
+    """Make the aggregates and window functions in `node` work on instants."""
+    if isinstance(node, Op):
+        args = tuple([_aggregated(context, arg) for arg in node.args])
+        return node if all(new is old for new, old in zip(args, node.args, strict=True)) else replace(node, args=args)
+    if isinstance(node, WindowOp):
+        partition = tuple([instant_of(context, each) or each for each in node.partition_by])
+        node = replace(node, partition_by=partition, order_by=instant_keys(context, node.order_by))
+    elif isinstance(node, AggregateOp):
+        args = tuple([instant_of(context, arg) or arg for arg in node.args]) if node.name == "COUNT" else node.args
+        node = replace(node, args=args, order_by=instant_keys(context, node.order_by))
+    else:
+        return node
+    instant = instant_of(context, node)
+    return node if instant is None else in_session_zone(context, instant)
+
+
+def _set_operation(context: BindContext, query: BoundSetOperation) -> BoundQuery:
+    """Combine the members' instants, and convert the combined rows."""
+    members = _members(query)
+    places = {
+        place
+        for place in range(len(query.outputs))
+        if all_instants(context, [member.outputs[place].expr for member in members]) is not None
+    }
+    if not places or not all(isinstance(member, BoundSelect) for member in members):
+        return query
+    if not all(key.position for key in query.order_by):  # an expression over the outputs expects local times
+        return query
+    alias = context.new_alias()
+    columns = [ColumnRef(o.expr.type, o.expr.nullable, alias, o.alias, o.name) for o in query.outputs]
+    outputs = [
+        replace(output, expr=in_session_zone(context, column) if place in places else column)
+        for place, (output, column) in enumerate(zip(query.outputs, columns, strict=True))
+    ]
+    order = tuple([replace(key, expr=columns[key.position - 1], position=0) for key in query.order_by])
+    rows = replace(_of_instants(context, query, places), order_by=(), limit=None, offset=None)
+    return BoundSelect(tuple(outputs), DerivedSource(rows, alias), order_by=order, limit=query.limit, offset=query.offset)
+
+
+def _members(query: BoundQuery) -> list[BoundQuery]:
+    members: list[BoundQuery] = []
+    while isinstance(query, BoundSetOperation) and (not members or not query.order_by):
+        members.append(query.right)
+        query = query.left
+    return [*members, query]
+
+
+def _of_instants(context: BindContext, query: BoundQuery, places: set[int]) -> BoundQuery:
+    if isinstance(query, BoundSetOperation):
+        return replace(query, left=_of_instants(context, query.left, places), right=_of_instants(context, query.right, places))
+    outputs: list[OutputColumn] = [
+        replace(output, expr=instant_of(context, output.expr) or output.expr) if place in places else output
+        for place, output in enumerate(query.outputs)
+    ]
+    return replace(query, outputs=tuple(outputs))
