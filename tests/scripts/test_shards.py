@@ -23,7 +23,6 @@ DIFFERENT = {
         (("fulltext/boolean_mode", 144), ("fulltext/natural_language", 15), ("fulltext/elsewhere", 6)),
         "how rare a word is is known of one shard",
     ),
-    ("ddl/foreign_keys", 197): "1235: ON DUPLICATE KEY UPDATE of a shard key",
     **dict.fromkeys(
         (("functions/json", 119), ("functions/json", 135), ("query/select", 206)), "warnings come in the order of the shards"
     ),

@@ -20,7 +20,7 @@ query node keeps the key (`at_query_node`, execute.references).
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final, Literal
 
 from fauna.answer import CHARS
@@ -31,6 +31,7 @@ from fauna.catalog.sqlite_secrets import assignments, held, referred
 from fauna.errors import SqlError
 
 _GUARD: Final = "fk_checks() AND NOT fauna_replaying()"
+_TRIGGER_KINDS: Final = ("ci", "cu", "pd", "pu")
 
 Action = Literal["RESTRICT", "CASCADE", "SET NULL", "NO ACTION"]
 
@@ -112,27 +113,57 @@ def _triggers_of(catalog: Catalog, keys: Iterable[tuple[Table, ForeignKey]]) -> 
     for table, key in keys:
         if not at_query_node(catalog, table, key):
             for which, text in _key_triggers(catalog, table, key):
-                name = f"fk{table.id}_{key.number}_{which}"
+                name = _trigger_name(table, key, which)
                 made[name] = f"CREATE TRIGGER {name} {text}"
     return made
 
 
-def _touching(catalog: Catalog, changed: Iterable[tuple[str, str]]) -> Iterator[tuple[Table, ForeignKey]]:
-    """The keys whose child or parent is named."""
-    for schema, name in changed:
-        relation = catalog.relation(schema, name)
-        if isinstance(relation, Table):
-            yield from ((relation, key) for key in relation.foreign_keys)
-        yield from catalog.references_to(schema, name)
+def _touching(catalog: Catalog, changed: Iterable[tuple[str, str]]) -> list[tuple[Table, ForeignKey]]:
+    """The keys whose child or parent is named.  With several shards also the keys that lead to these from parent to child,
+    because `at_query_node` depends on all descendants."""
+    keys: list[tuple[Table, ForeignKey]] = []
+    ahead = list(changed)
+    seen = set(ahead)
+    for name in ahead:
+        keys += catalog.references_to(*name)
+    while ahead:
+        relation = catalog.relation(*ahead.pop())
+        if not isinstance(relation, Table):
+            continue
+        for key in relation.foreign_keys:
+            keys.append((relation, key))
+            if catalog.slots.shards > 1 and (key.ref_schema, key.ref_table) not in seen:
+                seen.add((key.ref_schema, key.ref_table))
+                ahead.append((key.ref_schema, key.ref_table))
+    return keys
 
 
 def trigger_changes(old: Catalog, new: Catalog) -> tuple[list[ScriptLine], list[ScriptLine]]:
     """What to drop before and what to make after a script that leads from one catalog to the other."""
     changed = dict.fromkeys([(each.schema, each.name) for each in (*difference.lost(old, new), *difference.made(old, new))])
-    before, after = _triggers_of(old, _touching(old, changed)), _triggers_of(new, _touching(new, changed))
-    drops: list[ScriptLine] = [(f"DROP TRIGGER IF EXISTS {name}", ()) for name, text in before.items() if after.get(name) != text]
-    makes: list[ScriptLine] = [(text, ()) for name, text in after.items() if before.get(name) != text]
+    keys = [*_touching(old, changed), *_touching(new, changed)]
+    names = dict.fromkeys([*changed, *[(table.schema, table.name) for table, _ in keys]])
+    labels = {(table.id, key.number) for table, key in keys}
+    before, after = _triggers_of(old, _labelled(old, names, labels)), _triggers_of(new, _labelled(new, names, labels))
+    # Files of earlier releases may have or lack the triggers of a key between SINGLE tables, whatever `old` says.
+    doubtful = [
+        _trigger_name(table, key, which) for table, key in _labelled(old, names, labels) for which in _TRIGGER_KINDS
+        if old.slots.shards > 1 and table.placement == "SINGLE"
+    ]  # fmt: skip
+    dropped = dict.fromkeys([*doubtful, *[name for name, text in before.items() if after.get(name) != text]])
+    drops: list[ScriptLine] = [(f"DROP TRIGGER IF EXISTS {name}", ()) for name in dropped]
+    makes: list[ScriptLine] = [(text, ()) for name, text in after.items() if name in dropped or name not in before]
     return drops, makes
+
+
+def _labelled(catalog: Catalog, names: Iterable[tuple[str, str]], labels: set[tuple[int, int]]) -> list[tuple[Table, ForeignKey]]:
+    """The keys of the named tables that are among `labels`: pairs of table id and key number."""
+    tables = [table for name in names if isinstance(table := catalog.relation(*name), Table)]
+    return [(table, key) for table in tables for key in table.foreign_keys if (table.id, key.number) in labels]
+
+
+def _trigger_name(table: Table, key: ForeignKey, which: str) -> str:
+    return f"fk{table.id}_{key.number}_{which}"
 
 
 def _key_triggers(catalog: Catalog, table: Table, key: ForeignKey) -> list[tuple[str, str]]:
@@ -177,9 +208,8 @@ def _parent_triggers(
     self_reference = parent.id == table.id
     # InnoDB lets ON UPDATE CASCADE and SET NULL act as RESTRICT where they would come back to the same table.
     on_update = "RESTRICT" if self_reference else key.on_update
-    binary = on_update == "CASCADE"
     changed = " OR ".join(
-        f"OLD.{c.physical} IS NOT NEW.{c.physical}" + (" COLLATE BINARY" if binary and c.sql_type.kind in CHARS else "")
+        f"OLD.{c.physical} IS NOT NEW.{c.physical}" + (" COLLATE BINARY" if c.sql_type.kind in CHARS else "")
         for c in columns
     )
     updated = ", ".join(column.physical for column in columns)

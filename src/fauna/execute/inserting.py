@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from itertools import islice
-from typing import Any, Final
+from typing import Final
 
 from fauna.access.hashes import Hashes
 from fauna.answer import UINT64_MAX, MustMove, Row, Stored, from_unsigned
@@ -13,26 +14,26 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import SqlError
 from fauna.execute.engine import COMPILER
 from fauna.execute.listed_rows import ListedRows
-from fauna.execute.references import hold_parents, parents_went
+from fauna.execute.references import hold_parents
 from fauna.execute.row_numbering import RowNumbering
+from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
 from fauna.execute.rows_kept import RowsKept
-from fauna.execute.run import Args, Counts, Run, assignments, replaced, whole_row
+from fauna.execute.run import Args, Counts, Run, assignments, replaced, row_if_there, whole_row
+from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_in_the_way
+from fauna.execute.writing import delete_row, is_ignorable, rowid_after, update_row
 from fauna.plan.context import WARNINGS_MAX
 from fauna.plan.placement import SpreadKey
-from fauna.plan.writing import InsertPlan, Replacement, RowProgram, Upsert
+from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, TargetDelete, Upsert, UpsertByRow
 from fauna.shard.engine_errors import (
     CheckViolation,
     EngineError,
-    NotNullViolation,
-    RaisedByTrigger,
     UniqueViolation,
 )
 from fauna.shard.row_statements import DeleteRow
-from fauna.shard.shard import Branch, Statements, Written
+from fauna.shard.shard import MatchCheck, Statements, Written
 
 BATCH_ROWS: Final = 256
-_ROW: Final = "fauna_row"
 _FIRST: Final = (SINGLE_SHARD,)
 
 
@@ -74,9 +75,10 @@ _Placed = tuple[int, int, Sequence[Stored]]
 
 
 class Inserter:
-    """home       of a table that is on one shard alone
+    """Writes the rows of one INSERT, REPLACE or LOAD DATA.
+
     names      of the row's columns, where others are to know them
-    extras     of the present row of INSERT … SELECT, for ON DUPLICATE KEY UPDATE
+    in_turn    a row may read those before it, so that none is held back for a batch
     tail       the arguments of the rest of the statement
     only_row   of VALUES: as in MariaDB, IGNORE does not excuse it from a CHECK
     row_id     the hidden one of the present row
@@ -91,8 +93,7 @@ class Inserter:
         self.rows_known = rows_known
         self.only_row = rows_known == 1
         self.tail = tail
-        self.extras: Sequence[Stored] = ()
-        self.home = run.transaction.writer(SINGLE_SHARD) if plan.place is None else None
+        self.in_turn = False
         self.last_writer: Statements | None = None
         self.numbering = RowNumbering(run, plan, counts, rows_known)
         self.row_id = 0
@@ -103,11 +104,12 @@ class Inserter:
 
     def insert_all(self, rows: Iterator[Sequence[Stored]]) -> None:
         plan, numbering = self.plan, self.numbering
-        home = self.home
+        home = self.run.transaction.writer(SINGLE_SHARD) if plan.place is None else None
         changing = plan.replacement is not None or plan.upsert is not None
         each = self.parents or self.children or plan.late_keys or changing or plan.returning is not None
+        each = each or plan.view_check is not None
         placed = plan.place is not None and not plan.place.everywhere
-        if placed and not (each or plan.ignore or plan.spread_keys):
+        if placed and not (each or plan.ignore or plan.spread_keys or self.in_turn):
             self._by_shard(rows)
             return
         # LOAD DATA does not count a row that breaks a CHECK: whether it does is known before the next one is read.
@@ -132,13 +134,13 @@ class Inserter:
 
     def hashed(self, rows: Iterator[Sequence[Stored]], hashes: Hashes) -> Iterator[Sequence[Stored]]:
         """All rows, and what ON DUPLICATE KEY UPDATE sets beside each, before the first one is written."""
-        upsert, width = self.plan.upsert, len(self.plan.columns)
+        upsert = self.plan.upsert
         with hashes.ahead():
             kept = RowsKept(lambda count: [tuple(row) for row in islice(rows, count)])
             if upsert is not None:
                 for row in kept:
-                    self.extras = row[width:]
-                    self.updates.append(assignments(upsert.params, self.tail, self._supply))
+                    self.run.context.row_values = row
+                    self.updates.append(assignments(upsert.params, self.tail, self.run.supply))
         for number, row in enumerate(kept, 1):
             self.run.context.row = number
             yield row
@@ -194,19 +196,13 @@ class Inserter:
     ) -> Written:
         """Write a row with `sql`, whose parameters are its values, its hidden row id if the plan wants it, and `extra`."""
         values = [*row, self.row_id, *extra] if self.plan.numbers_rows else [*row, *extra] if extra else row
-        self.last_writer = self.home or self.run.transaction.writer(shards[0])
+        self.last_writer = self.run.transaction.writer(shards[0])
         written = self.last_writer.write(sql, values, inline=inline)
         for shard in shards[1:]:
             matched, changed = self.run.context.matched, self.run.context.changed
             self.run.transaction.writer(shard).write(sql, values)
             self.run.context.matched, self.run.context.changed = matched, changed
         return written
-
-    def _supply(self, name: str) -> Any:
-        """Values of the session, and `#row:n`: of the row that INSERT … SELECT is at."""
-        if name.startswith("#row:"):
-            return self.extras[int(name[5:]) - len(self.plan.columns)]
-        return self.run.supply(name)
 
     def _by_shard(self, rows: Iterator[Sequence[Stored]]) -> None:
         """Rows of which each is the business of one shard alone: batches, of which every shard writes its own at once."""
@@ -302,7 +298,7 @@ class Inserter:
     def _one(self, row: Sequence[Stored]) -> None:
         plan, counts = self.plan, self.counts
         counts.records += 1
-        fence: Branch | None = None
+        self.run.context.matched = 0
         try:
             if plan.replacement is not None:
                 gone = self._delete(plan.replacement, [row[i] for i in plan.replacement.positions])
@@ -310,35 +306,27 @@ class Inserter:
                 counts.affected += gone
             shards = self._shards(row)
             taken = self._taken(row, shards) if plan.spread_keys else None
-            if plan.upsert is not None:
-                self._upsert(plan.upsert, row, shards if taken is None else (self._updated_on(plan.upsert, row, taken),))
-                return
-            if taken is not None:
+            upsert = plan.upsert
+            if upsert is not None:
+                if taken is not None:
+                    shards = (self._updated_on(upsert, row, taken),)
+                self.run.context.row_values = row
+                if upsert.by_row is None:
+                    self._upsert(upsert, row[: len(plan.columns)], shards)
+                else:
+                    self._upsert_by_row(upsert.by_row, row, shards)
+            elif taken is not None:
                 raise taken.problem(plan.table)
-            if plan.ignore and (self.parents or plan.late_keys):
-                fence = self.run.transaction.writer(shards[0]).branch
-                fence.savepoint(_ROW)
-            written = self._write(plan.insert, row, shards)
-            self._is_written(shards[0], written.last_rowid)
-            if self.parents:
-                hold_parents(self.run.transaction, self.run.shards, self.parents, self._referring(row))
-            if fence is not None:
-                fence.release(_ROW)
-                fence = None
-            counts.affected += written.changes
-            counts.rows.extend(written.rows)
-            self.numbering.inserted()
+            else:
+                self._insert(row, shards)
         except EngineError as problem:
-            if fence is not None:
-                fence.rollback_to(_ROW)
-                fence.release(_ROW)
             found = self.run.explain(problem, plan.table, row, plan.columns)
             if plan.triggered and counts.records == 1:
                 self.numbering.refused(problem)
-            if not plan.ignore or not isinstance(problem, (UniqueViolation, NotNullViolation, RaisedByTrigger, CheckViolation)):
+            if not plan.ignore or not is_ignorable(problem):
                 raise found from None
-            if isinstance(problem, CheckViolation):
-                if self.only_row:
+            if isinstance(problem, (CheckViolation, OutsideView)):
+                if self.only_row and isinstance(problem, CheckViolation) and not self.run.context.matched:
                     raise found from None
                 counts.records -= 1
                 self.run.context.left_out += 1
@@ -347,29 +335,65 @@ class Inserter:
             self.run.context.warn_error(found)
             self.numbering.left()
 
+    def _insert(self, row: Sequence[Stored], shards: Sequence[int]) -> None:
+        plan, transaction = self.plan, self.run.transaction
+        # A row that can be refused after it is written is a nested statement, which is undone on every shard.
+        nested = plan.ignore and bool(self.parents or plan.late_keys or plan.view_check is not None)
+        if nested:
+            transaction.begin_statement()
+        kept = False
+        try:
+            written = self._write(plan.insert, row, shards)
+            self._check_inserted(row, shards[0], written.last_rowid)
+            kept = True
+        finally:
+            if nested:
+                transaction.end_statement(keep=kept)
+        self._return(written.rows)
+        self._after_insert(shards[0], written.last_rowid)
+        self.counts.affected += written.changes
+        self.numbering.inserted()
+
+    def _check_inserted(self, row: Sequence[Stored], shard: int, rowid: int) -> None:
+        """Check what the shard could not: computed keys on other shards, parents, and WITH CHECK OPTION."""
+        plan, run = self.plan, self.run
+        if plan.view_check is not None:
+            must_be_in_view(run, plan.view_check, rowid)
+        if plan.late_keys:
+            taken = claim(run, plan.table, plan.late_keys, whole_row(run.transaction.writer(shard), plan.table, rowid), shard)
+            if taken is not None:
+                raise taken.problem(plan.table)
+        if self.parents:
+            hold_parents(run, self.parents, self._referring(row))
+
+    def _after_insert(self, shard: int, rowid: int) -> None:
+        """Hook for AFTER INSERT triggers."""
+
+    def _return(self, rows: Sequence[Row]) -> None:
+        """Keep the rows of RETURNING, given what the engine has returned."""
+        query = self.plan.returned
+        if query is None:
+            self.counts.rows.extend(rows)
+            return
+        for row in rows:
+            self.counts.rows.extend(query_row(self.run, query, self.tail, row))
+
     def _delete(self, replacement: Replacement, values: Sequence[Stored]) -> int:
         """REPLACE: remove what stands in the way, wherever it is.  How many rows that were, without one that is the new one."""
-        if self.children:
-            return self._delete_with_children(replacement, values)
-        if self.home is not None:
-            return replaced(self.home.write(replacement.delete, values, inline=self.run.inline))
-        assert self.plan.place is not None
-        writers = [self.run.transaction.writer(shard) for shard in range(self.run.shards)]
-        gone = [replaced(writer.write(replacement.delete, values, inline=self.run.inline)) for writer in writers]
-        return gone[0] if self.plan.place.everywhere else sum(gone)
-
-    def _delete_with_children(self, replacement: Replacement, values: Sequence[Stored]) -> int:
-        run, table = self.run, self.plan.table
-        names = [column.name.lower() for column in table.columns if not column.generated]
-        place, gone = self.plan.place, 0
+        run, table, place = self.run, self.plan.table, self.plan.place
         everywhere = place is not None and place.everywhere
-        for shard in _FIRST if place is None or everywhere else range(run.shards):
-            writer = run.transaction.writer(shard)
-            for rowid, *old in list(writer.lock_query(replacement.select, values, (), inline=False)):
-                for each in range(run.shards) if everywhere else (shard,):
-                    run.transaction.writer(each).write(COMPILER.row_statement(DeleteRow(table)), (rowid,))
-                parents_went(run.transaction, run.shards, self.children, dict(zip(names, old, strict=True)))
-                gone += 1
+        triggered = self.plan.triggered and has_any(table, "DELETE")
+        if not self.children and not triggered:
+            writers = [run.transaction.writer(shard) for shard in (_FIRST if place is None else range(run.shards))]
+            counts = [replaced(writer.write(replacement.delete, values, inline=run.inline)) for writer in writers]
+            return counts[0] if everywhere else sum(counts)
+        target = TargetDelete(table, COMPILER.row_statement(DeleteRow(table)), 0, None, tuple(self.children), triggered)
+        gone = 0
+        for find, positions in replacement.finds:
+            key = [values[position] for position in positions]
+            for shard in _FIRST if place is None or everywhere else range(run.shards):
+                for found in list(run.transaction.writer(shard).lock_query(find, key, (), inline=False)):
+                    gone += delete_row(run, target, range(run.shards) if everywhere else (shard,), found[0])
         return gone
 
     def _referring(self, row: Sequence[Stored]) -> dict[str, Stored]:
@@ -387,44 +411,94 @@ class Inserter:
         return taken.shard if shard is None else shard
 
     def _upsert(self, upsert: Upsert, row: Sequence[Stored], shards: Sequence[int]) -> None:
-        context, counts, plan = self.run.context, self.counts, self.plan
-        width = len(plan.columns)
-        self.extras = row[width:]
-        args = self.updates.popleft() if self.updates else assignments(upsert.params, self.tail, self._supply)
+        """Insert or update the row with one statement of the engine."""
+        run, context, counts, plan = self.run, self.run.context, self.counts, self.plan
+        args = self.updates.popleft() if self.updates else assignments(upsert.params, self.tail, run.supply)
         context.matched = context.changed = 0
-        written = self._write(upsert.sql, row[:width], shards, args, inline=self.run.inline)
-        rows: Sequence[Row] = written.rows
-        if (upsert.keys or upsert.parents) and rows:
-            if context.changed:
-                self._claim_updated(upsert, shards[0], rows[0][-1])
-            rows = [row[:-1] for row in rows]
+        nested = plan.ignore and bool(self.parents or plan.late_keys or upsert.keys)
+        if nested:
+            run.transaction.begin_statement()
+        kept = False
+        try:
+            written = self._write(upsert.sql, row, shards, args, inline=run.inline)
+            rows: Sequence[Row] = written.rows
+            if (upsert.keys or upsert.parents) and rows:
+                if context.changed:
+                    self._claim_updated(upsert, shards[0], rows[0][-1])
+                rows = [each[:-1] for each in rows]
+            if not context.matched:
+                self._check_inserted(row, shards[0], written.last_rowid)
+            kept = True
+        finally:
+            if nested:
+                run.transaction.end_statement(keep=kept)
         if plan.auto >= 0 and rows:  # its last column is the AUTO_INCREMENT column
             self.numbering.own_id = number_of(rows[0][-1])
-            rows = [row[:-1] for row in rows]
+            rows = [each[:-1] for each in rows]
         if plan.returning is not None:
-            counts.rows.extend(rows)
-        if not context.matched:
-            self._is_written(shards[0], written.last_rowid)
-            if self.parents:
-                hold_parents(self.run.transaction, self.run.shards, self.parents, self._referring(row))
-            counts.affected += 1
-            self.numbering.inserted()
+            self._return(rows)
+        if context.matched:
+            self._count_update(context.changed)
             return
-        counts.duplicates += 1
+        counts.affected += 1
+        self.numbering.inserted()
+
+    def _count_update(self, changed: int | None) -> None:
+        """changed: None if IGNORE has skipped the update."""
+        self.counts.duplicates += 1
         self.numbering.left()
-        counts.affected += 2 if context.changed else 1 if self.run.found_rows else 0
-        if context.changed and plan.selected is None:
-            counts.insert_id = self.numbering.own_id
+        self.counts.affected += 2 if changed else 1 if changed is not None and self.run.found_rows else 0
+        if changed and self.plan.selected is None:
+            self.counts.insert_id = self.numbering.own_id
             self.numbering.seen()
 
-    def _is_written(self, shard: int, rowid: int) -> None:
-        """The row is there now.  The keys that the engine has computed must be free on the other shards."""
-        plan, run = self.plan, self.run
-        if plan.late_keys:
-            row = whole_row(run.transaction.writer(shard), plan.table, rowid)
-            taken = claim(run, plan.table, plan.late_keys, row, shard)
-            if taken is not None:
-                raise taken.problem(plan.table)
+    def _upsert_by_row(self, by_row: UpsertByRow, given: Sequence[Stored], shards: Sequence[int]) -> None:
+        """Look for the row that is in the way, then insert the new row or update that one."""
+        plan, run, target = self.plan, self.run, by_row.target
+        row = given[: len(plan.columns)]
+        rowid = self._in_the_way(by_row, row, shards[0])
+        if rowid is None:
+            self._insert(row, shards)
+            return
+        if plan.table.checks:
+            self._check_unwritten(row, shards[0])
+        run.context.matched = 1
+        if isinstance(by_row.values, RowQuery):
+            (new,) = query_row(run, by_row.values, self.tail, [*given, rowid])
+        else:
+            params = [*row, *([self.row_id] if plan.numbers_rows else []), rowid]
+            params += assignments(by_row.values.params, self.tail, run.supply)
+            (new,) = run.transaction.writer(shards[0]).query(by_row.values.sql, params, (), inline=False)
+        values = (rowid, *new)
+        changed = update_row(run, target, shards, values, ignore=plan.ignore, upsert=True)
+        if changed is not None and (by_row.returned or plan.auto >= 0):
+            rowid = rowid_after(target, values)
+            for shard in shards[:1] if target.move is None else range(run.shards):
+                writer = run.transaction.writer(shard)
+                now = row_if_there(writer, plan.table, rowid)
+                if now is not None and plan.auto >= 0:
+                    self.numbering.own_id = number_of(now[plan.columns[plan.auto].name.lower()])
+                if now is not None and by_row.returned:
+                    self._return(list(writer.query(by_row.returned, (rowid,), (), inline=False)))
+        self._count_update(changed)
+
+    def _check_unwritten(self, row: Sequence[Stored], shard: int) -> None:
+        """Apply CHECK to a row that has a duplicate on `shard`.  The engine tests CHECK before unique keys."""
+        with suppress(UniqueViolation):
+            self._write(self.plan.insert, row, (shard,))
+
+    def _in_the_way(self, by_row: UpsertByRow, row: Sequence[Stored], shard: int) -> Stored:
+        """The rowid of the row that has the first of the unique keys which any row has.  That row is locked."""
+        table = self.plan.table
+        given = {column.name.lower(): value for column, value in zip(self.plan.columns, row, strict=True)}
+        writer = self.run.transaction.writer(shard)
+        for names, find in by_row.finds:
+            values = [given[name] for name in names]
+            if None not in values:
+                match = MatchCheck(find, values, table.physical)
+                for found in list(writer.lock_query(find, values, (), match=match, inline=False)):
+                    return found[0]
+        return None
 
     def _claim_updated(self, upsert: Upsert, shard: int, rowid: Stored) -> None:
         """The keys that a row has now, which ON DUPLICATE KEY UPDATE has changed, must be free on the other shards."""
@@ -434,7 +508,7 @@ class Inserter:
         if taken is not None:
             raise taken.problem(plan.table)
         if self.parents:
-            hold_parents(run.transaction, run.shards, upsert.parents, row)
+            hold_parents(run, upsert.parents, row)
 
     def finish(self) -> None:
         self.save_counter()
@@ -443,7 +517,7 @@ class Inserter:
 
     def save_counter(self) -> None:
         if self.numbering.moved:
-            self.numbering.save(self.home or self.last_writer or self.run.transaction.writer(SINGLE_SHARD))
+            self.numbering.save(self.last_writer or self.run.transaction.writer(SINGLE_SHARD))
 
 
 def number_of(value: Stored) -> int:
@@ -463,6 +537,8 @@ def insert(
         rows = _rows(run, plans)
         inserter.insert_one(next(rows if hashes is None else inserter.hashed(rows, hashes)))
         return counts
+    if plan.place is not None:
+        inserter.in_turn = any(each.needs.calls or any(row.reads_target for row in each.rows) for each, _ in plans)
     run.transaction.begin_statement()
     kept = False
     try:

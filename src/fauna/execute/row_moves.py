@@ -7,11 +7,14 @@ from fauna.plan.placement import RowMove
 from fauna.shard.shard import Transaction
 
 
-def move_row(transaction: Transaction, move: RowMove, shard: int, rowid: Stored) -> None:
-    """Move the row, changed already, from `shard` to where it belongs now; UniqueViolation when that shard has one like it."""
+def move_row(transaction: Transaction, move: RowMove, shard: int, rowid: Stored) -> int:
+    """Move the row, changed already, from `shard` to where it belongs now, and return that shard.
+
+    Raises UniqueViolation when that shard has one like it."""
     here = transaction.writer(shard)
     (row,) = here.query(move.select, (rowid,), (), inline=False)
     there = move.shard_of([row[position] for position in move.positions])
     if there != shard:
         transaction.writer(there).write(move.insert, row)  # first: when it is refused, the error tells of the row that is here
         here.write(move.delete, (rowid,))
+    return there

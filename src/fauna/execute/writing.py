@@ -13,6 +13,7 @@ from fauna.errors import SqlError
 from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents, parents_changed, parents_went
 from fauna.execute.row_moves import move_row
+from fauna.execute.row_queries import OutsideView, must_be_in_view
 from fauna.execute.rows_kept import RowsKept
 from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, whole_row
 from fauna.execute.triggers import has_after, settle_nulls
@@ -31,7 +32,10 @@ from fauna.plan.writing import (
     UpdatePlan,
 )
 from fauna.shard.engine_errors import (
+    CheckViolation,
     EngineError,
+    NotNullViolation,
+    RaisedByTrigger,
     UniqueViolation,
 )
 from fauna.shard.row_statements import ReadOther, ReadRow
@@ -39,7 +43,6 @@ from fauna.shard.shard import LATEST, MatchCheck, Statements
 
 BATCH_ROWS: Final = 256
 _LOCKED_AHEAD_MAX: Final = 1_000
-_ROW: Final = "fauna_row"
 _FIRST: Final = (SINGLE_SHARD,)
 
 
@@ -147,7 +150,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
                 seen.add(values[0])
                 matched += 1
                 shards = _shards_of_found(run, target.place, row)
-                changed += update_row(run, target, shards, values, ignore=plan.ignore)
+                changed += update_row(run, target, shards, values, ignore=plan.ignore) or 0
             auto = target.table.auto_column
             if auto is not None and auto.name.lower() in target.columns and changed:
                 run.autos.updated(target.table, run.transaction, run.shards)
@@ -203,10 +206,15 @@ def _shards_of_found(run: Run, place: RowPlace | None, row: Row) -> Sequence[int
     return (place.shard_of([row[position] for position in place.positions]),)
 
 
-def update_row(run: Run, target: TargetUpdate, shards: Sequence[int], values: Row, *, ignore: bool) -> int:
-    """1 when the row, of which each of `shards` has one, has changed.  values: its number, then those of the target's columns."""
+def update_row(
+    run: Run, target: TargetUpdate, shards: Sequence[int], values: Row, *, ignore: bool, upsert: bool = False
+) -> int | None:
+    """Update a row, of which each of `shards` has a copy.  values: its rowid, then those of the target's columns.
+
+    Return 1 if the row has changed, 0 if not, and None if IGNORE has skipped it and its AFTER triggers.  As in MariaDB, a
+    row that UPDATE IGNORE skips because of a key counts as unchanged."""
     if not target.triggered:
-        return [_update_row(run, target, shard, values, ignore=ignore) for shard in shards][0] or 0
+        return _update_row(run, target, shards, values, ignore=ignore, upsert=upsert)
     table, writer = target.table, run.transaction.writer(shards[0])
     old = row_if_there(writer, table, values[0])
     if old is None:
@@ -216,13 +224,20 @@ def update_row(run: Run, target: TargetUpdate, shards: Sequence[int], values: Ro
     run.fire(table, "BEFORE", "UPDATE", old, new)
     settle_nulls(run.context, table, new, target.columns)
     values = (values[0], *[new[name] for name in target.columns])
-    changed = [_update_row(run, target, shard, values, ignore=ignore) for shard in shards]
-    if changed[0] and has_after(table, "UPDATE"):
-        number = table.rowid_column
-        rowid = new[number.name.lower()] if number is not None else values[0]
-        new = whole_row(run.transaction.writer(_shard_now(target, new, shards[0])), table, rowid)
-    run.fire(table, "AFTER", "UPDATE", old, new)  # as in MariaDB also of a row that IGNORE has left as it was
-    return changed[0] or 0
+    changed = _update_row(run, target, shards, values, ignore=ignore, upsert=upsert)
+    if changed and has_after(table, "UPDATE"):
+        new = whole_row(run.transaction.writer(_shard_now(target, new, shards[0])), table, rowid_after(target, values))
+    if changed is not None:
+        run.fire(table, "AFTER", "UPDATE", old, new)
+    return changed
+
+
+def rowid_after(target: TargetUpdate, values: Row) -> Stored:
+    """Return the rowid that a row has once it is updated with `values`."""
+    number = target.table.rowid_column
+    if number is None or number.name.lower() not in target.columns:
+        return values[0]
+    return dict(zip(target.columns, values[1:], strict=False))[number.name.lower()]
 
 
 def _shard_now(target: TargetUpdate, row: Mapping[str, Stored], shard: int) -> int:
@@ -231,52 +246,64 @@ def _shard_now(target: TargetUpdate, row: Mapping[str, Stored], shard: int) -> i
     return shard if move is None else move.shard_of([row[move.columns[position]] for position in move.positions])
 
 
-def _update_row(run: Run, target: TargetUpdate, shard: int, values: Row, *, ignore: bool) -> int | None:
-    """1 when the row has changed; None: it is left out, for it cannot be written."""
-    context, writer = run.context, run.transaction.writer(shard)
+def _update_row(run: Run, target: TargetUpdate, shards: Sequence[int], values: Row, *, ignore: bool, upsert: bool) -> int | None:
+    context, transaction, shard = run.context, run.transaction, shards[0]
     context.matched = context.changed = 0
-    checked = context.foreign_key_checks
-    children = target.children if checked else ()
-    fenced = ignore and bool(target.move is not None or target.spread_keys or target.parents or children)
-    if fenced:
-        writer.branch.savepoint(_ROW)  # it may be refused for another shard's sake, when it has been changed on its own
+    children = target.children if context.foreign_key_checks else ()
+    settles = bool(target.move is not None or target.spread_keys or target.parents or children)
+    # A row that can be refused after its first write is a nested statement, which is undone on every shard.
+    nested = ignore and (settles or target.view_check is not None)
+    if nested:
+        transaction.begin_statement()
+    kept = False
+    old: dict[str, Stored] = {}
     try:
-        old = _row_with(writer, target, values[:1]) if children else {}
-        writer.write(target.sql, values)
-        changed = context.changed
+        if children or target.move is not None:
+            old = row_if_there(transaction.writer(shard), target.table, values[0]) or {}
+        transaction.writer(shard).write(target.sql, values)
+        matched, changed = context.matched, context.changed
         if changed:
-            _settle(run, target, shard, values, old)
-        if fenced:
-            writer.branch.release(_ROW)
+            for copy in shards[1:]:
+                transaction.writer(copy).write(target.sql, values)
+            if settles:
+                _settle(run, target, shard, rowid_after(target, values), old)
+        if matched and target.view_check is not None:
+            must_be_in_view(run, target.view_check, rowid_after(target, values))
+        kept = True
         return changed
     except EngineError as problem:
-        known = _row_with(writer, target, values) if isinstance(problem, UniqueViolation) and not ignore else {}
+        known: dict[str, Stored] = {}
+        if isinstance(problem, UniqueViolation) and (upsert or not ignore):
+            known = {name: value for name, value in old.items() if not target.table.by_name[name].generated}
+            known.update(_row_with(transaction.writer(shard), target, values))
         found = run.explain(problem, target.table, list(known.values()), list(known))
-        if not ignore:
+        if not ignore or not is_ignorable(problem):
             raise found from None
-        if fenced:
-            writer.branch.rollback_to(_ROW)
-            writer.branch.release(_ROW)
-        if not isinstance(problem, UniqueViolation):  # MariaDB leaves such rows without a word
+        if upsert or not isinstance(problem, UniqueViolation):  # MariaDB's UPDATE skips duplicates without a warning
             context.warn_error(found)
-        return None
+        return None if upsert or isinstance(problem, (CheckViolation, OutsideView)) else 0
+    finally:
+        if nested:
+            transaction.end_statement(keep=kept)
 
 
-def _settle(run: Run, target: TargetUpdate, shard: int, values: Row, old: Mapping[str, Stored]) -> None:
-    """What a changed row, still on its shard, has to do with other shards.  old: as it was, when rows refer to it."""
-    transaction, shards, table = run.transaction, run.shards, target.table
-    if target.spread_keys or target.parents or old:
-        number = target.table.rowid_column
-        at = target.columns.index(number.name.lower()) + 1 if number is not None and number.name.lower() in target.columns else 0
-        row = whole_row(transaction.writer(shard), table, values[at])
-        taken = claim(run, table, target.spread_keys, row, shard)
-        if taken is not None:
-            raise taken.problem(table)
-        if run.context.foreign_key_checks:
-            hold_parents(transaction, shards, target.parents, row)
-            parents_changed(transaction, shards, target.children, old, row)
+def is_ignorable(problem: EngineError) -> bool:
+    """Return whether IGNORE skips a row that has this problem, rather than failing."""
+    return isinstance(problem, (UniqueViolation, NotNullViolation, RaisedByTrigger, CheckViolation, OutsideView))
+
+
+def _settle(run: Run, target: TargetUpdate, shard: int, rowid: Stored, old: Mapping[str, Stored]) -> None:
+    """Do what a changed row, still on its old shard, means for the other shards.  old: as it was, when rows refer to it."""
+    transaction, table = run.transaction, target.table
+    row = whole_row(transaction.writer(shard), table, rowid)
+    taken = claim(run, table, target.spread_keys, row, shard)
+    if taken is not None:
+        raise taken.problem(table)
     if target.move is not None:
-        move_row(transaction, target.move, shard, values[target.move.rowid])
+        move_row(transaction, target.move, shard, rowid)
+    if run.context.foreign_key_checks:
+        hold_parents(run, target.parents, row)
+        parents_changed(run, target.children, old, row)
 
 
 def _row_with(writer: Statements, target: TargetUpdate, values: Row) -> dict[str, Stored]:
@@ -329,13 +356,13 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
                     continue
                 seen.add(rowid)
                 try:
-                    gone = delete_row(run, target, _shards_of_found(run, target.place, row), rowid)
+                    gone = delete_row(run, target, _shards_of_found(run, target.place, row), rowid, ignore=plan.ignore)
                     counts.affected += gone
                     if gone and plan.returning is not None:
                         counts.rows.append(row[plan.returned_from :])
                 except EngineError as problem:
                     found = run.explain(problem, target.table, None, ())
-                    if not plan.ignore:
+                    if not plan.ignore or not is_ignorable(problem):
                         raise found from None
                     run.context.warn_error(found)
         kept = True
@@ -344,20 +371,20 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
     return counts
 
 
-def delete_row(run: Run, target: TargetDelete, shards: Sequence[int], rowid: Stored) -> int:
-    """How many rows have gone: of a copy on each of `shards` one."""
+def delete_row(run: Run, target: TargetDelete, shards: Sequence[int], rowid: Stored, *, ignore: bool = False) -> int:
+    """How many rows have gone: of a copy on each of `shards` one.  ignore: a refused row is undone by itself."""
     if target.triggered:
         row = row_if_there(run.transaction.writer(shards[0]), target.table, rowid)
         if row is None:
             return 0  # it went with another
         run.fire(target.table, "BEFORE", "DELETE", row, None)
-        gone = _delete_plainly(run, target, shards, rowid)
+        gone = _delete_plainly(run, target, shards, rowid, ignore)
         run.fire(target.table, "AFTER", "DELETE", row, None)
         return gone
-    return _delete_plainly(run, target, shards, rowid)
+    return _delete_plainly(run, target, shards, rowid, ignore)
 
 
-def _delete_plainly(run: Run, target: TargetDelete, shards: Sequence[int], rowid: Stored) -> int:
+def _delete_plainly(run: Run, target: TargetDelete, shards: Sequence[int], rowid: Stored, ignore: bool) -> int:
     transaction, children = run.transaction, target.children if run.context.foreign_key_checks else ()
     old: Mapping[str, Stored] = {}
     if children:
@@ -366,7 +393,16 @@ def _delete_plainly(run: Run, target: TargetDelete, shards: Sequence[int], rowid
         text = COMPILER.row_statement(ReadRow(target.table, columns))
         rows = list(transaction.writer(shards[0]).query(text, (rowid,), (), inline=False))
         old = dict(zip(names, rows[0], strict=True)) if rows else {}
-    gone = [transaction.writer(shard).write(target.sql, (rowid,)).changes for shard in shards][0]
-    if old and gone:
-        parents_went(transaction, run.shards, children, old)
+    nested = ignore and bool(old)
+    if nested:
+        transaction.begin_statement()
+    kept = False
+    try:
+        gone = [transaction.writer(shard).write(target.sql, (rowid,)).changes for shard in shards][0]
+        if old and gone:
+            parents_went(run, children, old)
+        kept = True
+    finally:
+        if nested:
+            transaction.end_statement(keep=kept)
     return gone

@@ -7,7 +7,7 @@ warnings go, is in `current()`, which the executor sets for the thread before ea
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, Final, Protocol
@@ -79,6 +79,9 @@ class SessionCalls:
     variable: Callable[[int], Any] = lambda slot: None
 
 
+ROW_VALUE: Final = "#row:"
+"""Followed by an index, the name of a `SessionValue` that is taken from `StatementContext.row_values`."""
+
 READ: Final = "rows_read"
 LEFT: Final = "rows_left"
 """What `StatementContext.scratch` has of an ANALYZE, by this and a table's SQL alias: see `sql.bind.measured`."""
@@ -107,6 +110,7 @@ class StatementContext:
     insert_id: int | None = None  # set by LAST_INSERT_ID(n)
     null_fails: bool = True  # NULL for a NOT NULL column is an error, not a warning
     row_muting: bool = False
+    row_values: Sequence[Any] = ()  # of the row being written: see `ROW_VALUE`
     left_out: int = 0  # rows that broke a CHECK and were ignored
     muted: bool = False  # what a row is worth a warning for has been said: its expressions are computed once more
     session: SessionCalls = field(default_factory=SessionCalls)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from fauna.answer import Stored
 from fauna.catalog.schema import Table
-from fauna.plan.placement import RowMove, Spread
+from fauna.plan.placement import RowMove, Spread, SpreadKey
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,10 +35,10 @@ class ChildAction:
     """What a foreign key does to rows of `table` that refer to a row which goes or changes.
 
     ref_columns, columns   of the parent and of the child, by lower-case name
-    match, select          the child rows of a value: their rowids; rowid and `names`
+    match                  selects the rowids of the child rows of a value
     delete, update         one of them by rowid; update: with new values for `columns`
     move                   when the update may send it to another shard
-    changed                what `columns` hold after an update, by rowid; "": the values that it was given
+    keys, parents          the child's unique keys over shards, and its other foreign keys, that an update concerns
     children               what refers to the child in turn
     """
 
@@ -49,12 +49,11 @@ class ChildAction:
     on_delete: str
     on_update: str
     match: str
-    select: str
-    names: tuple[str, ...]
     delete: str
     update: str
     spread: Spread
     shards: Callable[[Sequence[Stored]], Sequence[int] | None]
     move: RowMove | None
-    changed: str
+    keys: tuple[SpreadKey, ...]
+    parents: tuple[ParentCheck, ...]
     children: Callable[[], tuple[ChildAction, ...]]

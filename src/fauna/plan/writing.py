@@ -26,6 +26,7 @@ class RowProgram:
     values: Parameters | None
     evaluate: ShardStatement | None
     distribution: Distribution | None = None
+    reads_target: bool = False  # it has to see the rows before it
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,17 +67,38 @@ class SelectedRows:
 
 
 @dataclass(frozen=True, slots=True)
+class RowQuery:
+    """A query about one row that is being written.  It may read other tables on any shard.
+
+    It takes the statement's arguments, and the row's values by `ROW_VALUE`; the last of those is the rowid."""
+
+    statement: ShardStatement
+    distribution: Distribution | None
+
+
+@dataclass(frozen=True, slots=True)
+class ViewCheck:
+    """WITH CHECK OPTION: `query` returns a row if the written row is still in the view."""
+
+    schema: str
+    view: str
+    query: RowQuery
+
+
+@dataclass(frozen=True, slots=True)
 class UpsertByRow:
-    """The same for a table with triggers, which have to see both rows before anything is written.
+    """ON DUPLICATE KEY UPDATE as a lookup followed by an INSERT or an UPDATE: for triggers, which have to see both rows before
+    anything is written, and for updates that concern other shards.
 
     finds    of each unique key, in the order in which they count: its columns, and what gives the rows that have its value
-    values   what is set: given the new row's values, and the number of the row that is there
+    values   what is set: given the new row's values, and the number of the row that is there; a `RowQuery` where
+             subqueries may read other shards
     target   how that one is then updated
     returned what RETURNING gives of it, by its number; "": there is no RETURNING
     """
 
     finds: tuple[tuple[tuple[str, ...], str], ...]
-    values: ShardStatement
+    values: ShardStatement | RowQuery
     target: TargetUpdate
     returned: str
 
@@ -91,7 +113,7 @@ class Upsert:
     keys      unique keys of which it sets columns, that have to be looked for on other shards
     parents   foreign keys likewise, that are kept at the query node
     order     all unique keys, the one first whose row is updated when several are taken; nothing where one shard sees to that
-    by_row    where triggers are met
+    by_row    replaces `sql` where it is set
     """
 
     sql: str
@@ -108,12 +130,13 @@ class Replacement:
 
     delete      may return of each whether it is the same as the new one
     positions   among the values, of its parameters
-    select      finds what `delete` would, for the rows that refer to them
+    finds       the same row by row, in the order of the keys: what selects the rowid, and the positions of its parameters
+                among those of `delete`
     """
 
     delete: str
     positions: tuple[int, ...]
-    select: str
+    finds: tuple[tuple[str, tuple[int, ...]], ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,6 +178,8 @@ class InsertPlan:
     triggered: bool = False
     undefaulted: frozenset[str] = frozenset()
     locks: tuple[InnerLock, ...] = ()
+    returned: RowQuery | None = None  # RETURNING with a subquery; `insert` then returns the rowid
+    view_check: ViewCheck | None = None
 
     @property
     def into(self) -> Into | None:
@@ -169,7 +194,7 @@ class InsertPlan:
     def is_plain(self) -> bool:
         """Whether it only inserts: no IGNORE, REPLACE, ON DUPLICATE KEY UPDATE, RETURNING, SELECT or triggers."""
         special = self.upsert is not None or self.replacement is not None or self.selected is not None or self.triggered
-        return not (self.ignore or special) and self.returning is None
+        return not (self.ignore or special) and self.returning is None and self.view_check is None
 
 
 @dataclass(frozen=True, slots=True)
@@ -218,6 +243,7 @@ class TargetUpdate:
     parents: tuple[ParentCheck, ...] = ()
     children: tuple[ChildAction, ...] = ()
     triggered: bool = False
+    view_check: ViewCheck | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from fauna.answer import Stored, to_unsigned
+from fauna.plan.context import ROW_VALUE
 from fauna.plan.query import TAKEN
 from fauna.session import information
 from fauna.session.variables import SERVER_VERSION
@@ -27,6 +28,8 @@ def supplied(session: State, name: str) -> Any:
     supply = _SUPPLIES.get(name)
     if supply is not None:
         return supply(session)
+    if name.startswith(ROW_VALUE):
+        return session.diagnostics.context.row_values[int(name.removeprefix(ROW_VALUE))]
     if name.startswith(TAKEN):
         return (session.statement.taken or {}).get(name, "[]")
     return session.statement.times[int(name.removeprefix("moment:"))]

@@ -43,15 +43,6 @@ class DeleteDuplicates:
 
 
 @dataclass(frozen=True, slots=True)
-class SelectDuplicates:
-    """The numbers and the values of those rows."""
-
-    table: Table
-    keys: tuple[Index, ...]
-    given: tuple[Column, ...]
-
-
-@dataclass(frozen=True, slots=True)
 class UpdateRow:
     """A row by its number, which comes first, then what `sets` computed.  It is counted if it changes."""
 
@@ -141,13 +132,12 @@ class ReadKey:
 
 @dataclass(frozen=True, slots=True)
 class ReadEqual:
-    """The number, and then `given`, of the rows whose `columns` have the given values, by which rows refer to one another.
+    """The numbers of the rows whose `columns` have the given values, by which rows refer to one another.
     sources: the columns that the values are from, with their table."""
 
     table: Table
     columns: tuple[Column, ...]
     sources: Referring
-    given: tuple[Column, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,7 +149,7 @@ class ReadOther:
 
 
 RowStatement = (
-    Insert | DeleteDuplicates | SelectDuplicates | UpdateRow | SetValues | SetReferences | DeleteRow | DeleteRows
+    Insert | DeleteDuplicates | UpdateRow | SetValues | SetReferences | DeleteRow | DeleteRows
     | AddRow | ReadRow | ReadReturned | ReadRows | ReadTable | ReadKey | ReadEqual | ReadOther
 )  # fmt: skip
 

@@ -83,9 +83,9 @@ def test_an_insert_says_its_columns_and_what_it_returns() -> None:
 
 
 def test_replace_deletes_by_all_unique_keys() -> None:
-    _, delete, select = asked("REPLACE INTO item VALUES (1, 'a', 2)")
+    _, delete, *finds = asked("REPLACE INTO item VALUES (1, 'a', 2)")
     assert delete == r.DeleteDuplicates(ITEM, KEYS, (ID, NAME), compares=False)
-    assert select == r.SelectDuplicates(ITEM, KEYS, (ID, NAME))
+    assert finds == [r.ReadKey(ITEM, key) for key in KEYS]
 
 
 @pytest.mark.parametrize("returning", ["", " RETURNING id"])

@@ -21,7 +21,7 @@ from fauna.sql.bind.place import spread_of
 from fauna.sql.bind.point import point_delete
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.references import children_of
-from fauna.sql.bind.returning import returned_columns
+from fauna.sql.bind.returning import returned_columns, unqualified
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import condition, may_change, place_of_rows, reads_rows, route_to, rowid_of, turns
@@ -31,9 +31,7 @@ from fauna.sql.bind.triggers import matching_alone, meets_triggers
 
 def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     """In one SQLite statement where one table's rows go as they are found, else rows first, then deletes by rowid."""
-    queries = QueryBinder(context)
-    if statement.with_ is not None:
-        raise unsupported("WITH … DELETE")
+    queries, ctes = QueryBinder(context).bind_ctes(statement.with_ or ast.With(()), None)
     if isinstance(statement.source, ast.NamedTable):
         must_be_a_users(context, statement.source.table, "DELETE")
         must_be_made(context, statement.source.table)
@@ -47,19 +45,22 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     if statement.returning:
         if not isinstance(source, TableSource):
             raise unsupported("RETURNING of a DELETE from a view")
-        returning, returned = returned_columns(context, queries, source.table, statement.returning)
-    if isinstance(source, TableSource) and not statement.order_by and statement.limit is None and not statement.targets:
+        returning, returned = returned_columns(context, queries, scope.sources[0], statement.returning)
+    direct = not (statement.order_by or statement.limit or statement.targets or ctes or any(map(has_query, returned)))
+    if isinstance(source, TableSource) and direct:
         compiler = context.compiler
-        written = compiler.statement(Delete(source, where, returned))
+        written = compiler.statement(Delete(source, where, unqualified(returned)))
         reads = accesses(access_rules(BoundSelect((), source, where)))
         match = compiler.statement(Matching(source, where, deletes=True))
         point = None if statement.returning else point_delete(context, source, where, match)
         spread = spread_of(context.catalog, source.table)
         # With several shards a subquery cannot be asked on the shard where a row is; nor the past by who writes.
-        apart = bool(spread or context.times.moments) and has_query(where)
+        apart = bool(context.catalog.slots.shards > 1 or context.times.moments) and has_query(where)
         # Hashes are compared before anything is locked for long.
         apart = apart or context.needed.hashes.any and not statement.returning
         apart = apart or meets_triggers(source.table, "DELETE") or calls_have_effects(context)
+        # IGNORE skips a row that has children, and deletes the others.
+        apart = apart or statement.ignore and bool(context.catalog.references_to(source.table.schema, source.table.name))
         if not apart and not children_of(context.compiler, context.catalog, source.table):
             route = route_to(context, source, where)
             return DeletePlan(
@@ -81,7 +82,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     if context.guards and where is not None and not is_silent(where):
         source = fenced(source)
     wanted = matching_alone(context, source, where, statement)
-    select = BoundSelect(tuple(outputs), source, where, order_by=order, limit=limit)
+    select = BoundSelect(tuple(outputs), source, where, order_by=order, limit=limit, ctes=ctes)
     return RowwiseDeletePlan(
         context.compiler.statement(select),
         tuple(deletes),

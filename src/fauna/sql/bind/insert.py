@@ -5,28 +5,30 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from fauna.answer import NULL_TYPE, ResultColumn
-from fauna.catalog.schema import Column, Table
+from fauna.answer import CHARS, NULL_TYPE, ResultColumn
+from fauna.catalog.schema import Column, Index, Table
 from fauna.errors import error, unsupported
-from fauna.plan.parameters import parameters
+from fauna.plan.parameters import ShardStatement, parameters
 from fauna.plan.placement import SpreadKey
 from fauna.plan.query import accesses
-from fauna.plan.writing import InsertPlan, Replacement, RowProgram, SelectedRows, TargetUpdate, Upsert, UpsertByRow
+from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, SelectedRows, TargetUpdate, Upsert, UpsertByRow
 from fauna.shard import statements
 from fauna.shard.operations import Ours
-from fauna.shard.row_statements import DeleteDuplicates, Insert, ReadKey, ReadReturned, SelectDuplicates, UpdateRow
+from fauna.shard.row_statements import DeleteDuplicates, Insert, ReadKey, ReadReturned, UpdateRow
 from fauna.shard.typed import (
     BoundQuery,
     BoundSelect,
     ColumnRef,
     Const,
     DerivedSource,
+    JoinSource,
     Op,
     OutputColumn,
     SessionValue,
     Slot,
     TableSource,
     Typed,
+    has_query,
 )
 from fauna.sql import ast
 from fauna.sql.ast.triggers import RowEvent
@@ -40,11 +42,12 @@ from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import exposed, kept
 from fauna.sql.bind.new_rows import checked_changes, checked_row, only_into
 from fauna.sql.bind.other_shards import set_keys, set_references, sets_shard_key
-from fauna.sql.bind.place import keys_in_order, row_place, spread_keys
+from fauna.sql.bind.place import keys_in_order, row_move, row_place, spread_keys
 from fauna.sql.bind.point import point_insert
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.references import children_of, parents_of
-from fauna.sql.bind.returning import returned_columns
+from fauna.sql.bind.returning import returned_columns, unqualified
+from fauna.sql.bind.row_queries import row_query, row_value
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.stored_functions import calls_have_effects
@@ -88,8 +91,13 @@ class InsertBinder:
         numbers_rows = place is not None and table.rowid_column is None
         returning: tuple[ResultColumn, ...] | None = None
         returned: tuple[Typed, ...] = ()
+        returned_by_query = None
         if statement.returning:
-            returning, returned = returned_columns(self.context, self.queries, table, statement.returning)
+            source = TableSource(table, self.context.new_alias(), table.name)
+            returning, returned = returned_columns(self.context, self.queries, self._visible(source.alias), statement.returning)
+            if any(map(has_query, returned)):  # a subquery may read other shards
+                returned_by_query, returned = row_query(self.context, source, returned), (rowid_of(""),)
+            returned = unqualified(returned)
         row = Insert(table, tuple(written), numbers_rows, returned)
         insert = self.context.compiler.row_statement(row)
         upsert = self._upsert(row) if statement.on_duplicate else None
@@ -121,7 +129,17 @@ class InsertBinder:
             children=self._children,
             triggered=self._triggered,
             undefaulted=frozenset(self._undefaulted),
+            returned=returned_by_query,
         )
+
+    def _visible(self, alias: str) -> ScopeSource:
+        """Return the columns of the written row, for names in RETURNING and ON DUPLICATE KEY UPDATE."""
+        table = self.table
+        columns: list[tuple[str, Typed]] = [
+            (c.name, ColumnRef(c.sql_type, c.nullable, alias, c.physical, c.name, table.name, table, c)) for c in table.columns
+        ]
+        invisible = {c.name.lower() for c in table.columns if c.invisible}
+        return ScopeSource(table.name, table.schema, alias, columns, invisible=invisible)
 
     def _named_columns(self) -> list[Column]:
         table = self.table
@@ -225,7 +243,8 @@ class InsertBinder:
             return RowProgram(parameters(values), None)  # type: ignore[arg-type]
         check_written(self.context, row, written)
         row = checked
-        return RowProgram(None, self.context.compiler.statement(row), distribute(self.context, row))
+        reads_target = any(rule.table == self.table.physical for rule in access_rules(row))
+        return RowProgram(None, self.context.compiler.statement(row), distribute(self.context, row), reads_target)
 
     def _checked(self, written: list[Column], row: BoundSelect, first: int) -> BoundSelect:
         """With what row policies ask of the values from number `first` on."""
@@ -263,7 +282,7 @@ class InsertBinder:
         nodes = [values[c.name] if c.name in values else self._default(c) for c in written]
         for parts, output in zip(extra_names, query.outputs[len(named) :], strict=True):
             nodes.append(ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name))
-            self._extras.append((parts, SessionValue(output.expr.type, True, f"#row:{len(nodes) - 1}")))
+            self._extras.append((parts, row_value(output.expr.type, len(nodes) - 1)))
         outputs = (
             OutputColumn("", "k0", Op(NULL_TYPE, True, "TICK", (), Ours("tick"), deterministic=False)),
             *[OutputColumn("", f"k{i + 1}", node) for i, node in enumerate(nodes)],
@@ -299,10 +318,7 @@ class InsertBinder:
     def _upsert(self, insert: Insert) -> Upsert:
         table = self.table
         scope = Scope(clause="SET")
-        columns: list[tuple[str, Typed]] = [
-            (c.name, ColumnRef(c.sql_type, c.nullable, "a0", c.physical, c.name, table.name, table, c)) for c in table.columns
-        ]
-        own = ScopeSource(table.name, table.schema, "a0", columns)
+        own = self._visible("a0")
         scope.add(own)
 
         def inserted(name: str) -> Typed:
@@ -337,14 +353,13 @@ class InsertBinder:
             sets.append((column, value))
             check_written(self.context, BoundSelect((OutputColumn("", "", value),)), [column])
             own.columns[:] = [(n, value if n == column.name else v) for n, v in own.columns]
-        changing = [pair for pair in sets if not _is_itself(*pair)]
-        if sets_shard_key(self.context, table, changing):
-            raise unsupported("with several shards, ON DUPLICATE KEY UPDATE of a shard key")
+        changing = [pair for pair in sets if not _is_itself(*pair) and not self._is_same_key(*pair)]
         keys = set_keys(self.context, table, changing)
         touched = {column.name.lower() for column, _ in changing}
         parents = tuple([each for each in self._parents if not touched.isdisjoint(each.columns)])
-        if any(not touched.isdisjoint(each.ref_columns) for each in self._children):
-            raise unsupported("with several shards, ON DUPLICATE KEY UPDATE of a column that a foreign key refers to")
+        # The engine's own upsert sees one shard: it neither moves a row, nor cascades, nor reads other shards.
+        by_row = sets_shard_key(self.context, table, changing)
+        by_row = by_row or any(not touched.isdisjoint(each.ref_columns) for each in self._children)
         sets = checked_changes(self.context, TableSource(table, "a0", table.name), with_on_update(self.context, table, sets))
         returned = list(insert.returning)
         if table.auto_column is not None:
@@ -355,22 +370,45 @@ class InsertBinder:
         order = keys_in_order(self.context.compiler, self.context.catalog, table)
         # One statement computes a new value twice: to count the row as changed, and to store it.
         self._triggered = self._triggered or calls_have_effects(self.context) and not _has_computed_key(table)
-        return Upsert(written.sql, written.params, keys, parents, order, self._by_row(insert, sets) if self._triggered else None)
+        by_row = by_row or self._triggered or self._reads_shards(sets)
+        return Upsert(written.sql, written.params, keys, parents, order, self._by_row(insert, sets) if by_row else None)
+
+    def _reads_shards(self, sets: list[tuple[Column, Typed]]) -> bool:
+        return self.context.catalog.slots.shards > 1 and any(has_query(value) for _, value in sets)
+
+    def _is_same_key(self, column: Column, value: Typed) -> bool:
+        """Return whether `c = VALUES(c)` cannot change the column, because the rows collide on it.  Text may change its case."""
+        while isinstance(value, Op) and value.args and value.name in ("CONVERT", "STORE", "NOT NULL"):
+            value = value.args[0]
+        if not isinstance(value, ColumnRef) or (value.source, value.physical) != ("excluded", column.physical):
+            return False
+        return column.sql_type.kind not in CHARS and all(
+            any(part.column.lower() == column.name.lower() and part.length is None for part in index.parts)
+            for index in _unique_keys(self.table)
+        )
 
     def _by_row(self, insert: Insert, sets: list[tuple[Column, Typed]]) -> UpsertByRow:
         table, context = self.table, self.context
-        unique = sorted([index for index in table.indexes if index.unique], key=lambda index: index.kind != "PRIMARY")
         if _has_computed_key(table):
             raise unsupported("ON DUPLICATE KEY UPDATE of a table with triggers and a unique key on a generated column")
         finds = tuple([
             (tuple([part.column.lower() for part in index.parts]), context.compiler.row_statement(ReadKey(table, index)))
-            for index in unique
+            for index in _unique_keys(table)
         ])  # fmt: skip
         sets = with_assigned(context, TableSource(table, "a0", table.name), sets)
-        values = context.compiler.statement(statements.UpsertValues(insert, tuple(sets)))
+        values: ShardStatement | RowQuery
+        if self._reads_shards(sets):
+            given = [OutputColumn("", c.physical, row_value(c.sql_type, i)) for i, c in enumerate(insert.columns)]
+            row = TableSource(table, "a0", table.name)
+            both = JoinSource(row, DerivedSource(BoundSelect(tuple(given)), "excluded"), "INNER", None)
+            values = row_query(context, row, [value for _, value in sets], both)
+        else:
+            values = context.compiler.statement(statements.UpsertValues(insert, tuple(sets)))
+        columns = [column for column, _ in sets]
+        move = row_move(context.compiler, context.catalog, table, columns) if sets_shard_key(context, table, sets) else None
         target = TargetUpdate(
             table, context.compiler.row_statement(UpdateRow(table, tuple(sets))), 0, len(sets) + 1,
-            tuple([column.name.lower() for column, _ in sets]), None, None, set_keys(context, table, sets),
+            tuple([column.name.lower() for column, _ in sets]), None, move, set_keys(context, table, sets),
             *set_references(context, table, sets), triggered=meets_triggers(table, "UPDATE"),
         )  # fmt: skip
         returned = context.compiler.row_statement(ReadReturned(table, insert.returning)) if insert.returning else ""
@@ -393,7 +431,7 @@ class InsertBinder:
         with one unique key that no foreign key refers to."""
         table = self.table
         positions = {column.name.lower(): i for i, column in enumerate(written)}
-        unique = [index for index in table.indexes if index.unique]
+        unique = _unique_keys(table)
         keys = tuple([index for index in unique if all(part.column.lower() in positions for part in index.parts)])
         if not keys:
             return None
@@ -404,7 +442,11 @@ class InsertBinder:
             used += [i for i in range(len(written)) if i not in used]
         given, compiler = tuple([written[position] for position in used]), self.context.compiler
         delete = compiler.row_statement(DeleteDuplicates(table, keys, given, compares))
-        return Replacement(delete, tuple(used), compiler.row_statement(SelectDuplicates(table, keys, given)))
+        finds = [
+            (compiler.row_statement(ReadKey(table, key)), tuple([used.index(positions[p.column.lower()]) for p in key.parts]))
+            for key in keys
+        ]
+        return Replacement(delete, tuple(used), tuple(finds))
 
 
 def _privileges(statement: ast.Insert) -> tuple[str, ...]:
@@ -428,6 +470,11 @@ def _names_in(node: Any) -> list[ast.Name]:
     """The columns an expression names, VALUES(…), DEFAULT(…) and subqueries left out."""
     parts = walk(node, without=(ast.InsertedValue, ast.DefaultValue, ast.Query))
     return [part for part in parts if isinstance(part, ast.Name)]
+
+
+def _unique_keys(table: Table) -> list[Index]:
+    """Return the unique keys in the order in which a new row meets them."""
+    return sorted([index for index in table.indexes if index.unique], key=lambda index: index.kind != "PRIMARY")
 
 
 def _has_computed_key(table: Table) -> bool:

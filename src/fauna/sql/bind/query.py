@@ -106,6 +106,12 @@ class QueryBinder:
         return self._bind_values(query, parent)
 
     def _bind_with(self, with_: ast.With, query: ast.Query, parent: Scope | None) -> BoundQuery:
+        inner, bound = self.bind_ctes(with_, parent)
+        result = inner.bind(replace(query, with_=None), parent)  # type: ignore[call-arg]
+        return replace(result, ctes=(*bound, *result.ctes))
+
+    def bind_ctes(self, with_: ast.With, parent: Scope | None) -> tuple[QueryBinder, tuple[BoundCte, ...]]:
+        """Bind a WITH clause.  Return a binder that sees its common table expressions, and their definitions."""
         inner = QueryBinder(self.context, dict(self.ctes))
         bound: list[BoundCte] = []
         for position, cte in enumerate(with_.ctes):
@@ -132,8 +138,7 @@ class QueryBinder:
             bound.append(BoundCte(sql_name, tuple(o.alias for o in outputs), body))
             self.context.locking.ctes[sql_name] = bound[-1]
             inner.ctes[cte.name.lower()] = in_sight
-        result = inner.bind(replace(query, with_=None), parent)  # type: ignore[call-arg]
-        return replace(result, ctes=(*bound, *result.ctes))
+        return inner, tuple(bound)
 
     def see_recursive(self, cte: ast.Cte, sql_name: str, seed: tuple[OutputColumn, ...]) -> tuple[OutputColumn, ...]:
         """Let the members that come see `cte`, whose types its seed decides; the columns it has for them."""

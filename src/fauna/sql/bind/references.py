@@ -12,8 +12,8 @@ from fauna.catalog.shard_slots import slot_function
 from fauna.plan.compiler import Compiler
 from fauna.plan.placement import Spread
 from fauna.plan.references import ChildAction, ParentCheck
-from fauna.shard.row_statements import DeleteRow, ReadEqual, ReadRow, SetReferences
-from fauna.sql.bind.place import row_move, spread_of
+from fauna.shard.row_statements import DeleteRow, ReadEqual, SetReferences
+from fauna.sql.bind.place import row_move, spread_keys, spread_of
 from fauna.sql.collation import casefold_key
 
 
@@ -49,10 +49,10 @@ def children_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[Chi
 
 def _child_action(compiler: Compiler, catalog: Catalog, parent: Table, child: Table, key: ForeignKey) -> ChildAction:
     columns = tuple([child.by_name[name.lower()] for name in key.columns])
-    kept = tuple([column for column in child.columns if not column.generated])
     placement = placement_of(child)
     sources = tuple([(parent, parent.by_name[name.lower()]) for name in key.ref_columns])
     moves = spread_of(catalog, child) == "HASH" and not set(placement.columns).isdisjoint(columns)
+    changing = {column.name.lower() for column in child.columns if column in columns or column.generated}
     return ChildAction(
         child,
         tuple([name.lower() for name in key.ref_columns]),
@@ -62,17 +62,19 @@ def _child_action(compiler: Compiler, catalog: Catalog, parent: Table, child: Ta
         # InnoDB lets ON UPDATE CASCADE and SET NULL act as RESTRICT where they would come back to the same table.
         "RESTRICT" if parent.id == child.id else key.on_update,
         compiler.row_statement(ReadEqual(child, columns, sources)),
-        compiler.row_statement(ReadEqual(child, columns, sources, kept)),
-        tuple([column.name.lower() for column in kept]),
         compiler.row_statement(DeleteRow(child)),
         compiler.row_statement(SetReferences(child, columns, sources)),
         spread_of(catalog, child),
         _shards(catalog, child, columns),
         row_move(compiler, catalog, child, columns) if moves else None,
-        compiler.row_statement(ReadRow(child, tuple([column.physical for column in columns])))
-        if any(column.is_encrypted for column in columns) else "",
+        tuple([each for each in spread_keys(compiler, catalog, child) if not changing.isdisjoint(each.columns)]),
+        tuple([
+            _parent_check(compiler, catalog, child, other) for other in child.foreign_keys
+            if other is not key and at_query_node(catalog, child, other)
+            and not changing.isdisjoint(map(str.lower, other.columns))
+        ]),
         lambda: children_of(compiler, catalog, child),
-    )
+    )  # fmt: skip
 
 
 def _shards(catalog: Catalog, table: Table, columns: Sequence[Column]) -> Callable[[Sequence[Stored]], Sequence[int] | None]:

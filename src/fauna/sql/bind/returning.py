@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
-from fauna.answer import ResultColumn
-from fauna.catalog.schema import Table
+from dataclasses import replace
+from typing import cast
+
+from fauna.answer import ResultColumn, SqlType
+from fauna.catalog.schema import Column, Table
 from fauna.shard.typed import ColumnRef, Typed
 from fauna.sql import ast
 from fauna.sql.bind.context import BindContext
@@ -11,19 +14,23 @@ from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder, pin_all
 from fauna.sql.bind.scope import Scope, ScopeSource
+from fauna.sql.parse.trees import rebuilt
+
+
+def unqualified(values: tuple[Typed, ...]) -> tuple[Typed, ...]:
+    """Return values without subqueries as the engine's own RETURNING takes them, which knows no table alias."""
+
+    def change(node: object) -> object:
+        return replace(node, source="") if isinstance(node, ColumnRef) else node
+
+    return cast("tuple[Typed, ...]", rebuilt(values, change, without=(Table, Column, SqlType)))
 
 
 def returned_columns(
-    context: BindContext, queries: QueryBinder, table: Table, items: tuple[ast.SelectItem, ...]
+    context: BindContext, queries: QueryBinder, row: ScopeSource, items: tuple[ast.SelectItem, ...]
 ) -> tuple[tuple[ResultColumn, ...], tuple[Typed, ...]]:
     """The columns of RETURNING, and what each is."""
-    scope = Scope()
-    columns: list[tuple[str, Typed]] = [
-        (c.name, ColumnRef(c.sql_type, c.nullable, "", c.physical, c.name, table.name, table, c)) for c in table.columns
-    ]
-    scope.add(
-        ScopeSource(table.name, table.schema, "", columns, invisible={c.name.lower() for c in table.columns if c.invisible})
-    )
+    scope = Scope([row])
     binder = ExpressionBinder(context, scope, queries.subquery)
     # Its text is part of every row's statement, whose parameters are the row: literals are constants in it.
     pin_all(tuple(item.expr for item in items), binder)

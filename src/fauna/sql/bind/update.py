@@ -5,14 +5,15 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fauna.catalog.schema import Column, Table
-from fauna.errors import error, unsupported
+from fauna.errors import error
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.plan import Plan
 from fauna.plan.query import accesses
 from fauna.plan.writing import RowwiseUpdatePlan, TargetUpdate, UpdatePlan
+from fauna.shard.operations import Case
 from fauna.shard.row_statements import UpdateRow
 from fauna.shard.statements import Matching, NewValues, Sets, Update
-from fauna.shard.typed import BoundSelect, ColumnRef, Const, OrderKey, OutputColumn, TableSource, Typed, has_query
+from fauna.shard.typed import BoundSelect, ColumnRef, Const, JoinSource, Op, OrderKey, OutputColumn, TableSource, Typed, has_query
 from fauna.sql import ast
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.asked_last import asked_last
@@ -23,6 +24,7 @@ from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder, default_value
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
 from fauna.sql.bind.new_rows import checked_sets, staying_in
+from fauna.sql.bind.operators import is_test
 from fauna.sql.bind.other_shards import may_move, set_keys, set_references, sets_shard_key
 from fauna.sql.bind.place import row_move, spread_of
 from fauna.sql.bind.point import point_update
@@ -41,9 +43,7 @@ PREVIEW_ROWS_MAX = 10_000
 
 def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     """In one SQLite statement where one table is changed row by row, else rows first, then writes by rowid."""
-    queries = QueryBinder(context)
-    if statement.with_ is not None:
-        raise unsupported("WITH … UPDATE")
+    queries, ctes = QueryBinder(context).bind_ctes(statement.with_ or ast.With(()), None)
     if isinstance(statement.source, ast.NamedTable):
         must_be_a_users(context, statement.source.table, "UPDATE")
         must_be_made(context, statement.source.table)
@@ -100,7 +100,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     order, limit = turns(queries, scope, statement)
     if context.guards and where is not None and not is_silent(where):
         source = fenced(source)
-    rows = BoundSelect((), source, where, order_by=order, limit=limit)
+    rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
     plan = _rowwise_update(context, rows, tables, sets, ignore=statement.ignore)
     return replace(plan, notes=tuple(context.notes), match=match, is_multi=not isinstance(statement.source, ast.NamedTable))
 
@@ -214,6 +214,13 @@ def _as_it_is(source: TableSource, column: Column) -> Typed:
     )
 
 
+def _if_present(alias: str, value: Typed) -> Typed:
+    """Return `value`, computed only where an outer join has a row of the table with that alias."""
+    if not isinstance(value, Op):
+        return value
+    return Op(value.type, True, "CASE", (is_test(rowid_of(alias), "NULL", True), value), Case())
+
+
 def _rowwise_update(
     context: BindContext,
     rows: BoundSelect,
@@ -233,7 +240,7 @@ def _rowwise_update(
         first = len(outputs)
         add(rowid_of(alias))
         for _, value in chosen:
-            add(value)
+            add(_if_present(alias, value) if isinstance(rows.source, JoinSource) else value)
         table = tables[alias].table
         text = context.compiler.row_statement(UpdateRow(table, tuple(chosen)))
         width, columns = len(outputs) - first, [column for column, _ in chosen]

@@ -114,7 +114,7 @@ class Shapes:
 
     def key_values(self, change: Change) -> list[tuple[Any, ...]] | None:
         """The row's new values in unique keys, comparable; None when they cannot be told.  The change is not frozen."""
-        table, _, rowid, _, _, new = change
+        table, _, _, rowid, _, new = change
         shape = self._shapes.get(table) or self.of(table)
         if shape.keys is None:
             return None
@@ -124,7 +124,10 @@ class Shapes:
             if no_change in new:
                 if all(new[position] is no_change for position, _ in key.parts):
                     continue
-                row = self._whole(table, rowid, shape)
+                rows = self._rows(table, rowid, shape)
+                if not rows:
+                    return None  # a later change has deleted or renumbered the row
+                row = rows[0]
             parts = [self._comparable(row[position], collation) for position, collation in key.parts]
             if None not in parts:
                 values.append((table, key.name, *parts))
@@ -145,10 +148,6 @@ class Shapes:
             if None not in parts:
                 values.append((table, key.name, *parts))
         return values
-
-    def _whole(self, table: str, rowid: int, shape: Shape) -> Sequence[Stored]:
-        """All of a row, as it is now."""
-        return self._rows(table, rowid, shape)[0]
 
     def _rows(self, table: str, rowid: int, shape: Shape) -> list[tuple[Stored, ...]]:
         self._handle.guard.start(None, inline=False)

@@ -38,7 +38,8 @@ def set_references(statement: r.SetReferences) -> str:
     ]
     given = [held(source, f"?{i + 2}") for i, source in enumerate(statement.sources)]
     settings = assignments(table, {column.physical: value for column, value in zip(columns, given, strict=True)})
-    names, places = ", ".join(column.physical for column in columns), ", ".join(values)
+    names = ", ".join(column.physical + (" COLLATE BINARY" if column.sql_type.kind in CHARS else "") for column in columns)
+    places = ", ".join(values)
     return f"UPDATE {statement.table.physical} SET {settings} WHERE _rowid_ = ?1 AND ({names}) IS NOT ({places})"
 
 
@@ -87,8 +88,7 @@ def read_equal(statement: r.ReadEqual) -> str:
         f"{column.physical} = {referred(source, f'?{i + 1}', (table, column))}{column_collation(column)}"
         for i, (column, source) in enumerate(zip(statement.columns, statement.sources, strict=True))
     ]
-    names = ["_rowid_", *[column.physical for column in statement.given]]
-    return f"{_selected(table, names)} WHERE {' AND '.join(tests)}"
+    return f"SELECT _rowid_ FROM {table.physical} WHERE {' AND '.join(tests)}"
 
 
 def read_other(statement: r.ReadOther) -> str:
@@ -110,13 +110,7 @@ def delete_duplicates(statement: r.DeleteDuplicates) -> str:
     return f"{delete} RETURNING {' AND '.join(same)}"
 
 
-def select_duplicates(statement: r.SelectDuplicates) -> str:
-    table = statement.table
-    kept = ", ".join(column.physical for column in table.columns if not column.generated)
-    return f"SELECT _rowid_, {kept} FROM {table.physical} AS a0 WHERE {_same_key(statement)}"
-
-
-def _same_key(statement: r.DeleteDuplicates | r.SelectDuplicates) -> str:
+def _same_key(statement: r.DeleteDuplicates) -> str:
     tests, table = [], statement.table
     for key in statement.keys:
         parts = []

@@ -28,7 +28,6 @@ STATEMENTS: Final[dict[type[s.Statement], Callable[[Emitter, Any], str]]] = {
 ROW_STATEMENTS: Final[dict[type[r.RowStatement], Callable[[Any], str]]] = {
     r.Insert: writes.insert,
     r.DeleteDuplicates: rows.delete_duplicates,
-    r.SelectDuplicates: rows.select_duplicates,
     r.UpdateRow: rows.update_row,
     r.SetValues: rows.set_values,
     r.SetReferences: rows.set_references,

@@ -1,0 +1,35 @@
+"""Queries about one row that is being written: subqueries of RETURNING and of upserts, and WITH CHECK OPTION."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from fauna.answer import Row, Stored
+from fauna.errors import SqlError, error
+from fauna.execute.run import Args, Run
+from fauna.plan.writing import RowQuery, ViewCheck
+from fauna.shard.engine_errors import EngineError
+from fauna.shard.shard import LATEST
+
+
+class OutsideView(EngineError):
+    """A written row does not satisfy WITH CHECK OPTION."""
+
+    def __init__(self, check: ViewCheck) -> None:
+        super().__init__("the row is outside the view")
+        self.check = check
+
+    def sql_error(self) -> SqlError:
+        return error("VIEW_CHECK_FAILED", self.check.schema, self.check.view)
+
+
+def query_row(run: Run, query: RowQuery, args: Args, values: Sequence[Stored]) -> list[Row]:
+    """Run `query` at the latest state.  The last of `values` is the rowid."""
+    run.context.row_values = values
+    return list(run.read(query.statement, query.distribution, args, (), LATEST))
+
+
+def must_be_in_view(run: Run, check: ViewCheck, rowid: Stored) -> None:
+    """Raise `OutsideView` unless the view shows the row that has been written."""
+    if not query_row(run, check.query, (), (rowid,)):
+        raise OutsideView(check)

@@ -1,0 +1,33 @@
+"""Binding of queries about one row that is being written (`RowQuery`)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from fauna.answer import BOOL_TYPE, SqlType
+from fauna.plan.context import ROW_VALUE
+from fauna.plan.writing import RowQuery
+from fauna.shard.operations import EQUAL
+from fauna.shard.typed import BoundSelect, ColumnRef, Op, OutputColumn, SessionValue, Source, TableSource, Typed
+from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.distribute import distribute
+from fauna.sql.bind.operators import all_of
+from fauna.sql.bind.target_rows import rowid_of
+
+
+def row_value(sql_type: SqlType, index: int) -> SessionValue:
+    """Return the parameter for a value of the row that is being written."""
+    return SessionValue(sql_type, True, f"{ROW_VALUE}{index}")
+
+
+def row_query(
+    context: BindContext, row: TableSource, values: Sequence[Typed], source: Source | None = None, where: Sequence[Typed] = ()
+) -> RowQuery:
+    """Plan the query that selects `values` for one row of `row`, which is given by its rowid.  source: a join that has `row`."""
+    rowid, column = rowid_of(row.alias), row.table.rowid_column
+    if column is not None:  # by its own name it routes the query to one shard
+        rowid = ColumnRef(column.sql_type, False, row.alias, column.physical, column.name, row.name, row.table, column)
+    wanted = Op(BOOL_TYPE, True, "=", (rowid, row_value(rowid.type, -1)), EQUAL)
+    outputs = tuple([OutputColumn("", f"k{number}", value) for number, value in enumerate(values, 1)])
+    select = BoundSelect(outputs, source or row, all_of([wanted, *where]))
+    return RowQuery(context.compiler.statement(select), distribute(context, select))

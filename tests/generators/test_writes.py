@@ -1,0 +1,32 @@
+"""Generated writes leave the same tables on MariaDB, one shard and four shards."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from tests.generators import writes
+from tests.generators.shrinking import shrink
+from tests.servers import Server, faunadb
+
+
+@pytest.fixture(scope="module")
+def four_shards() -> Iterator[Server]:
+    with faunadb.start("--shards", "4") as server:
+        yield server
+
+
+@pytest.mark.parametrize(("seed", "count"), [(1, 2000), (101, 2000), pytest.param(1001, 50_000, marks=pytest.mark.long)])
+def test_writes_agree(mariadb_server: Server, faunadb_server: Server, four_shards: Server, seed: int, count: int) -> None:
+    report = writes.run([mariadb_server.port, faunadb_server.port, four_shards.port], seed, count, differences_max=1)
+    assert not report.differences, str(report.differences[0])
+    assert report.changing > count // 3
+    assert report.refused > count // 20
+
+
+def test_shrinking_keeps_only_what_the_failure_needs() -> None:
+    def fails(steps: list[int]) -> bool:
+        return 17 in steps and any(step >= 80 for step in steps[steps.index(17) :])
+
+    assert shrink(range(100), fails, lambda step: [step - 1] if step else []) == [17, 80]
