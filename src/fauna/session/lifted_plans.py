@@ -29,11 +29,16 @@ class TogetherOnly(Exception):
     """The rows of an INSERT are to be planned together."""
 
 
+def plan_key(session: State) -> int:
+    """Return the key of the session's scope in plan caches.  Plans with `constants_by_row` have a key of their own."""
+    return -session.scope.key if session.statement.constants_by_row else session.scope.key
+
+
 def plan_of(session: State, lifted: Lifted, parsed: Parsed | None) -> Plan:
     """A kept one, if one serves the text.  parsed: its syntax tree, if it is known already."""
     plan: Plan | None = None
-    statement, plans, key = session.statement, session.node.plans, session.scope.key
-    if not (statement.wide or statement.constants_by_row):  # else it needs a plan of its own kind
+    plans, key = session.node.plans, plan_key(session)
+    if not session.statement.wide:  # else it needs a plan of its own kind
         plan = plans.find(lifted.shape, key, lifted)
         if plan is not None:
             return plan
@@ -47,7 +52,7 @@ def plan_of(session: State, lifted: Lifted, parsed: Parsed | None) -> Plan:
 
 
 def _bound(session: State, lifted: Lifted, parsed: Parsed | None = None) -> Plan:
-    plans, key = session.node.plans, session.scope.key
+    plans, key = session.node.plans, plan_key(session)
     if parsed is None:
         parsed = plans.texts.parse(lifted.text, session.scope.flags)
     literals = lifted.literals if lifted.rows == 1 and not lifted.more else _rows(lifted)[0]
@@ -63,6 +68,7 @@ def _bound(session: State, lifted: Lifted, parsed: Parsed | None = None) -> Plan
         statement = statement.statement
     held: dict[VariableRead, object] = {}
     context.system.held = held
+    context.volatile = False  # see `plan_key`
     plan = planned(session, context, statement)
     if not context.volatile:
         shape = lifted.shape

@@ -50,6 +50,7 @@ from fauna.shard.full_disk import room_to_start
 from fauna.sql.collation import casefold_key
 from fauna.txn.growth import Growth
 from fauna.txn.past import Past
+from fauna.txn.statistics import StatisticsGatherer
 from fauna.txn.storage import Storage
 from fauna.txn.xids import Xids
 
@@ -108,6 +109,7 @@ class Node:
             storage.database, directory.path, lambda: tuple(storage.shards), past.instant, lambda: self.secrets.keys
         ))  # fmt: skip
         self.mover = Mover(storage)
+        self.statistics = StatisticsGatherer(lambda: storage.shards, lambda: storage.catalog)
         self.variables: GlobalVariables = GlobalVariables(
             {**settings_variables(settings), "read_only": follows, "open_files_limit": max(getrlimit(RLIMIT_NOFILE)[0], 0)}
         )
@@ -161,7 +163,8 @@ class Node:
         self.start_background()
 
     def start_background(self) -> None:
-        """What goes on beside the clients and writes nothing to the shards; StartError, closed, when the settings cannot be."""
+        """What goes on beside the clients and adds no block to the shards; StartError, closed, when the settings cannot be."""
+        self.statistics.start()
         if self.chain is not None:
             self.chain.index()
         try:
@@ -187,6 +190,7 @@ class Node:
         self.event_runs.close()
         self.sessions.closing = True
         self.storage.growth.close()
+        self.statistics.close()
         if self.follower is not None:
             self.follower.close()
         if self.witness is not None:

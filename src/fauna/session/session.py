@@ -35,7 +35,7 @@ from fauna.session.embedded_shards import EmbeddedShards
 from fauna.session.failures import discreet, failed
 from fauna.session.held_back import must_be_free, must_go_on
 from fauna.session.lent_session import answered_on_loan, lend, text_read
-from fauna.session.lifted_plans import TogetherOnly, insert_plans, literals_at, plan_of
+from fauna.session.lifted_plans import TogetherOnly, insert_plans, literals_at, plan_key, plan_of
 from fauna.session.listed_rows import CHARACTERS_MIN, plain_rows
 from fauna.session.packet_read import ArgumentsOf, PacketRead, answer, packet_read
 from fauna.session.packet_write import packet_write, write
@@ -439,15 +439,16 @@ class Session(State):
 
     def plan_prepared(self, statement: PreparedStatement, types: tuple[SqlType, ...], args: Sequence[Stored]) -> Plan:
         """The plan for parameters of these types, which may be kept."""
-        running, scope = self.statement, self.scope.key
-        kept_serve = not (running.wide or running.constants_by_row)
+        running, scope = self.statement, plan_key(self)
+        kept_serve = not running.wide
         plan = statement.last_plan
         if kept_serve and plan is not None and statement.last_scope == scope and statement.last_types == types:
             return plan
         key = (scope, types)
         plan = statement.plans.get(key) if kept_serve else None
         if plan is not None:
-            statement.last_plan, statement.last_scope, statement.last_types = plan, scope, types
+            if not running.constants_by_row:
+                statement.last_plan, statement.last_scope, statement.last_types = plan, scope, types
             return plan
         if running.inline and len(statement.text) > PLANNED_INLINE_CHARACTERS_MAX:
             raise MustMove
@@ -458,6 +459,7 @@ class Session(State):
         if plan is not None:
             return plan
         context = bind_context(self, SlotTypes(types), args)
+        context.volatile = False  # see `plan_key`
         plan = planned(self, context, statement.statement)
         if not context.volatile:
             statement.keep(key, CachedPlan(plan, moments=tuple(context.times.moments)))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from fauna.access.roster import Roster
 from fauna.answer import Row
@@ -15,9 +16,11 @@ from fauna.session.show_statement import table_result
 from fauna.session.state import State
 from fauna.session.table_checksum import checksum_tables
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.shard import Isolation, Shard, Terms, lock_now
 from fauna.sql import ast
 from fauna.sql.bind.query import find_relation
+from fauna.txn.statistics import analyze
+
+_LOCK_WAIT_S: Final = 50.0
 
 
 def flush(session: State, statement: ast.Flush) -> Result:
@@ -80,7 +83,7 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
         if by is not None and (found := _of_partitions(by, statement)):
             rows += [(label, verb, *each) for each in found]
         else:
-            rows.extend(_admin_rows(session, statement.action, label, verb, getattr(relation, "physical", "")))
+            rows.extend(_admin_rows(session, statement.action, label, verb, relation))
     return table_result(("Table", "Op", "Msg_type", "Msg_text"), rows, session)
 
 
@@ -94,25 +97,12 @@ def _of_partitions(by: Partitioning, statement: ast.AdminTables) -> list[tuple[s
     return [("status", "OK")] if statement.action == "REPAIR" else []
 
 
-def _analyze(shard: Shard, physical: str) -> None:
-    """Each shard by itself: statistics are no rows, which could be committed together with other shards."""
-    branch = shard.begin(Terms(Isolation.READ_COMMITTED, alone=True))
-    try:
-        lock_now(branch)
-        branch.statements.execute_ddl([(f"ANALYZE {physical}", ())], ())
-    except BaseException:
-        branch.rollback()
-        raise
-    branch.commit().wait()
-
-
-def _admin_rows(session: State, action: str, label: str, verb: str, physical: str) -> Iterator[Row]:
-    if action == "ANALYZE" and physical.startswith("t") and session.storage.read_only:
+def _admin_rows(session: State, action: str, label: str, verb: str, relation: object) -> Iterator[Row]:
+    physical = getattr(relation, "physical", "")
+    if action in ("ANALYZE", "OPTIMIZE") and isinstance(relation, Table) and not session.storage.read_only:
+        analyze(session.storage.shards, session.catalog, relation, _LOCK_WAIT_S)
+    if action == "ANALYZE" and isinstance(relation, Table) and session.storage.read_only:
         yield (label, verb, "note", "Not on a read-only server")
-    elif action == "ANALYZE" and physical.startswith("t"):
-        for shard in session.storage.shards:
-            _analyze(shard, physical)
-        yield (label, verb, "status", "OK")
     elif action == "CHECK" and physical.startswith("t"):
         try:
             check = f"PRAGMA integrity_check({physical})"

@@ -13,6 +13,7 @@ from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
 from fauna.shard.shard import Homes, Shard
 from fauna.shard.start_gate import StartGate
+from fauna.shard.statistics import Statistics
 from fauna.shard.write_lock import WriteQueue
 
 
@@ -59,6 +60,8 @@ class ChainedShard(Shard, Protocol):
     def past(self) -> Past: ...
     @property
     def pruning(self) -> Pruning: ...
+    @property
+    def statistics(self) -> Statistics: ...
     def sync(self) -> None:
         """Put everything committed so far on disk."""
         ...

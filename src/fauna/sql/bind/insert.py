@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from fauna.answer import CHARS, NULL_TYPE, ResultColumn
+from fauna.answer import CHARS, NULL_TYPE, Kind, ResultColumn
 from fauna.catalog.schema import Column, Index, Table
 from fauna.errors import error, unsupported
 from fauna.plan.parameters import ShardStatement, parameters
@@ -39,7 +39,9 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder, default_value
 from fauna.sql.bind.forms import output_form
-from fauna.sql.bind.hashed import exposed, kept
+from fauna.sql.bind.hashed import kept
+from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
+from fauna.sql.bind.names import loaded
 from fauna.sql.bind.new_rows import checked_changes, checked_row, only_into
 from fauna.sql.bind.other_shards import set_keys, set_references, sets_shard_key
 from fauna.sql.bind.place import keys_in_order, row_move, row_place, spread_keys
@@ -72,7 +74,7 @@ class InsertBinder:
         self._parents = parents_of(context.compiler, context.catalog, self.table)
         self._children = children_of(context.compiler, context.catalog, self.table)
         self._query: BoundQuery | None = None
-        self._extras: list[tuple[tuple[str, ...], SessionValue]] = []
+        self._extras: list[tuple[tuple[str, ...], Typed]] = []
         also: RowEvent = "UPDATE" if statement.on_duplicate else "DELETE" if statement.replace else "INSERT"
         self._triggered = meets_triggers(self.table, "INSERT", also)
         self._undefaulted: set[str] = set()
@@ -184,7 +186,7 @@ class InsertBinder:
         source = ScopeSource(self.table.name, self.table.schema, "", [])
         for column in self.table.columns:
             if not column.is_hashed:  # whose value is no hash yet
-                source.columns.append((column.name, self._placeholder(column)))
+                source.columns.append((column.name, in_session_zone(self.context, self._placeholder(column))))
         scope.add(source)
         values: dict[str, Typed] = {}
         for column, expr in zip(named, row, strict=True):
@@ -205,7 +207,7 @@ class InsertBinder:
             values[column.name] = value
             for i, (name, _) in enumerate(source.columns):
                 if name == column.name:
-                    source.columns[i] = (name, value)
+                    source.columns[i] = (name, in_session_zone(self.context, value))
         return values
 
     def _default_of(self, name: str) -> Typed:
@@ -266,7 +268,8 @@ class InsertBinder:
         if len(query.outputs) - len(extra_names) != len(named):
             raise error("WRONG_VALUE_COUNT_ON_ROW", 1)
         check_written(self.context, query, named)
-        query = _hex_as_numbers(query, named)
+        timestamps = [place for place, column in enumerate(named) if column.sql_type.kind is Kind.TIMESTAMP]
+        query = with_instants(self.context, _hex_as_numbers(query, named), timestamps)
         self._query = query
         alias = self.context.new_alias()
         values: dict[str, Typed] = {}
@@ -278,11 +281,12 @@ class InsertBinder:
                 output.expr.type, output.expr.nullable, alias, output.alias, output.name, form=output_form(output)
             )
             given = as_given(self.table, column, "INSERT")
-            values[column.name] = stored(self.context, exposed(ref), self.table, given, insert=True)
+            values[column.name] = stored(self.context, loaded(self.context, ref), self.table, given, insert=True)
         nodes = [values[c.name] if c.name in values else self._default(c) for c in written]
         for parts, output in zip(extra_names, query.outputs[len(named) :], strict=True):
             nodes.append(ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name))
-            self._extras.append((parts, row_value(output.expr.type, len(nodes) - 1)))
+            extra = row_value(output.expr.type, len(nodes) - 1)
+            self._extras.append((parts, in_session_zone(self.context, extra) if output.form == INSTANT else extra))
         outputs = (
             OutputColumn("", "k0", Op(NULL_TYPE, True, "TICK", (), Ours("tick"), deterministic=False)),
             *[OutputColumn("", f"k{i + 1}", node) for i, node in enumerate(nodes)],
@@ -352,7 +356,7 @@ class InsertBinder:
             value = self._assigned(scope, assignment.value, column, inserted)
             sets.append((column, value))
             check_written(self.context, BoundSelect((OutputColumn("", "", value),)), [column])
-            own.columns[:] = [(n, value if n == column.name else v) for n, v in own.columns]
+            own.columns[:] = [(n, in_session_zone(self.context, value) if n == column.name else v) for n, v in own.columns]
         changing = [pair for pair in sets if not _is_itself(*pair) and not self._is_same_key(*pair)]
         keys = set_keys(self.context, table, changing)
         touched = {column.name.lower() for column, _ in changing}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 
 from fauna.answer import (
@@ -24,6 +25,7 @@ from fauna.answer import (
 )
 from fauna.catalog.charsets import charset_of, must_charset, string_codec
 from fauna.errors import error
+from fauna.plan.context import StatementContext, current, using
 from fauna.shard.operations import SAME
 from fauna.shard.typed import Const, Convert, Op, RawText, Slot, Typed
 from fauna.sql import ast
@@ -34,6 +36,8 @@ from fauna.sql.convert import Mode, conversion
 from fauna.sql.parse.raw_text import as_text, is_text, kept, raw
 
 _BYTE_LITERALS = frozenset({ast.LiteralKind.HEX, ast.LiteralKind.BIT, ast.LiteralKind.BYTES})
+_EXTRA_DIGITS = re.compile(r"(?<=\.\d{6})\d+(?=\s*$)")
+_DATE_AND_TIME = re.compile(r"\s*(\d+[^\d\s]+\d+[^\d\s.]+\d+\D+\d|\d+\.\d+\.\d+\D+\d|\d{9}|\d{6,8}T\d)")
 _WIDE_CODECS = frozenset({"utf-16-be", "utf-16-le", "utf-32-be"})
 
 
@@ -75,10 +79,19 @@ def _temporal_literal(binder: Binder, node: ast.Literal) -> Typed:
     )
     convert = conversion(source, target, Mode.IMPLICIT)
     binder.pin(node)
-    value = convert(text) if convert else text
-    if value is None:
+    conditions = StatementContext(dates=current().dates)
+    with using(conditions):
+        value = convert(_EXTRA_DIGITS.sub("", text)) if convert else text
+    if value is None or conditions.warnings_count or not _has_parts_of(target.kind, text):
         raise error("WRONG_TEMPORAL_LITERAL", {Kind.DATE: "DATE", Kind.TIME: "TIME"}.get(target.kind, "DATETIME"), text)
     return Const(target, False, value)
+
+
+def _has_parts_of(kind: Kind, text: str) -> bool:
+    """Tell whether a typed literal has a date and a time exactly where its type has them."""
+    if kind is Kind.TIME:
+        return _DATE_AND_TIME.match(text) is None
+    return (_DATE_AND_TIME.match(text) is not None) == (kind is Kind.DATETIME)
 
 
 def marker(binder: Binder, node: ast.Marker) -> Typed:

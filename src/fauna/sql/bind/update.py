@@ -23,6 +23,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder, default_value
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
+from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.new_rows import checked_sets, staying_in
 from fauna.sql.bind.operators import is_test
 from fauna.sql.bind.other_shards import may_move, set_keys, set_references, sets_shard_key
@@ -65,7 +66,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
         if not several:
             _note_reads(context, assignment.value, [column for each in sets.values() for column, _ in each], ref.table)
         sets.setdefault(ref.source, []).append((ref.column, _update_value(context, binder, assignment.value, ref)))
-        _substitute(scope, ref, sets[ref.source][-1][1], len(tables) == 1)
+        _substitute(scope, ref, in_session_zone(context, sets[ref.source][-1][1]), len(tables) == 1)
     scope = _fresh_scope(scope, tables)
     if several:
         for alias, table in tables.items():

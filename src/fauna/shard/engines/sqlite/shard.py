@@ -43,6 +43,7 @@ from fauna.shard.engines.sqlite.shard_chain import ShardChain
 from fauna.shard.engines.sqlite.shard_parts import ShardParts
 from fauna.shard.engines.sqlite.shard_past import ShardPast
 from fauna.shard.engines.sqlite.statements import SqliteStatements
+from fauna.shard.engines.sqlite.statistics import SqliteStatistics
 from fauna.shard.engines.sqlite.versions import Versions
 from fauna.shard.engines.sqlite.versions_file import versions_file
 from fauna.shard.engines.sqlite.wal_checkpoint import WalCheckpointer
@@ -320,6 +321,10 @@ class SqliteShard(ShardParts):
         return decode_header(rows[0][0]).time_us if rows else 0  # type: ignore[arg-type]
 
     # -- the rest
+
+    @property
+    def statistics(self) -> SqliteStatistics:
+        return SqliteStatistics(self)
 
     @property
     def position(self) -> int:

@@ -1,0 +1,35 @@
+"""The interface of a shard's planner statistics."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Protocol
+
+TableStatistics = Mapping[str, tuple[int, ...]]
+"""By index name, or "" for the table itself: the number of rows, then the rows per value of each prefix of the index."""
+
+
+class Statistics(Protocol):
+    """Statistics are local to a shard's file.  They are in no block, and never change a query's result.
+
+    Tables are given by their physical names.  Only `publish` takes the write lock."""
+
+    def changed_rows(self, from_position: int) -> dict[str, int]:
+        """Estimate how many rows of each table have changed since a position of the shard."""
+        ...
+
+    def extent(self, table: str) -> int:
+        """Return the span of a table's row numbers: a figure that is cheap to get and grows with the table."""
+        ...
+
+    def measure(self, table: str, samples: int) -> TableStatistics:
+        """Estimate a table's statistics from that many of its rows.  The result is empty if the table does not exist."""
+        ...
+
+    def published(self) -> dict[str, TableStatistics]:
+        """Return the statistics that the planner uses, by table."""
+        ...
+
+    def publish(self, tables: Mapping[str, TableStatistics], lock_wait_s: float) -> None:
+        """Store statistics.  Every connection plans its next statement with them, also one that it has cached."""
+        ...

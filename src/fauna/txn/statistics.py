@@ -1,0 +1,167 @@
+"""Automatic planner statistics: which tables are measured, and when."""
+
+from __future__ import annotations
+
+import logging
+import threading
+import time
+from collections import deque
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from typing import Final
+
+from fauna.catalog.schema import Catalog, Table
+from fauna.errors import FaunaError
+from fauna.shard.chained import ChainedShard
+from fauna.shard.statistics import TableStatistics
+
+_LOG: Final = logging.getLogger("fauna.statistics")
+
+LARGE_ROWS: Final = 1_000
+"""A database gets statistics once one of its tables has this many rows on a shard.  Then all of its tables get them, because
+the planner takes a table without statistics for a huge one."""
+_INTERVAL_S: Final = 0.5
+_ROUND_S: Final = 0.1  # of work on one shard, after which no further table is started
+_REST_FACTOR: Final = 10  # times as long as a round has taken
+_LOCK_WAIT_S: Final = 0.5
+_CHANGED_SHARE: Final = 10  # a table is measured again when a tenth of it has changed
+_SIGNIFICANT: Final = 2  # the factor by which a figure must have changed: publishing makes all connections read the schema
+_SAMPLES: Final = 48
+_ANALYZE_SAMPLES: Final = 400
+
+
+def analyze(shards: Sequence[ChainedShard], catalog: Catalog, table: Table, lock_wait_s: float) -> None:
+    """Carry out ANALYZE TABLE.  Tables of the same database that have no statistics get them too, see LARGE_ROWS."""
+    for shard in shards:
+        statistics = shard.statistics
+        known = statistics.published()
+        found = {table.physical: statistics.measure(table.physical, _ANALYZE_SAMPLES)}
+        for other in _tables_of(catalog, table.schema) if not table.temporary else ():
+            if other.physical not in known and other.physical not in found:
+                found[other.physical] = statistics.measure(other.physical, _SAMPLES)
+        statistics.publish(found, lock_wait_s)
+
+
+@dataclass(slots=True)
+class _Measured:
+    """A table when it was last measured, and the rows that have changed since."""
+
+    extent: int
+    indexes: tuple[object, ...]
+    statistics: TableStatistics
+    changed: int = 0
+
+
+@dataclass(slots=True)
+class _ShardState:
+    """position  of the shard when its changes were last read
+    swept     the position and the catalog's version at the start of the latest pass over all tables
+    waiting   the tables that are left of that pass
+    unsaved   statistics that are yet to be published
+    """
+
+    position: int = 0
+    swept: tuple[int, int] | None = None
+    waiting: deque[Table] = field(default_factory=deque)
+    measured: dict[str, _Measured] = field(default_factory=dict)
+    unsaved: dict[str, Table] = field(default_factory=dict)
+
+
+class StatisticsGatherer:
+    """Keeps the statistics of all shards current, in rounds of bounded work.  One thread at a time may call `refresh`."""
+
+    def __init__(self, shards: Callable[[], Sequence[ChainedShard]], catalog: Callable[[], Catalog]) -> None:
+        self._shards = shards
+        self._catalog = catalog
+        self._states: dict[int, _ShardState] = {}
+        self._stopping = threading.Event()
+        self._runner: threading.Thread | None = None
+
+    def start(self) -> None:
+        """Start the background thread.  Idempotent."""
+        if self._runner is None:
+            self._runner = threading.Thread(target=self._run, name="fauna-statistics", daemon=True)
+            self._runner.start()
+
+    def close(self) -> None:
+        """Stop after the table that is being measured."""
+        self._stopping.set()
+        if self._runner is not None:
+            self._runner.join()
+
+    def _run(self) -> None:
+        rest_s = _INTERVAL_S
+        while not self._stopping.wait(rest_s):
+            started_s = time.thread_time()
+            try:
+                self.refresh()
+            except Exception:  # noqa: BLE001 (the thread must outlive any failure)
+                _LOG.exception("Could not gather table statistics; trying again later.")
+                self._stopping.wait(60)
+            rest_s = max(_INTERVAL_S, (time.thread_time() - started_s) * _REST_FACTOR)
+
+    def refresh(self) -> None:
+        """Do one round on each shard."""
+        for shard in list(self._shards()):
+            try:
+                self._refresh(shard, self._states.setdefault(shard.number, _ShardState()), self._catalog())
+            except FaunaError as problem:  # a busy write lock, a full disk: the next round tries again
+                _LOG.debug("Statistics of shard %d were not updated: %s", shard.number, problem)
+
+    def _refresh(self, shard: ChainedShard, state: _ShardState, catalog: Catalog) -> None:
+        position = shard.position
+        if not state.waiting and state.swept != (position, catalog.version):
+            state.swept = position, catalog.version
+            state.waiting.extend(catalog.tables())
+            state.measured = {t.physical: state.measured[t.physical] for t in state.waiting if t.physical in state.measured}
+        if position != state.position:
+            for name, count in shard.statistics.changed_rows(state.position).items():
+                if name in state.measured:
+                    state.measured[name].changed += count
+            state.position = position
+        deadline_s = time.thread_time() + _ROUND_S
+        while state.waiting and time.thread_time() < deadline_s and not self._stopping.is_set():
+            self._look_at(shard, state, state.waiting.popleft())
+        if state.unsaved and not state.waiting:
+            self._publish(shard, state, catalog)
+
+    def _look_at(self, shard: ChainedShard, state: _ShardState, table: Table) -> None:
+        name, before = table.physical, state.measured.get(table.physical)
+        extent, indexes = shard.statistics.extent(name), table.indexes
+        if before is not None and before.indexes == indexes:
+            grown = abs(extent - before.extent) * _CHANGED_SHARE > max(before.extent, LARGE_ROWS)
+            if not grown and before.changed * _CHANGED_SHARE <= max(_rows(before.statistics), LARGE_ROWS):
+                return
+        state.measured[name] = _Measured(extent, indexes, shard.statistics.measure(name, _SAMPLES))
+        state.unsaved[name] = table
+
+    def _publish(self, shard: ChainedShard, state: _ShardState, catalog: Catalog) -> None:
+        known, news = shard.statistics.published(), {}
+        for schema in {table.schema for table in state.unsaved.values()}:
+            names = [table.physical for table in _tables_of(catalog, schema)]
+            found = {name: state.measured[name].statistics for name in names if name in state.measured}
+            if any(name in known or _rows(each) >= LARGE_ROWS for name, each in found.items()):
+                news |= {
+                    name: each
+                    for name, each in found.items()
+                    if each and (name not in known or name in state.unsaved and _differ(each, known[name]))
+                }
+        if news:
+            shard.statistics.publish(news, _LOCK_WAIT_S)
+        state.unsaved.clear()
+
+
+def _tables_of(catalog: Catalog, schema: str) -> Iterable[Table]:
+    database = catalog.database(schema)
+    return [each for each in database.relations.values() if isinstance(each, Table) and not each.temporary] if database else ()
+
+
+def _rows(statistics: TableStatistics) -> int:
+    return max((figures[0] for figures in statistics.values() if figures), default=0)
+
+
+def _differ(new: TableStatistics, old: TableStatistics) -> bool:
+    if new.keys() != old.keys() or any(len(figures) != len(old[index]) for index, figures in new.items()):
+        return True
+    pairs = [pair for index, figures in new.items() for pair in zip(figures, old[index], strict=True)]
+    return any(max(pair) > _SIGNIFICANT * min(pair) for pair in pairs)
