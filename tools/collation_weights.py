@@ -5,8 +5,8 @@
 Writes src/fauna/sql/collation_weights/<table>.bin, read by fauna.sql.collation.  The layout, before zlib:
 
     one page per 256 code points that holds anything but the table's rule (general: the code point itself, U+FFFD
-    past the BMP; unicode and unicode_520: the implicit weights of the Unicode collation algorithm; languages: the unicode table;
-    byte tables: none)
+    past the BMP; unicode, unicode_520 and uca1400: the implicit weights of the Unicode collation algorithm;
+    languages: the unicode table; byte tables: none)
         2 bytes    page number, big-endian
         256 bytes  how many weights each code point has, 255: as the rule says
         2 bytes each, big-endian: the weights, in code point order
@@ -20,6 +20,8 @@ from pathlib import Path
 from typing import Any
 
 import pymysql
+
+from fauna.sql.collation import _RULES
 
 OUT = Path(__file__).parent.parent / "src/fauna/sql/collation_weights"
 BY_RULE = 255
@@ -47,6 +49,16 @@ def unicode_weights(cursor: Any, collation: str) -> list[tuple[int, ...]]:
     return [tuple(int.from_bytes(w[i : i + 2], "big") for i in range(0, len(w), 2)) for (w,) in cursor]
 
 
+def uca1400_tables(cursor: Any) -> dict[str, dict[int, tuple[int, ...]]]:
+    """The three levels.  A weight string holds them one after another, and the ranges of their weights do not overlap."""
+    tables: dict[str, dict[int, tuple[int, ...]]] = {"uca1400": {}, "uca1400_accents": {}, "uca1400_case": {}}
+    for point, weights in enumerate(unicode_weights(cursor, "utf8mb4_uca1400_as_cs")):
+        tables["uca1400"][point] = tuple(weight for weight in weights if weight >= 0x200)
+        tables["uca1400_accents"][point] = tuple(weight for weight in weights if 0x20 <= weight < 0x200)
+        tables["uca1400_case"][point] = tuple(weight for weight in weights if weight < 0x20)
+    return tables
+
+
 def byte_weights(cursor: Any, charset: str, collation: str, codes: str) -> dict[int, tuple[int, ...]]:
     """By Unicode code point, for those of the codes that are characters of the set; where two are one, the first counts."""
     cursor.execute(
@@ -59,6 +71,8 @@ def byte_weights(cursor: Any, charset: str, collation: str, codes: str) -> dict[
 def by_rule(table: str, code_point: int) -> tuple[int, ...]:
     if table == "general":
         return (code_point if code_point <= 0xFFFF else 0xFFFD,)
+    if table.startswith("uca1400"):
+        return tuple(map(ord, _RULES[table](code_point)))
     if table == "unicode" and code_point > 0xFFFF:
         return (0xFFFD,)
     if 0xD800 <= code_point < 0xE000:
@@ -92,11 +106,16 @@ def pack(table: str, weights: dict[int, tuple[int, ...]], base: dict[int, tuple[
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--socket", required=True)
+    server = parser.add_mutually_exclusive_group(required=True)
+    server.add_argument("--socket")
+    server.add_argument("--port", type=int, help="on 127.0.0.1")
+    parser.add_argument("--uca1400", action="store_true", help="only the tables of the uca1400 collations")
     parser.add_argument("--password", default="", help="root's")
     given = parser.parse_args()
     connection = pymysql.connect(
         unix_socket=given.socket,
+        host="127.0.0.1",
+        port=given.port,
         user="root",
         password=given.password,
         charset="utf8mb4",
@@ -105,6 +124,10 @@ def main() -> None:
     )
     cursor = connection.cursor()
     OUT.mkdir(exist_ok=True)
+    for table, weights in uca1400_tables(cursor).items():
+        (OUT / f"{table}.bin").write_bytes(pack(table, weights))
+    if given.uca1400:
+        return
     for table, collation in (("general", "general_ci"), ("unicode", "unicode_ci"), ("unicode_520", "unicode_520_ci")):
         weights = dict(enumerate(unicode_weights(cursor, f"utf8mb4_{collation}")))
         (OUT / f"{table}.bin").write_bytes(pack(table, weights))

@@ -170,8 +170,16 @@ _COLLATIONS: Final = {
         "unicode_nopad_ci:1248 unicode_520_nopad_ci:1270"
     ),
 }
-# MySQL 8's default, which MySQL dumps name; MariaDB 10.11 does not know it.
-MYSQL_COLLATIONS: Final = {"utf8mb4_0900_ai_ci": ("utf8mb4", 255)}
+# MySQL 8's default and its variants, which MySQL dumps name; MariaDB 10.11 does not know them.
+MYSQL_COLLATIONS: Final = {
+    "utf8mb4_0900_ai_ci": ("utf8mb4", 255),
+    "utf8mb4_0900_as_cs": ("utf8mb4", 278),
+    "utf8mb4_0900_as_ci": ("utf8mb4", 305),
+    "utf8mb4_0900_bin": ("utf8mb4", 309),
+}
+# The collations of Unicode 14 without a language: the number of a character set's first one, and the variants in their order.
+_UCA1400_IDS: Final = {"utf8mb3": 2048, "utf8mb4": 2304}
+_UCA1400_VARIANTS: Final = tuple(f"{pad}{levels}" for pad in ("", "nopad_") for levels in ("ai_ci", "ai_cs", "as_ci", "as_cs"))
 _ALIASES: Final = {"utf8": "utf8mb3"}
 _HOLDING_ALL: Final = frozenset({"utf8mb4", "utf16", "utf16le", "utf32", "binary"})
 
@@ -197,6 +205,10 @@ def _collations() -> dict[str, Collation]:
             found[name] = Collation(name, charset, int(number), name == default, _is_padded(name))
     for name, (charset, identity) in MYSQL_COLLATIONS.items():
         found[name] = Collation(name, charset, identity, False, _is_padded(name))
+    for charset, first in _UCA1400_IDS.items():
+        for identity, variant in enumerate(_UCA1400_VARIANTS, first):
+            name = f"{charset}_uca1400_{variant}"
+            found[name] = Collation(name, charset, identity, False, _is_padded(name))
     return found
 
 

@@ -41,11 +41,12 @@ class SequenceValues(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class DateModes:
-    """The modes of sql_mode that say which dates a column takes."""
+    """The modes of sql_mode that say which dates a column takes, and whether it rounds fractions of a second."""
 
     no_zero_date: bool = False
     no_zero_in_date: bool = False
     allow_invalid_dates: bool = False
+    round_fractions: bool = False
 
 
 @dataclass(frozen=True, slots=True)

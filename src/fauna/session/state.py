@@ -43,6 +43,7 @@ from fauna.sql import ast
 from fauna.sql.bind.context import SessionScope
 from fauna.sql.convert.timestamp import zone
 from fauna.sql.functions.information import leave_the_event_loop
+from fauna.sql.functions.settings import FunctionSettings
 from fauna.sql.parse import parse_flags_of
 from fauna.sql.parse.lexer import AS_SENT
 
@@ -172,6 +173,7 @@ class State:
             as_of=values["system_versioning_asof"] != DEFAULT,
             client=values["character_set_client"],
             reader=self.security.reader() if catalog.is_secured else None,
+            functions=FunctionSettings(values["lc_time_names"], values["default_regex_flags"], values["default_week_format"]),
         )
         self.watch.counts_effort = settings.reader is None or settings.reader.holds_everything
         transaction = self.transactions.current
@@ -194,7 +196,10 @@ class State:
             home,
             bool({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"} & modes),
             "ERROR_FOR_DIVISION_BY_ZERO" in modes,
-            DateModes("NO_ZERO_DATE" in modes, "NO_ZERO_IN_DATE" in modes, "ALLOW_INVALID_DATES" in modes),
+            DateModes(
+                "NO_ZERO_DATE" in modes, "NO_ZERO_IN_DATE" in modes, "ALLOW_INVALID_DATES" in modes,
+                "TIME_ROUND_FRACTIONAL" in modes,
+            ),  # fmt: skip
         )
         return self.scope
 

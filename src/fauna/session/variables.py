@@ -18,6 +18,8 @@ from fauna.session.as_of import as_of_shown
 from fauna.session.audit import rules as audit_rules
 from fauna.sql.collation import is_supported
 from fauna.sql.convert.timestamp import system_zone_name, zone
+from fauna.sql.functions.locales import locale_name
+from fauna.sql.functions.regex import regex_flags
 from fauna.sql.sql_modes import SQL_MODES, in_order
 
 SERVER_VERSION: Final = "10.11.14-MariaDB-FaunaDB"
@@ -207,6 +209,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("connect_timeout", 10, "global", _integer(2, 31536000)),
     Variable("default_storage_engine", "InnoDB", check=_text),
     Variable("default_tmp_storage_engine", "InnoDB", check=_text),
+    Variable("default_regex_flags", "", check=regex_flags),
     Variable("default_week_format", 0, check=_integer(0, 7)),
     Variable("div_precision_increment", 4, check=_integer(0, 30)),
     Variable("eq_range_index_dive_limit", 200, check=_integer(0, _BIG)),
@@ -248,7 +251,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("identity", 0, "session", _integer(0, _BIG)),
     Variable("insert_id", 0, "session", _integer(0, _BIG)),
     Variable("lc_messages", "en_US", check=_text),
-    Variable("lc_time_names", "en_US", check=_text),
+    Variable("lc_time_names", "en_US", check=locale_name),
     Variable("license", "Apache-2.0", "global", read_only=True),
     Variable("local_infile", True, "global", _boolean),
     Variable("lock_wait_timeout", 86400, check=_integer(0, 31536000)),

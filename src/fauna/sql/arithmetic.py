@@ -240,7 +240,7 @@ def dec_floor(a: Any, scale: int) -> Any:
 
 
 def dn_cf(a: Any, scale: int, up: int) -> Any:
-    return None if a is None else _whole(a, scale, up)
+    return None if a is None else _whole(scaled_of(a), scale, up)
 
 
 def i_abs(a: Any, text: str = THE_EXPRESSION) -> Any:

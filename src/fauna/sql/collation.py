@@ -13,11 +13,15 @@ characters are the weights, so that Python's own comparison compares them.  The 
 Invariants: sort_key(a) < sort_key(b) exactly when compare(a, b) < 0, and keys do not depend on the other operand, so
 they may be stored.  ASCII operands never load a table.
 
+A collation that tells accents or case apart has several *levels*, each with a table: a later one decides only between strings
+that the earlier ones call equal.  Python alone compares by these.
+
 Character sets before Unicode have a table for each collation, or go by the bytes of their characters (`_ByCode`).
 
 Known limits: languages that sort pairs of letters as one (Czech, Danish, Hungarian … in the Unicode sets, Czech and Thai in
-theirs) and the uca1400 collations are known by name only: error 1235.  utf8mb4_0900_ai_ci compares by the weights of Unicode 5.2
-instead of 9.0.  big5_chinese_ci sorts as it compares, by code; MariaDB's ORDER BY goes by strokes.
+theirs) are known by name only: error 1235.  utf8mb4_0900_ai_ci compares by the weights of Unicode 5.2 instead of 9.0, and its
+variants by those of 14.0.  The uca1400 collations lack the contractions of Unicode's table, such as a Cyrillic letter with a
+combining breve.  big5_chinese_ci sorts as it compares, by code; MariaDB's ORDER BY goes by strokes.
 """
 
 from __future__ import annotations
@@ -29,7 +33,7 @@ from functools import lru_cache
 from importlib import resources
 from typing import Any, Final
 
-from fauna.catalog.charsets import CHARSETS, find_collation
+from fauna.catalog.charsets import CHARSETS, charset_of, find_collation
 from fauna.errors import error, unsupported
 from fauna.sql.parse.raw_text import raw
 
@@ -69,10 +73,21 @@ def _unicode_rule(code_point: int) -> str:
     return _unicode_520_rule(code_point) if code_point <= 0xFFFF else "\ufffd"
 
 
+def _uca1400_rule(code_point: int) -> str:
+    """The implicit weights as MariaDB's uca1400 collations have them; the tables hold every exception."""
+    base = 0xFB40 if 0x4E00 <= code_point <= 0x9FFF else 0xFBC0
+    if 0x3400 <= code_point <= 0x4DBF or 0x20000 <= code_point <= 0x3134A:
+        base = 0xFB80
+    return chr(base + (code_point >> 15)) + chr((code_point & 0x7FFF) | 0x8000)
+
+
 _RULES: Final[dict[str, Callable[[int], str]]] = {
     "general": _general_rule,
     "unicode": _unicode_rule,
     "unicode_520": _unicode_520_rule,
+    "uca1400": _uca1400_rule,
+    "uca1400_accents": lambda code_point: "\x20",
+    "uca1400_case": lambda code_point: "\x02",
 }
 
 
@@ -134,12 +149,26 @@ class _ByCode(dict[int, str]):
         return weights
 
 
+class _AllLevels(dict[int, str]):
+    """Code point -> its weights of several levels, one after another."""
+
+    def __init__(self, names: list[str]) -> None:
+        super().__init__()
+        self._tables = [_table(name) for name in names]
+
+    def __missing__(self, code_point: int) -> str:
+        self[code_point] = weights = "".join(table[code_point] for table in self._tables)
+        return weights
+
+
 _BY_CODE: Final = "code:"  # a table's name: by the bytes in the character set that follows
 _BY_CODE_CI: Final = "code_ci:"
 
 
 @lru_cache(maxsize=128)
 def _table(name: str) -> dict[int, str]:
+    if "+" in name:
+        return _AllLevels(name.split("+"))
     kind, colon, charset = name.partition(":")
     return _ByCode(charset, is_ci=kind + colon == _BY_CODE_CI) if colon else WeightTable(name)
 
@@ -162,6 +191,14 @@ _TABLES: Final = {
     "unicode_520_ci": "unicode_520",
     "unicode_520_nopad_ci": "unicode_520",
     "0900_ai_ci": "unicode_520",
+    "0900_bin": "",
+    "uca1400_ai_ci": "uca1400",
+    "uca1400_nopad_ai_ci": "uca1400",
+    **{
+        f"{family}_{variant}": "uca1400"
+        for family in ("uca1400", "uca1400_nopad", "0900")
+        for variant in ("ai_cs", "as_ci", "as_cs")
+    },
     "bin": "",
     "nopad_bin": "",
 }
@@ -209,6 +246,35 @@ def _must_table(collation: str) -> str:
     return table
 
 
+def levels_of(collation: str) -> tuple[str, ...]:
+    """Return the tables of a collation that has several levels; () for one that has one."""
+    if _must_table(collation) != "uca1400" or collation.endswith("ai_ci"):
+        return ()
+    accents = ("uca1400_accents",) if "_as_" in collation else ()
+    return ("uca1400", *accents, *(("uca1400_case",) if collation.endswith("_cs") else ()))
+
+
+def _levels_key(collation: str) -> Fold:
+    """Return the key function of a collation with several levels: the key of each level, and a zero after it."""
+    levels, pads = levels_of(collation), _pads(collation)
+
+    def level(text: str, table: str) -> str:
+        weights = _table(table)
+        return _padded_key(text.translate(weights).rstrip(weights[32]), weights[32]) if pads else text.translate(weights)
+
+    return lambda text: "\0".join([level(text, table) for table in levels])
+
+
+def weight_string(collation: str, text: str) -> bytes:
+    """WEIGHT_STRING: the weights of a text, level after level, each in as many bytes as MariaDB gives it."""
+    table, charset = _must_table(collation), charset_of(collation)
+    if table == "":
+        return b"".join(ord(char).to_bytes(3 if charset.holds_all else min(charset.maxlen, 2), "big") for char in text)
+    weights = "".join(text.translate(_table(each)) for each in levels_of(collation) or (table,))
+    size = 2 if charset.name in _UNICODE_CHARSETS and charset.maxlen > 1 else 1
+    return b"".join((ord(weight) & 256**size - 1).to_bytes(size, "big") for weight in weights)
+
+
 def _pads(collation: str) -> bool:
     found = find_collation(collation)
     return found is not None and found.pad
@@ -227,6 +293,9 @@ def _padded(a: str, b: str, space: str) -> int:
 def compare(collation: str) -> Compare:
     """-1, 0 or 1, as MariaDB orders the two strings."""
     table, pads = _must_table(collation), _pads(collation)
+    if levels_of(collation):
+        key = _levels_key(collation)
+        return lambda a, b: 0 if a == b else _compare_code_points(key(a), key(b))
     if table == "":
         return _compare_code_points_padded if pads else _compare_code_points
     if table == "latin1_bin":
@@ -365,8 +434,13 @@ def weights_of_pages(collation: str) -> tuple[Callable[[int], list[str]] | None,
 
 def character_weights(collation: str) -> Mapping[int, str] | None:
     """Code point -> its weights, each a character; None when each weighs itself."""
-    name = _must_table(collation)
+    name = _character_table(collation)
     return None if name == "" else _table(name)
+
+
+def _character_table(collation: str) -> str:
+    """Return the table by which single characters are told apart: with several levels, that of all levels together."""
+    return "+".join(levels_of(collation)) or _must_table(collation)
 
 
 _PLAIN_TABLES: Final = _UPPER_TABLES | {"", "latin1_bin"}  # a space weighs a space
@@ -379,6 +453,8 @@ def _space(table: str) -> str:
 @lru_cache(maxsize=512)
 def casefold_key(collation: str) -> Fold:
     """Equal exactly for equal strings: for grouping and hashing, not for ordering."""
+    if levels_of(collation):
+        return _levels_key(collation)
     table = _must_table(collation)
     key = _key(table)
     if not _pads(collation):
@@ -391,10 +467,10 @@ def casefold_key(collation: str) -> Fold:
 def sort_key(collation: str) -> Callable[[str], bytes]:
     """Bytes that order as the strings do."""
     table = _must_table(collation)
-    key = _key(table)
+    key = _levels_key(collation) if levels_of(collation) else _key(table)
     if collation == "binary":
         return _bytes_of
-    if not _pads(collation):
+    if not _pads(collation) or levels_of(collation):
         return lambda text: key(text).encode("utf-8", "surrogatepass")
     space = _space(table)
 
@@ -504,7 +580,7 @@ def _representatives(table: str) -> _Representatives:
 @lru_cache(maxsize=128)
 def _is_ascii_ci(table: str) -> bool:
     """Whether ASCII letters are equal to their upper-case ones, and no other two characters of ASCII are equal."""
-    if table in _LANGUAGES or table in ("unicode", "unicode_520"):
+    if table in _LANGUAGES or table in ("unicode", "unicode_520", "uca1400"):
         return table != "turkish"  # 'i' and 'I' are two letters
     weights = _table(table)
     uppers = {chr(point).upper() for point in range(128)}
@@ -527,7 +603,7 @@ def _fold(table: str) -> Fold:
 
 def folds_of_pages(collation: str) -> Callable[[int], list[str]] | None:
     """For LIKE, what stands for 256 characters each, by the number of their page; None when each stands for itself."""
-    fold = _fold(_must_table(collation))
+    fold = _fold(_character_table(collation))
     return None if fold is _same else lambda page: [fold(chr(point)) for point in range(page * _PAGE, (page + 1) * _PAGE)]
 
 
@@ -559,7 +635,7 @@ def _like_parts(pattern: str, escape: str) -> list[str | None]:
 @lru_cache(maxsize=_LIKE_PATTERNS_MAX)
 def like(collation: str, pattern: str, escape: str = "\\") -> Callable[[str], bool]:
     """Whether a text matches the LIKE pattern, character by character under the collation; spaces count."""
-    fold = _fold(_must_table(collation))
+    fold = _fold(_character_table(collation))
     parts = [fold(part) if part else part for part in _like_parts(pattern, escape)]
     test = _simple_test(parts)
     if fold is _same:

@@ -6,12 +6,12 @@ from functools import cache
 from typing import Any
 
 from fauna import native
-from fauna.sql.collation import folds_of_pages, weights_of_pages
+from fauna.sql.collation import folds_of_pages, levels_of, weights_of_pages
 
 
 def collation_in_c(name: str) -> Any:
-    """A `Collation` of the compiled module.  None: there is no such module, or it is off."""
-    return None if native.compiled() is None else _made(name)
+    """A `Collation` of the compiled module.  None: there is no such module, it is off, or the collation has levels."""
+    return None if native.compiled() is None or levels_of(name) else _made(name)
 
 
 @cache  # a connection may have any of them for ever

@@ -1,7 +1,7 @@
 """Types that the catalog keeps as another type and a word (Column.declared): UUID, INET4, INET6 and the geometries.
 
 `checked` is what an assignment does besides converting to the other type: it brings a value into its one form, or
-refuses it.  `compared` does so with what such a column is compared with.  Order is the other type's: that of the text.
+refuses it.  `compared` does so with what such a column is compared with.  `order_key` gives the order of the type.
 """
 
 from __future__ import annotations
@@ -82,6 +82,19 @@ def bytes_of(value: Stored, word: str) -> Stored:
     if value is None:
         return None
     return uuid.UUID(hex=str(value)).bytes if word == "uuid" else ipaddress.ip_address(str(value)).packed
+
+
+def order_key(value: Stored, word: str) -> bytes | None:
+    """Return bytes that order as MariaDB orders the values; None for what is no such value."""
+    try:
+        data = bytes_of(value, word)
+    except ValueError:
+        return None
+    if not isinstance(data, bytes):
+        return None
+    if word == "uuid" and 0 < data[6] < 0x60 and data[8] & 0x80:  # versions 1 to 5 sort by their groups from the last one
+        return data[10:] + data[8:10] + data[6:8] + data[4:6] + data[:4]
+    return data
 
 
 BYTES_IN: Final = {"uuid": 16, "inet4": 4, "inet6": 16}

@@ -28,6 +28,7 @@ from fauna.plan.parameters import pick
 from fauna.sql.arithmetic import THE_EXPRESSION, division_by_zero, quotient, remainder
 from fauna.sql.bind.coerce import round_scaled
 from fauna.sql.narrow import NarrowOverflow, narrow
+from fauna.sql.value_callbacks import register_value_callbacks
 
 
 def _ck(value: Any, text: str = THE_EXPRESSION) -> Any:
@@ -155,3 +156,4 @@ def register_operator_callbacks(connection: apsw.Connection) -> None:
     """Make the functions above known to `connection`."""
     for name, function, arguments in _FUNCTIONS:
         connection.create_scalar_function(name, function, arguments, deterministic=True)
+    register_value_callbacks(connection)

@@ -295,7 +295,7 @@ def _r_truncate(value: Any, digits: Any) -> Any:
         scaled = value * 10.0**digits if digits < 300 else math.inf
         return value if not math.isfinite(scaled) else math.trunc(scaled) / 10.0**digits
     factor = 10.0**-digits if digits > -300 else math.inf
-    return 0.0 if factor == math.inf else math.trunc(value / factor) * factor
+    return 0.0 if factor == math.inf else min(max(math.trunc(value / factor) * factor, -abs(value)), abs(value))
 
 
 def _integer(value: Any) -> int:
@@ -367,14 +367,14 @@ class _GroupConcat:
             joined: Any = self.separator.encode().join(parts)
             if len(joined) > context.limits.group_concat_max_len:
                 joined = joined[: context.limits.group_concat_max_len]
-                context.warn("CUT_VALUE_GROUP_CONCAT", len(self.parts), "GROUP_CONCAT()")
+                report("CUT_VALUE_GROUP_CONCAT", len(self.parts), "GROUP_CONCAT()")
             return joined
         text = self.separator.join(parts)
         if len(text) * 4 > context.limits.group_concat_max_len:
             data = text.encode()
             if len(data) > context.limits.group_concat_max_len:
                 text = data[: context.limits.group_concat_max_len].decode("utf-8", "ignore")
-                context.warn("CUT_VALUE_GROUP_CONCAT", len(self.parts), "GROUP_CONCAT()")
+                report("CUT_VALUE_GROUP_CONCAT", len(self.parts), "GROUP_CONCAT()")
         return text
 
     def final(self) -> Any:

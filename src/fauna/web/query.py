@@ -9,6 +9,7 @@ import asyncio
 import base64
 import binascii
 import json
+import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
@@ -138,6 +139,7 @@ class _Lines:
         self._result = result
         self._rows = 0
         self._converts = [_convert(column) for column in result.columns or ()]
+        self._has_documents = _document in self._converts
         self._head = _line({"columns": [_described(column) for column in result.columns]}) if result.columns is not None else ""
 
     def next(self) -> bytes:
@@ -146,9 +148,8 @@ class _Lines:
         lines, size, count, full = [self._head], 0, 0, False
         self._head = ""
         for row in islice(result.rows, BATCH_ROWS) if result.columns is not None else ():
-            lines.append(
-                _line([None if value is None else convert(value) for value, convert in zip(row, self._converts, strict=True)])
-            )
+            values = [None if value is None else convert(value) for value, convert in zip(row, self._converts, strict=True)]
+            lines.append(_line_with_documents(values) if self._has_documents else _line(values))
             count += 1
             size += len(lines[-1])
             if size > BATCH_CHARACTERS:
@@ -183,12 +184,26 @@ def _convert(column: ResultColumn) -> Callable[[Any], Any]:
     return _document if column.form == "json" else to_json(column.sql_type)
 
 
+class _Document(str):
+    """JSON text that goes into a line as it is, so that its numbers keep their digits."""
+
+    __slots__ = ()
+
+
+_SPACE_OR_STRING: Final = re.compile(r'\s+|("(?:[^"\\]++|\\.)*+")')
+
+
 def _document(value: Any) -> Any:
-    """A JSON column's value as part of the line; the text of one that is no JSON."""
+    """A JSON column's value as part of the line, without the white space between its tokens; the text of one that is no JSON."""
     try:
-        return json.loads(value)
+        json.loads(value, parse_int=str, parse_float=str, parse_constant=_no_constant)
     except (ValueError, RecursionError):
         return str(value)
+    return _Document(_SPACE_OR_STRING.sub(r"\1", value))
+
+
+def _line_with_documents(values: list[Any]) -> str:
+    return "[" + ",".join(value if isinstance(value, _Document) else _line(value)[:-1] for value in values) + "]\n"
 
 
 # ── the request ──────────────────────────────────────────────────────────────────────────────────────────────────

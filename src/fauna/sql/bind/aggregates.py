@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from fauna.answer import BYTES, CHARS, FLOATS, Kind, SqlType, decimal_type
+from fauna.answer import BYTES, CHARS, FLOATS, INT64_MAX, Kind, SqlType, decimal_type
 from fauna.errors import error, unsupported
 from fauna.shard.operations import Average, Count, Extreme, GroupConcat, LibraryAggregate, Sum
-from fauna.shard.typed import AggregateOp, OrderKey, Typed, runtime_scale
+from fauna.shard.typed import AggregateOp, OrderKey, Typed, extra_scale, runtime_scale
 from fauna.sql import ast
-from fauna.sql.bind.arguments import argument, info_of
-from fauna.sql.bind.coerce import exact_number, shown, to_real, to_text, wide_of
+from fauna.sql.bind.arguments import argument, info_of, json_operand
+from fauna.sql.bind.coerce import numeric_operand, shown, to_real, to_text, wide_of
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.declared import declared_word
+from fauna.sql.bind.fixed_floats import real_type
 from fauna.sql.bind.merge import aggregate_collation, precision_of
 from fauna.sql.bind.operators import division
 from fauna.sql.functions import load
@@ -49,7 +51,7 @@ def _collation(node: Typed) -> str:
 
 
 def _sum(context: BindContext, node: ast.AggregateCall, arg: Typed) -> Typed:
-    arg = exact_number(arg) if arg.type.kind is not Kind.NULL else arg
+    arg = numeric_operand(arg) if arg.type.kind is not Kind.NULL else arg
     if arg.type.kind in FLOATS or arg.type.kind is Kind.NULL:
         scale = arg.type.scale if arg.type.kind in FLOATS else 31
         real = SqlType(Kind.DOUBLE, 23, scale)
@@ -63,10 +65,11 @@ def _sum(context: BindContext, node: ast.AggregateCall, arg: Typed) -> Typed:
 
 
 def _average(context: BindContext, node: ast.AggregateCall, arg: Typed) -> Typed:
-    arg = exact_number(arg) if arg.type.kind is not Kind.NULL else arg
+    arg = numeric_operand(arg) if arg.type.kind is not Kind.NULL else arg
     if arg.type.kind in FLOATS or arg.type.kind is Kind.NULL:
         average = Average("REAL", None, node.distinct)
-        return AggregateOp(SqlType(Kind.DOUBLE, 23, 31), True, "AVG", (to_real(arg),), average, node.distinct)
+        real = real_type(arg, increment=context.scope.div_precision_increment if arg.type.kind in FLOATS else 31)
+        return AggregateOp(real, True, "AVG", (to_real(arg),), average, node.distinct)
     increment = context.scope.div_precision_increment
     scale = min((arg.type.scale if arg.type.kind is Kind.DECIMAL else 0) + increment, 38)
     total = _sum(context, node, arg)
@@ -83,24 +86,25 @@ def _summand(arg: Typed) -> Typed:
 
 
 def _extreme(name: str, arg: Typed) -> Typed:
-    arg = shown(arg)
+    if word := declared_word(arg):
+        return AggregateOp(arg.type, True, name, (arg,), LibraryAggregate("DECLARED_EXTREME", (word, int(name != "MIN"))))
     if arg.type.kind in (Kind.ENUM, Kind.SET):
         arg = to_text(arg, arg.type.collation or "utf8mb4_general_ci")
-    return AggregateOp(arg.type, True, name, (arg,), Extreme(name != "MIN", _collation(arg)))
+    return AggregateOp(arg.type, True, name, (arg,), Extreme(name != "MIN", _collation(arg)), extra_scale=extra_scale(arg))
 
 
 def _library(context: BindContext, node: ast.AggregateCall, args: list[Typed], order: tuple[OrderKey, ...]) -> Typed:
     name = node.name
     if name == "GROUP_CONCAT":
         return _group_concat(context, node, args, order)
-    if node.limit is not None:
-        raise unsupported(f"LIMIT in {name}")
     entry = AGGREGATES.get(name)
     if entry is None:
         raise error("SP_DOES_NOT_EXIST", "FUNCTION", name)
     if len(args) != len(entry.args):
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", name)
-    if node.distinct and (len(args) > 1 or entry.pass_scale or entry.pass_types):
+    if name.startswith("JSON_"):
+        args = [*args[:-1], json_operand(args[-1])]
+    if node.distinct and name != "JSON_ARRAYAGG" and (len(args) > 1 or entry.pass_scale or entry.pass_types):
         raise unsupported(f"{name}(DISTINCT …)")
     forms = [entry.args[min(i, len(entry.args) - 1)] for i in range(len(args))]
     collation = aggregate_collation(args, name, context.scope.collation)
@@ -111,22 +115,35 @@ def _library(context: BindContext, node: ast.AggregateCall, args: list[Typed], o
         constants.append(result.scale)
     if entry.pass_types:
         constants.append(letters_of(args))
+    if name == "JSON_ARRAYAGG" and (node.distinct or node.limit is not None):
+        count, offset = _limit(context, node) or (-1, 0)
+        constants += [(_collation(bound[0]) or "binary") if node.distinct else "", offset, count]
+        if node.distinct and not order:
+            order = (OrderKey(args[0], collation=_collation(args[0])),)
+        return AggregateOp(result, True, name, tuple(bound), LibraryAggregate(name, tuple(constants)), node.distinct, order)
     operation = LibraryAggregate(entry.name, tuple(constants), node.distinct and len(bound) == 1)
     return AggregateOp(result, True, name, tuple(bound), operation, node.distinct, order)
+
+
+def _limit(context: BindContext, node: ast.AggregateCall) -> tuple[int, int] | None:
+    """Return the count and the offset of the LIMIT inside an aggregate, pinning them."""
+    if node.limit is None:
+        return None
+    values = []
+    for part in (node.limit.count, node.limit.offset):
+        if part is not None and not (isinstance(part, (ast.Literal, ast.Known)) and isinstance(part.value, int)):
+            raise unsupported(f"a LIMIT in {node.name} that is not a number")
+        if isinstance(part, ast.Literal) and part.index is not None:
+            context.slots.pinned.add(part.index)
+        values.append(min(getattr(part, "value", 0), INT64_MAX))
+    return values[0], values[1]
 
 
 def _group_concat(context: BindContext, node: ast.AggregateCall, args: list[Typed], order: tuple[OrderKey, ...]) -> Typed:
     collation = aggregate_collation(args, "group_concat", context.scope.collation)
     texts = [to_text(shown(a), collation) for a in args]
     binary = any(t.type.kind in BYTES for t in texts)
-    rows = None
-    if node.limit is not None:
-        count = getattr(node.limit.count, "value", None)
-        offset = getattr(node.limit.offset, "value", 0) if node.limit.offset is not None else 0
-        for part in (node.limit.count, node.limit.offset):
-            if isinstance(part, ast.Literal) and part.index is not None:
-                context.slots.pinned.add(part.index)
-        rows = count, offset
+    rows = _limit(context, node)
     separator = node.separator if node.separator is not None else ","
     kind = Kind.BLOB if binary else Kind.TEXT
     # group_concat_max_len, in the bytes of the longest characters twice over: what MariaDB says

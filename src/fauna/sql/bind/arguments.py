@@ -13,6 +13,8 @@ from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import (
     exact_number,
     mapped,
+    retyped,
+    shown,
     to_bits,
     to_bytes,
     to_date,
@@ -23,11 +25,13 @@ from fauna.sql.bind.coerce import (
     to_time,
 )
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.extracted import json_typed
+from fauna.sql.bind.merge import NOT_FIXED, value_type
 from fauna.sql.functions.registry import Arg, ArgInfo
 
 
-def info_of(node: Typed, syntax: ast.Expr | None = None, binder: Binder | None = None) -> ArgInfo:
-    """What a type rule may ask about an argument."""
+def info_of(node: Typed, syntax: ast.Expr | None = None, binder: Binder | None = None, *, keeps_type: bool = False) -> ArgInfo:
+    """What a type rule may ask about an argument.  keeps_type: the function returns the argument as it is."""
 
     def constant() -> Any:
         if isinstance(node, Const):
@@ -37,7 +41,7 @@ def info_of(node: Typed, syntax: ast.Expr | None = None, binder: Binder | None =
             return Decimal(str(value)) if isinstance(syntax, ast.Literal) and syntax.kind is ast.LiteralKind.DECIMAL else value
         return None
 
-    return ArgInfo(node.type, node.nullable, constant)
+    return ArgInfo(node.type if keeps_type else value_type(node), node.nullable, constant)
 
 
 def plain_value(node: Const) -> Any:
@@ -81,6 +85,14 @@ def argument(context: BindContext, node: Typed, form: Arg, collation: str, bytes
     if form is Arg.JSON:
         return to_text(node, "utf8mb4_bin")
     return _any_argument(context, node, collation, form)
+
+
+def json_operand(node: Typed) -> Typed:
+    """Return a value that goes into a JSON document, with the digits that it is displayed with."""
+    sql_type = node.type
+    if sql_type.kind is Kind.FLOAT or sql_type.kind is Kind.DOUBLE and sql_type.scale < NOT_FIXED:
+        return json_typed(to_text(retyped(node, sql_type.with_(zerofill=False)), "utf8mb4_bin"))
+    return to_text(node, "utf8mb4_bin") if sql_type.kind is Kind.TIME else shown(node)
 
 
 def _latin1(value: Any) -> Any:

@@ -11,6 +11,7 @@ import contextlib
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import Final
 
 from fauna.answer import (
     BIGINT_TYPE,
@@ -57,7 +58,7 @@ from fauna.shard.operations import (
 )
 from fauna.shard.typed import Const, Convert, Op, RawText, SessionValue, Slot, Typed, extra_scale, runtime_scale
 from fauna.sql.bind.extracted import is_extracted, read_as_number
-from fauna.sql.bind.merge import LITERAL, coercibility, display_length, precision_of
+from fauna.sql.bind.merge import LITERAL, coercibility, display_length, precision_of, value_type
 from fauna.sql.convert import Mode, conversion, spec
 from fauna.sql.convert.operand import read_text
 from fauna.sql.narrow import NarrowOverflow, narrow
@@ -125,11 +126,14 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
         node = hex_number(node)
     elif is_extracted(node) and target.kind in NUMERIC:
         node = read_as_number(node, target, mode)
+    elif _is_temporal_text(node) and target.kind in NUMERIC:
+        node = Op(node.type, node.nullable, "DIGITS", (node,), Ours("temporal_digits"))
     source = node.type
     if source.kind is Kind.NULL:
         return Const(target, True, None) if isinstance(node, Const) else retyped(node, target)
     if source.kind is Kind.DECIMAL and extra_scale(node):
-        node = shown(node)
+        node = shown(node) if target.kind in STRINGS else unrounded(node)
+        source = node.type
     if source == target:
         return node
     if source.kind is Kind.DECIMAL and target.kind is Kind.DECIMAL and mode is Mode.IMPLICIT:
@@ -142,6 +146,15 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
     return mapped(node, target, _null_safe(function), "CONVERT", operation)
 
 
+_DATE_ARITHMETIC: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD"})
+_TIME_ARITHMETIC: Final = frozenset({"ADDTIME", "SUBTIME"})
+
+
+def _is_temporal_text(node: Typed) -> bool:
+    """Whether `node` is date arithmetic over a text: its type is a text, but as a number it is that of a date or a time."""
+    return node.type.kind is Kind.CHAR and isinstance(node, Op) and node.name in _DATE_ARITHMETIC | _TIME_ARITHMETIC
+
+
 def _null_safe(function: Callable[[Stored], Stored]) -> Convert:
     return lambda value: None if value is None else function(value)
 
@@ -150,13 +163,14 @@ def _native(source: SqlType, target: SqlType, mode: Mode) -> Operation | None:
     """A conversion that an engine can do exactly as MySQL, without knowing its rules."""
     ints = INTEGERS | {Kind.YEAR}
     if source.kind in ints and not source.is_big_unsigned:
-        if target.kind is Kind.DOUBLE:
+        if target.kind is Kind.DOUBLE and mode is Mode.IMPLICIT:
             return Cast("REAL")
         if target.kind is Kind.VARCHAR and mode is Mode.IMPLICIT and source.kind is not Kind.YEAR and not source.zerofill:
             return Cast("TEXT")
-        if target.kind is Kind.DECIMAL and not target.wide and precision_of(source) + target.scale <= NARROW_DIGITS:
+        digits = precision_of(source.with_(length=0) if mode is Mode.CAST else source) + target.scale
+        if target.kind is Kind.DECIMAL and not target.wide and digits <= (target.length if mode is Mode.CAST else NARROW_DIGITS):
             return Rescaled(0, target.scale, "FITTING") if target.scale else SAME
-    if source.kind is Kind.DECIMAL and not source.wide and target.kind is Kind.DOUBLE:
+    if source.kind is Kind.DECIMAL and not source.wide and target.kind is Kind.DOUBLE and mode is Mode.IMPLICIT:
         return Real(source.scale)
     if mode is Mode.IMPLICIT and target.kind is Kind.DATETIME:
         if source.kind is Kind.DATE:
@@ -245,6 +259,8 @@ def to_real(node: Typed) -> Typed:
         return node
     if node.type.kind is Kind.DECIMAL and extra_scale(node) and not node.type.wide:
         return Op(DOUBLE_TYPE, node.nullable, "REAL", (node,), Real(runtime_scale(node)))
+    if _is_temporal_text(node) and isinstance(node, Op) and node.name in _DATE_ARITHMETIC:
+        return converted(node, DOUBLE_TYPE.with_(scale=node.type.scale))
     return converted(node, DOUBLE_TYPE)
 
 
@@ -313,7 +329,8 @@ def numeric_operand(node: Typed) -> Typed:
     """An operand of arithmetic: exact where the type is exact, else a double (strings are doubles in MySQL)."""
     if node.type.kind is Kind.NULL:
         return Const(DOUBLE_TYPE, True, None)
-    return exact_number(node)
+    sql_type = value_type(node)
+    return exact_number(node) if sql_type is node.type else Op(sql_type, node.nullable, "WIDTH", (node,), SAME)
 
 
 def to_text(node: Typed, collation: str) -> Typed:
@@ -321,7 +338,7 @@ def to_text(node: Typed, collation: str) -> Typed:
     kind = node.type.kind
     if kind in CHARS or kind in BYTES:
         return node
-    return converted(node, SqlType(Kind.VARCHAR, display_length(node.type), collation=collation))
+    return converted(node, SqlType(Kind.VARCHAR, display_length(value_type(node)), collation=collation))
 
 
 def to_bytes(node: Typed) -> Typed:

@@ -16,6 +16,7 @@ from fauna.sql.bind.needed import Needed
 from fauna.sql.bind.searched_columns import SearchedColumns
 from fauna.sql.bind.times import Times
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
+from fauna.sql.functions.settings import DEFAULT_SETTINGS, FunctionSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +26,7 @@ class SessionScope:
     time_zone  canonical: 'UTC' whenever the zone never differs from it
     as_of      system_versioning_asof is set; to what, is an argument of the plan
     client     character_set_client
+    functions  the variables that functions depend on
     reader     who reads, as long as there are row policies"""
 
     database: str | None = None
@@ -39,6 +41,7 @@ class SessionScope:
     version: str = ""
     client: str = "utf8mb4"
     reader: Reader | None = None
+    functions: FunctionSettings = DEFAULT_SETTINGS
 
 
 class ListOutOfPlace(Exception):

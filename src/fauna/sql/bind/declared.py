@@ -8,7 +8,7 @@ from dataclasses import replace
 from fauna.answer import BYTES, CHARS, Kind, SqlType
 from fauna.errors import error
 from fauna.shard.operations import Ours
-from fauna.shard.typed import ColumnRef, Const, Op, Typed
+from fauna.shard.typed import Const, Op, Typed
 from fauna.sql.bind.coerce import mapped, retyped
 from fauna.sql.bind.forms import form_of
 from fauna.sql.declared import BYTES_IN, DECLARED, TEXTUAL, compared
@@ -16,8 +16,13 @@ from fauna.sql.declared import BYTES_IN, DECLARED, TEXTUAL, compared
 
 def in_declared_form(nodes: list[Typed]) -> list[Typed]:
     """The operands of a comparison, texts in the form of the declared type that one of them is of."""
-    word = next((found for node in nodes if (found := _declared(node)) in TEXTUAL), "")
+    word = compared_word(nodes)
     return [_formed(node, word) for node in nodes] if word else nodes
+
+
+def compared_word(nodes: Sequence[Typed]) -> str:
+    """Return the declared type as which the operands of a comparison are compared; '' for none."""
+    return next((found for node in nodes if (found := declared_word(node))), "")
 
 
 def common_word(nodes: Sequence[Typed], forms: Sequence[str], operation: str) -> str:
@@ -54,12 +59,16 @@ def in_bytes(node: Typed) -> Typed:
     return Op(target, node.nullable, "BYTES", (node,), Ours("declared_bytes", (word,)))
 
 
-def _declared(node: Typed) -> str:
-    return node.column.declared if isinstance(node, ColumnRef) and node.column is not None else ""
+def declared_word(node: Typed) -> str:
+    """Return 'uuid', 'inet4' or 'inet6' for a value of that type, else ''.  The result of UUID() counts as a text."""
+    if node.type.kind is not Kind.CHAR or isinstance(node, Op) and node.name == "UUID" and not node.args:
+        return ""
+    form = form_of(node)
+    return form if form in TEXTUAL else ""
 
 
 def _formed(node: Typed, word: str) -> Typed:
-    if _declared(node) == word or node.type.kind not in CHARS | BYTES:
+    if declared_word(node) == word or node.type.kind not in CHARS | BYTES:
         return node
     target = node.type if node.type.kind in CHARS else DECLARED[word.upper()]
     formed = mapped(node, target, compared(word), "DECLARED", Ours("declared_form", (word, 0)))

@@ -2,19 +2,32 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from fauna.answer import BIGINT_TYPE, CHARS, DOUBLE_TYPE, FLOATS, INTEGERS, SqlType
-from fauna.shard.operations import Ours
+from fauna.shard.operations import SAME, Ours
 from fauna.shard.typed import Op, Typed
 from fauna.sql.convert import Mode
 
+JSON_TYPED: Final = "JSON"
+"""The name of an Op whose value has MySQL's JSON type, which only `->` and CAST AS JSON give: it compares by value."""
+
+
+def json_typed(node: Typed) -> Typed:
+    return Op(node.type, node.nullable, JSON_TYPED, (node,), SAME)
+
+
+def is_json_typed(node: Typed) -> bool:
+    return isinstance(node, Op) and node.name == JSON_TYPED
+
 
 def is_extracted(node: Typed) -> bool:
-    return isinstance(node, Op) and node.name == "JSON_EXTRACT"
+    return isinstance(node, Op) and node.name in ("JSON_EXTRACT", JSON_TYPED)
 
 
 def read_as_number(node: Typed, target: SqlType, mode: Mode) -> Typed:
     """A string's text, and 1 for true; CAST AS SIGNED alone reads the JSON."""
-    if mode is Mode.CAST and target.kind in INTEGERS:
+    if mode is Mode.CAST and target.kind in INTEGERS and not is_json_typed(node):
         return node
     if target.kind in FLOATS:
         return Op(DOUBLE_TYPE, node.nullable, "JSON_NUMBER", (node,), Ours("json_real"))
@@ -23,8 +36,10 @@ def read_as_number(node: Typed, target: SqlType, mode: Mode) -> Typed:
     return Op(node.type, node.nullable, "JSON_NUMBER", (node,), Ours("json_number"))
 
 
-def beside(left: Typed, right: Typed) -> tuple[Typed, Typed]:
+def beside(left: Typed, right: Typed, *, both_json: bool) -> tuple[Typed, Typed]:
     """The operands of a comparison: beside a string it is a string; two of them compare as they are."""
+    if both_json and (is_json_typed(left) or is_json_typed(right)):
+        return left, right
     out = []
     for node, other in ((left, right), (right, left)):
         if is_extracted(node) and other.type.kind in CHARS and not is_extracted(other):

@@ -21,7 +21,10 @@ _MADE_BY: Final = {
     **{word: word.lower() for word in ("MULTILINESTRING", "MULTIPOLYGON", "GEOMETRYCOLLECTION")},
 }  # fmt: skip
 _SHORT_STRINGS: Final = frozenset({Kind.CHAR, Kind.VARCHAR, Kind.BINARY, Kind.VARBINARY})
-_CHOOSERS: Final = frozenset({"COALESCE", "IF", "NULLIF", "CASE", "MAX", "MIN", "FIRST_VALUE", "LAST_VALUE"})
+_CHOOSERS: Final = frozenset({
+    "COALESCE", "IF", "NULLIF", "NVL2", "CASE", "MAX", "MIN", "ANY_VALUE", "FIRST_VALUE", "LAST_VALUE", "NTH_VALUE", "LAG",
+    "LEAD",
+})  # fmt: skip
 """They give one of their arguments as it is."""
 _UNIFIERS: Final = frozenset({"COALESCE", "IF", "CASE"})
 
@@ -54,7 +57,8 @@ def _form_of(node: Typed) -> str:
     if node.name in JSON_RESULTS:
         return "json" if node.type.kind in CHARS else ""
     if node.name in _CHOOSERS:
-        forms = {form_of(each) for each in node.args if each.type.kind == node.type.kind}
+        values = node.args[1:] if node.name == "NVL2" else node.args
+        forms = {form_of(each) for each in values if each.type.kind == node.type.kind}
         if len(forms) > 1 and node.name in _UNIFIERS:
             forms = _one_geometry(forms) or forms & TEXTUAL  # the others have been made such values
         return forms.pop() if len(forms) == 1 else ""
@@ -87,7 +91,7 @@ def _is_long(node: Typed) -> bool:
 
 def common_form(outputs: Iterable[OutputColumn]) -> str:
     """Of a column of a UNION: all of its members must agree."""
-    forms = {output_form(each) for each in outputs}
+    forms = {output_form(each) for each in outputs if each.expr.type.kind is not Kind.NULL}
     if not forms.isdisjoint((HASHED, HASH)):
         return HASH
     forms = _one_geometry(forms) or forms

@@ -53,13 +53,14 @@ from fauna.shard.operations import (
     Rounded,
     Window,
 )
-from fauna.shard.typed import Const, Op, SessionValue, Slot, Typed, runtime_scale
+from fauna.shard.typed import Const, Op, SessionValue, Slot, Typed, extra_scale, runtime_scale
 from fauna.sql import ast
-from fauna.sql.bind.arguments import argument, info_of
+from fauna.sql.bind.arguments import argument, info_of, json_operand
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import (
     coercible_as_text,
     converted,
+    exact_number,
     hex_number,
     is_hex,
     is_utf8,
@@ -75,20 +76,37 @@ from fauna.sql.bind.coerce import (
     to_text,
 )
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.declared import as_declared, in_bytes
-from fauna.sql.bind.merge import AS_BINARY, OWN_LETTERS, aggregate_collation, coercibility, display_length, operand_length
+from fauna.sql.bind.declared import as_declared, compared_word, in_bytes
+from fauna.sql.bind.extracted import json_typed
+from fauna.sql.bind.fixed_floats import real_type
+from fauna.sql.bind.merge import (
+    AS_BINARY,
+    NOT_FIXED,
+    OWN_LETTERS,
+    aggregate_collation,
+    coercibility,
+    display_length,
+    operand_length,
+    precision_of,
+    value_type,
+)
 from fauna.sql.bind.names import as_stored
 from fauna.sql.bind.operators import arithmetic, collation_beside, comparable, compare, integer_of
 from fauna.sql.bind.stored_functions import bind_stored
-from fauna.sql.bind.unify import unified
-from fauna.sql.convert import Mode
+from fauna.sql.bind.unify import unified, unified_unrounded
+from fauna.sql.convert import Mode, spec
+from fauna.sql.convert.rounding import ROUNDED_KINDS
 from fauna.sql.declared import DECLARED
 from fauna.sql.functions import load
 from fauna.sql.functions.letters import letters_of
 from fauna.sql.functions.registry import Arg, Function
+from fauna.sql.functions.settings import DEFAULT_SETTINGS
 
 FUNCTIONS = load()
 CHARACTERS = CHARS | {Kind.ENUM, Kind.SET}
+_NOT_SUPPORTED: Final = frozenset(
+    "COLUMN_ADD COLUMN_CHECK COLUMN_CREATE COLUMN_DELETE COLUMN_EXISTS COLUMN_JSON COLUMN_LIST ROWNUM".split()
+)
 CoreBinder = Callable[["Binder", list[Typed], ast.Call], Typed]
 
 
@@ -99,6 +117,8 @@ def is_native(name: str) -> bool:
 
 def bind_call(binder: Binder, node: ast.Call) -> Typed:
     """A function call, core or library; error 1305 for an unknown function."""
+    if _has_clauses(node):
+        return _json_value(binder, node)
     core = _CORE.get(node.name) if node.schema is None else None
     if core is not None:
         low, high, function = core
@@ -111,10 +131,14 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         stored = bind_stored(binder, node)
         if stored is not None:
             return stored
+        if node.schema is None and node.name in _NOT_SUPPORTED:
+            raise unsupported(f"{node.name}()")
         schema = node.schema or binder.context.scope.database
         raise error(
             "SP_DOES_NOT_EXIST", "FUNCTION", f"{schema}.{node.written or node.name}" if schema else node.written or node.name
         )
+    if node.name in ("CRC32", "CRC32C") and len(node.args) == 2:
+        return call(binder.context, f"{node.name}_CONTINUED", [binder.scalar(a) for a in node.args], list(node.args), binder)
     if not entry.takes(len(node.args)):
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", node.written or node.name)
     args = []
@@ -130,7 +154,32 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         args = [in_bytes(a) for a in args]
     if node.name == "CHAR" or node.name == "FIELD" and any(a.type.kind in NUMERIC for a in args):
         args = [hex_number(a) if is_hex(a) else a for a in args]
-    return call(binder.context, node.name, args, list(node.args), binder)
+    if node.name == "FORMAT" and (args[0].type.kind in TEMPORAL or args[0].type.kind in (Kind.ENUM, Kind.SET)):
+        args[0] = exact_number(args[0])
+    result = call(binder.context, node.name, args, list(node.args), binder)
+    return json_typed(result) if node.written == "->" else result
+
+
+def _has_clauses(node: ast.Call) -> bool:
+    """Whether a call is JSON_VALUE with RETURNING, ON EMPTY or ON ERROR."""
+    return node.name == "JSON_VALUE" and len(node.args) == 7 and isinstance(node.args[3], ast.UnitArg)
+
+
+def _json_value(binder: Binder, node: ast.Call) -> Typed:
+    document, path, returned, on_empty, if_empty, on_error, if_error = node.args
+    assert isinstance(returned, ast.Cast) and isinstance(on_empty, ast.UnitArg) and isinstance(on_error, ast.UnitArg)
+    context, to = binder.context, returned.to
+    texts = [binder.scalar(each) for each in (document, path)]
+    texts = [_json_text(each) if each.type.kind in BYTES else to_text(each, "utf8mb4_bin") for each in texts]
+    long_text = Const(SqlType(Kind.LONGTEXT, 4294967295, collation="utf8mb4_bin"), True, None)
+    target = cast_type(context, to, long_text)
+    if target.kind in CHARS and not (to.charset or to.collation):
+        target = target.with_(collation="utf8mb4_bin")
+    defaults = [cast(context, binder.scalar(each), to) for each in (if_empty, if_error)]
+    kind = "JSON" if to.name == "JSON" else "NUMBER" if target.kind in NUMERIC else "TEXT"
+    operation = Ours("json_value_as", (spec(long_text.type, target, Mode.STORE), kind, on_empty.name, on_error.name))
+    result = Op(target, True, "JSON_VALUE", (*texts, *defaults), operation)
+    return json_typed(result) if kind == "JSON" else result
 
 
 def _must_be_shapes(entry: Function, args: list[Typed]) -> None:
@@ -148,6 +197,8 @@ def must_be_native(node: ast.Call, clause: str, column: str) -> None:
         name = ".".join([quote_name(each) for each in (node.schema, node.written or node.name.lower()) if each])
         raise error("GENERATED_FUNCTION_NOT_ALLOWED", f"{name}()", clause, quote_name(column))
     count = len(node.args)
+    if node.name in ("CRC32", "CRC32C") and count == 2 or _has_clauses(node):
+        return
     if not (core[0] <= count <= core[1] if core is not None else entry is not None and entry.takes(count)):
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", node.written or node.name)
 
@@ -157,15 +208,12 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
     entry = FUNCTIONS[name]
     if not entry.takes(len(args)):
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", name)
-    args = [
-        to_bytes(a) if a.type.kind is Kind.BIT and form is Arg.STRING else shown(a)
-        for a, form in zip(args, _forms(entry, len(args)), strict=True)
-    ]
+    args = [_prepared(entry, a, form) for a, form in zip(args, _forms(entry, len(args)), strict=True)]
     if name.startswith("JSON_"):
         args = [_json_text(a) if a.type.kind in BYTES else a for a in args]
     elif len(args) > 1:
         args = _strings_as_text(args, _forms(entry, len(args)))
-    result = entry.result([info_of(a, n, binder) for a, n in zip(args, nodes, strict=True)])
+    result = entry.result([info_of(a, n, binder, keeps_type=name in _AS_GIVEN) for a, n in zip(args, nodes, strict=True)])
     strings = [
         a for a, f in zip(args, _forms(entry, len(args)), strict=True) if f in (Arg.STRING, Arg.ANY) and a.type.kind in STRINGS
     ]
@@ -184,10 +232,24 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
     bound = [
         argument(context, a, form, collation, entry.bytes_too) for a, form in zip(args, _forms(entry, len(args)), strict=True)
     ]
-    return _library_op(entry, bound, result, collation, letters)
+    return _library_op(context, entry, bound, result, collation, letters)
 
 
 _STRING_FORMS = (Arg.STRING, Arg.ANY)
+_AS_GIVEN: Final = frozenset({"ANY_VALUE", "NAME_CONST"})
+_ALL_DIGITS: Final = frozenset({Arg.REAL, Arg.INTEGER, Arg.BITS, Arg.DECIMAL})
+_LOCAL_NAME_FACTOR: Final = 4  # no locale has a name that is so many times as long as the English one can be
+_NATIVE_CONCAT_MAX: Final = 1 << 18
+"""A CONCAT that may have more characters is computed by the library, which checks max_allowed_packet."""
+
+
+def _prepared(entry: Function, node: Typed, form: Arg) -> Typed:
+    """Return an argument before its conversion to `form`: a quotient keeps its hidden digits only as a number."""
+    if node.type.kind is Kind.BIT and form is Arg.STRING:
+        return to_bytes(node)
+    if form is Arg.ANY and entry.name.startswith("JSON_") and entry.name != "JSON_QUOTE":
+        return json_operand(node)
+    return node if form in _ALL_DIGITS or form is Arg.ANY and entry.name in ("FORMAT", "FIELD") else shown(node)
 
 
 def _json_text(node: Typed) -> Typed:
@@ -228,7 +290,9 @@ def _may_be_null(entry: Function, args: list[Typed]) -> bool:
     return entry.nullable or not entry.null_aware and any(a.nullable for a in args)
 
 
-def _library_op(entry: Function, bound: list[Typed], result: SqlType, collation: str, letters: str) -> Typed:
+def _library_op(
+    context: BindContext, entry: Function, bound: list[Typed], result: SqlType, collation: str, letters: str
+) -> Typed:
     nullable = _may_be_null(entry, bound)
     all_args: list[Typed] = list(bound)
     if entry.name == "EXTRACT" and bound[-1].type.kind in (Kind.DATE, Kind.DATETIME):
@@ -242,9 +306,17 @@ def _library_op(entry: Function, bound: list[Typed], result: SqlType, collation:
         constants.append(collation)
     if entry.pass_types:
         constants.append(letters)
+    if entry.name == "STR_TO_DATE" and result.kind is Kind.DATETIME:
+        constants.append(1)
     binary = result.kind in BYTES or any(a.type.kind in BYTES for a in bound)
     operation: Operation = Ours(f"f_{entry.name.lower()}", tuple(constants))
-    if entry.native is not None and (entry.bytes_too or not binary) and not any(map(may_be_bytes, bound)):
+    setting = getattr(context.scope.functions, entry.setting, None)
+    if setting is not None and setting != getattr(DEFAULT_SETTINGS, entry.setting):
+        operation = Ours("with_setting", tuple(constants), (entry.name, setting))
+        if entry.name in ("MONTHNAME", "DAYNAME", "TO_CHAR"):
+            result = result.with_(length=result.length * _LOCAL_NAME_FACTOR)
+    is_long = isinstance(entry.native, Joined) and result.length > _NATIVE_CONCAT_MAX
+    if entry.native is not None and not is_long and (entry.bytes_too or not binary) and not any(map(may_be_bytes, bound)):
         operation = Joined(in_bytes=True) if isinstance(entry.native, Joined) and result.kind in BYTES else entry.native
     return Op(result, nullable, entry.name, tuple(all_args), operation, deterministic=entry.deterministic)
 
@@ -267,45 +339,59 @@ _SESSION_TYPES: dict[str, SqlType] = {
 
 
 def _if(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    values, sql_type = unified(binder.context, args[1:], "if")
+    values, sql_type, extra = unified_unrounded(binder.context, args[1:], "if")
     condition = to_boolean(args[0])
-    return Op(sql_type, values[0].nullable or values[1].nullable, "IF", (condition, *values), Native("IF"))
+    return Op(sql_type, values[0].nullable or values[1].nullable, "IF", (condition, *values), Native("IF"), extra)
 
 
 def _coalesce(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    values, sql_type = unified(binder.context, args, "coalesce")
+    values, sql_type, extra = unified_unrounded(binder.context, args, "coalesce")
     nullable = all(v.nullable for v in values)
     if len(values) == 1:
-        return values[0]
-    return Op(sql_type, nullable, "COALESCE", tuple(values), Native("COALESCE"))
+        return args[0] if extra else values[0]
+    return Op(sql_type, nullable, "COALESCE", tuple(values), Native("COALESCE"), extra)
 
 
 def _nullif(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    value = shown(args[0])
-    test = compare(binder.context, "=", args[0], args[1])
-    return Op(value.type, True, "NULLIF", (test, value), Native("NULLIF"))
+    value = args[0]
+    test = compare(binder.context, "=", value, args[1])
+    if value.type.kind in (Kind.ENUM, Kind.SET):
+        value = to_text(value, value.type.collation)
+    return Op(value.type, True, "NULLIF", (test, value), Native("NULLIF"), extra_scale(value))
 
 
 def _nvl2(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    values, sql_type = unified(binder.context, args[1:], "nvl2")
-    return Op(sql_type, True, "NVL2", (args[0], *values), Native("NVL2"))
+    values, sql_type, extra = unified_unrounded(binder.context, args[1:], "nvl2")
+    return Op(sql_type, True, "NVL2", (args[0], *values), Native("NVL2"), extra)
+
+
+def _last_value(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
+    """LAST_VALUE(a, …, z) evaluates all its arguments and returns the last one."""
+    value = args[-1]
+    return Op(value.type, value.nullable, "LAST ARGUMENT", tuple(args), Ours("last_argument"), extra_scale(value))
 
 
 def _greatest(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    given = [shown(a) for a in args]
+    greatest = node.name == "GREATEST"
+    if word := compared_word(args):
+        values, sql_type = unified(binder.context, args, node.name)
+        chosen = Op(sql_type, True, node.name, tuple(values), Ours("declared_outermost", first=(word, int(greatest))))
+        return Op(sql_type, True, word.upper(), (chosen,), SAME)
+    given = list(args)
     if not any(a.type.kind in NUMERIC for a in given):  # else members count as their numbers
         given = [to_text(a, a.type.collation) if a.type.kind in (Kind.ENUM, Kind.SET) else a for a in given]
     kinds = {a.type.kind for a in given} - {Kind.NULL}
     if not kinds or kinds & CHARS and kinds & NUMERIC:
         given = [to_real(a) if a.type.kind is not Kind.NULL else Const(DOUBLE_TYPE, True, None) for a in given]
     # Numbers in their common type compare as they are; brought to one operand's form they would lose digits.
-    operands, collation = (given, "") if kinds <= NUMERIC else comparable(binder.context, given, node.name.lower())
-    values, sql_type = unified(binder.context, operands, node.name)
+    operands, collation = (
+        (given, "") if kinds <= NUMERIC else comparable(binder.context, [shown(a) for a in given], node.name.lower())
+    )
+    values, sql_type, extra = unified_unrounded(binder.context, operands, node.name)
     if any(v.type.kind is Kind.NULL for v in values):
         return Const(sql_type, True, None)
-    greatest = node.name == "GREATEST"
     outermost = Outermost(greatest, collation_beside(values[0 if greatest else -1], collation), sql_type.kind is Kind.DATE)
-    return Op(sql_type, any(v.nullable for v in values), node.name, tuple(values), outermost)
+    return Op(sql_type, any(v.nullable for v in values), node.name, tuple(values), outermost, extra)
 
 
 def _isnull(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
@@ -328,7 +414,7 @@ def _abs(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     if result.kind in INTEGERS or result.kind in (Kind.YEAR, Kind.BIT):
         result = integer_of(operand_length(value), result.unsigned or result.kind not in INTEGERS)
     elif result.kind in FLOATS:
-        result = SqlType(Kind.DOUBLE, 23, 31)
+        result = real_type(value)
     return Op(result, value.nullable, "ABS", (value,), operation, extra)
 
 
@@ -343,32 +429,48 @@ def _sign(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 
 def _round(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     """ROUND and TRUNCATE."""
-    value = numeric_operand(args[0])
     truncate = node.name == "TRUNCATE"
     name = "truncate" if truncate else "round"
     digits = binder.constant(node.args[1]) if len(node.args) > 1 else 0
+    places = to_integer(args[1]) if len(args) > 1 else Const(BIGINT_TYPE, False, 0)
+    if args[0].type.kind in ROUNDED_KINDS:
+        return _round_temporal(args[0], places, min(max(digits, 0), 6) if isinstance(digits, int) else None, node.name)
     if len(node.args) > 1 and isinstance(node.args[1], ast.Literal) and node.args[1].kind is ast.LiteralKind.NULL:
-        return Const(SqlType(Kind.DOUBLE, 23, 31), True, None)
+        return Const(SqlType(Kind.DOUBLE, 23, NOT_FIXED), True, None)
+    value = numeric_operand(args[0])
+    nullable = value.nullable or places.nullable
     if value.type.kind in FLOATS:
-        places = to_integer(args[1]) if len(args) > 1 else Const(BIGINT_TYPE, False, 0)
-        scale = min(max(int(digits), 0), 31) if isinstance(digits, (int, float)) else 31
-        if scale >= 31:
-            scale = 31
-        length = 17 + scale if scale < 31 else 23
-        return Op(SqlType(Kind.DOUBLE, length, scale), True, node.name, (value, places), Ours(f"r_{name}"))
-    if value.type.kind in INTEGERS or value.type.kind in (Kind.YEAR, Kind.BIT):
-        if isinstance(digits, int) and digits >= 0:
-            return retyped(
-                value, value.type.with_(length=max(display_length(value.type), 1)) if value.type.kind in INTEGERS else BIGINT_TYPE
-            )
-        places = to_integer(args[1])
-        length = display_length(value.type)
-        if length >= 19 and value.type.kind is Kind.BIGINT:
-            # Rounding up may leave 64 bits.
-            return _round_decimal(binder, rescaled(value, 0, decimal_type(20, 0, wide=True)), args, digits, name, node)
-        result = integer_of(length, value.type.unsigned)
-        return Op(result, True, node.name, (value, places), Ours(f"i_{name}"))
-    return _round_decimal(binder, value, args, digits, name, node)
+        scale = min(max(int(digits), 0), NOT_FIXED) if isinstance(digits, (int, float)) else value.type.scale
+        length = 17 + scale if scale < NOT_FIXED else 23
+        return Op(SqlType(Kind.DOUBLE, length, scale), nullable, node.name, (value, places), Ours(f"r_{name}"))
+    if value.type.kind is Kind.DECIMAL:
+        return _round_decimal(binder, value, args, digits, name, node)
+    whole = _whole_type(value)
+    if isinstance(digits, int) and digits >= 0:
+        return Op(whole, value.nullable, node.name, (value,), SAME)
+    if truncate:
+        return Op(whole, nullable, node.name, (value, places), Ours("i_truncate"))
+    if precision_of(whole) < 19:
+        return Op(integer_of(whole.length + 1, whole.unsigned), nullable, node.name, (value, places), Ours("i_round"))
+    # Rounding up may leave 64 bits.
+    result = decimal_type(max(whole.length, 20) + whole.unsigned, 0, unsigned=whole.unsigned, wide=True)
+    return Op(result, nullable, node.name, (rescaled(value, 0, result), places), Rounded(0, 0, None, False, True))
+
+
+def _whole_type(value: Typed) -> SqlType:
+    """Return the type of an integer, a YEAR or a BIT that is rounded to a whole number."""
+    if value.type.kind in INTEGERS:
+        return value.type.with_(length=display_length(value.type), zerofill=False)
+    return integer_of(4 if value.type.kind is Kind.YEAR else len(str((1 << value.type.length) - 1)), True)
+
+
+def _round_temporal(value: Typed, places: Typed, scale: int | None, how: str) -> Typed:
+    """Round a TIME or a DATETIME, which stays one.  scale: None if `places` is known only per row."""
+    scale = value.type.scale if scale is None else scale
+    is_time = value.type.kind is Kind.TIME
+    nullable = value.nullable or places.nullable or not is_time
+    result = time_type(scale) if is_time else datetime_type(scale)
+    return Op(result, nullable, how, (value, places), Ours("round_temporal", (how, scale)))
 
 
 def _round_decimal(binder: Binder, value: Typed, args: list[Typed], digits: object, name: str, node: ast.Call) -> Typed:
@@ -395,18 +497,23 @@ def _round_decimal(binder: Binder, value: Typed, args: list[Typed], digits: obje
 
 def _ceil(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     """CEIL and FLOOR."""
-    value = numeric_operand(args[0])
     up = node.name in ("CEIL", "CEILING")
+    if args[0].type.kind in ROUNDED_KINDS:
+        return _round_temporal(args[0], Const(BIGINT_TYPE, False, 0), 0, "CEILING" if up else "FLOOR")
+    value = numeric_operand(args[0])
     if value.type.kind in FLOATS:
         return Op(SqlType(Kind.DOUBLE, 17, 0), value.nullable, node.name, (value,), Native("CEIL" if up else "FLOOR"))
     if value.type.kind is not Kind.DECIMAL:
-        return Op(value.type, value.nullable, node.name, (value,), SAME)
-    at = runtime_scale(value)
-    whole = value.type.length - value.type.scale + 1
-    if value.type.wide or whole > 18:
-        target = decimal_type(whole, 0, wide=True)
+        return Op(_whole_type(value), value.nullable, node.name, (value,), SAME)
+    at, unsigned = runtime_scale(value), value.type.unsigned
+    carry = value.type.scale > 0 and (up or not unsigned)
+    digits = max(value.type.length - value.type.scale + carry, 1)
+    if digits > NARROW_DIGITS and (value.type.wide or binder.context.anew.wide):
+        target = decimal_type(digits, 0, unsigned=unsigned, wide=True)
         return Op(target, value.nullable, node.name, (value,), Ours("dec_cf", (at, int(up))))
-    result = SqlType(Kind.INT if whole <= 10 else Kind.BIGINT, whole)
+    result = SqlType(Kind.INT if digits < 10 else Kind.BIGINT, digits + (not unsigned), unsigned=unsigned)
+    if digits > NARROW_DIGITS:
+        result = decimal_type(digits, 0, unsigned=unsigned, wide=False)
     return Op(result, value.nullable, node.name, (value,), Ours("dn_cf", (at, int(up))))
 
 
@@ -453,6 +560,7 @@ _CORE: dict[str, tuple[int, int, CoreBinder]] = {
     "NVL": (2, 2, _coalesce),
     "NVL2": (3, 3, _nvl2),
     "COALESCE": (1, 10_000, _coalesce),
+    "LAST_VALUE": (1, 100, _last_value),
     "NULLIF": (2, 2, _nullif),
     "GREATEST": (2, 10_000, _greatest),
     "LEAST": (2, 10_000, _greatest),
@@ -481,27 +589,17 @@ def cast_type(context: BindContext, to: ast.TypeName, operand: Typed) -> SqlType
     """The type a CAST names."""
     name = to.name
     if name in ("BIGINT", "INT", "SIGNED"):
-        if to.unsigned:
-            return UBIGINT_TYPE
-        if operand.type.kind in FLOATS:
-            return BIGINT_TYPE
-        whole = display_length(operand.type) - (
-            operand.type.scale + 1 if operand.type.kind is Kind.DECIMAL and operand.type.scale else 0
-        )
-        return integer_of(min(max(whole, 1), 20), False) if operand.type.kind is not Kind.NULL else SqlType(Kind.INT, 1)
+        return _cast_integer_type(operand, to.unsigned)
     if name == "UNSIGNED":
         return UBIGINT_TYPE
     if name == "DECIMAL":
         precision, scale = to.length if to.length is not None else 10, to.scale or 0
-        if precision > 65:
-            raise error("TOO_BIG_PRECISION", "CAST", 65)
-        if scale > 38:
-            raise error("TOO_BIG_SCALE", scale, "CAST", 38)
-        if scale > precision:
-            raise error("M_BIGGER_THAN_D", "")
+        _check_digits(precision, scale)
         return decimal_type(precision or 10, scale)
     if name == "DOUBLE":
-        return SqlType(Kind.DOUBLE, to.length or 22, to.scale if to.scale is not None else 31)
+        if to.length is not None and to.scale is not None:
+            _check_digits(to.length, to.scale)
+        return SqlType(Kind.DOUBLE, to.length or 22, min(to.scale, NOT_FIXED) if to.scale is not None else NOT_FIXED)
     if name == "FLOAT":
         return SqlType(Kind.FLOAT, 12, 31)
     if name == "DATE":
@@ -516,22 +614,62 @@ def cast_type(context: BindContext, to: ast.TypeName, operand: Typed) -> SqlType
     if name in ("BINARY", "VARBINARY") or to.charset == "binary":
         if to.length is not None:
             return SqlType(Kind.BINARY, to.length, collation="binary")
-        length = display_length(operand.type) * (charset_of(operand.type.collation).maxlen if operand.type.kind in CHARS else 1)
+        length = _text_length(operand) * (charset_of(operand.type.collation).maxlen if operand.type.kind in CHARS else 1)
         return SqlType(Kind.VARBINARY if length < 65536 else Kind.LONGBLOB, length, collation="binary")
     if name in ("CHAR", "VARCHAR", "TEXT", "LONGTEXT"):
-        collation = to.collation or (charset_named(to.charset).default_collation if to.charset else context.scope.collation)
+        collation = charset_named(to.charset).default_collation if to.charset else context.scope.collation
+        if to.collation == "default":
+            collation = charset_of(collation).default_collation
+        elif to.collation:
+            collation = collation_named(to.collation).name
+            if to.charset and charset_of(collation) != charset_named(to.charset):
+                raise error("COLLATION_CHARSET_MISMATCH", to.collation, to.charset)
         if to.binary:
             collation = collation.partition("_")[0] + "_bin"
-        length = to.length if to.length is not None else display_length(operand.type)
+        length = to.length if to.length is not None else _text_length(operand)
         return SqlType(Kind.VARCHAR if length < 16384 else Kind.LONGTEXT, length, collation=collation)
     if name == "JSON":
         return SqlType(Kind.LONGTEXT, 4294967295, collation="utf8mb4_bin")
     raise unsupported(f"CAST to {name}")
 
 
+def _check_digits(precision: int, scale: int) -> None:
+    if precision > 65:
+        raise error("TOO_BIG_PRECISION", "CAST", 65)
+    if scale > 38:
+        raise error("TOO_BIG_SCALE", "CAST", 38)
+    if scale > precision:
+        raise error("M_BIGGER_THAN_D", "")
+
+
+def _text_length(operand: Typed) -> int:
+    return display_length(value_type(operand))
+
+
+def _cast_integer_type(operand: Typed, unsigned: bool) -> SqlType:
+    """Return the type of CAST AS SIGNED or UNSIGNED, which holds every value that the operand can give."""
+    source = value_type(operand)
+    if unsigned:
+        return UBIGINT_TYPE
+    if source.kind is Kind.NULL:
+        return SqlType(Kind.INT, 2)
+    if source.kind in FLOATS or source.kind in (Kind.BIT, Kind.SET, Kind.ENUM):
+        return BIGINT_TYPE
+    if is_hex(operand):
+        return integer_of(min(source.length * 3, 20), False)
+    length = display_length(source) - (source.scale if source.kind is Kind.DECIMAL else 0) + source.unsigned
+    return integer_of(min(max(length, 2), 20), False)
+
+
+def _cast_to_json(context: BindContext, operand: Typed, target: SqlType) -> Typed:
+    value = _json_text(operand) if operand.type.kind in BYTES else json_operand(operand)
+    letter = "T" if operand.type.kind is Kind.TIME else letters_of([value])
+    given = argument(context, value, Arg.ANY, "utf8mb4_bin", False)
+    return json_typed(Op(target, operand.nullable, "CAST", (given,), Ours("json_cast", (letter,))))
+
+
 def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
     """CAST(operand AS to)."""
-    operand = shown(operand)
     if to.name in DECLARED:
         value = as_declared(operand, to.name.lower())
         return Op(value.type, value.nullable, to.name, (value,), SAME)
@@ -540,7 +678,12 @@ def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
         operand = in_bytes(operand)
     if operand.type.kind is Kind.NULL:
         return Const(target, True, None)
-    result = converted(operand, target, Mode.CAST)
+    if to.name == "JSON":
+        return _cast_to_json(context, operand, target)
+    if target.kind in STRINGS and to.length is None:  # the length is an estimate, which must not cut the value
+        result = retyped(converted(operand, target.with_(length=0), Mode.CAST), target)
+    else:
+        result = converted(operand, target, Mode.CAST)
     if to.charset and operand.type.kind in CHARS and target.kind in CHARS and not is_utf8(target):
         result = _recoded(retyped(result, target.with_(collation=operand.type.collation)), target)
     nullable = operand.nullable or target.kind in TEMPORAL

@@ -6,6 +6,7 @@ Source: MariaDB Knowledge Base, "UNION: Result Set Column Types" and "Coercibili
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Final
 
 from fauna.answer import (
     BLOBS,
@@ -25,11 +26,13 @@ from fauna.answer import (
     decimal_type,
     time_type,
 )
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.shard.operations import Ours
 from fauna.shard.typed import AggregateOp, ColumnRef, Const, Op, QueryOp, SessionValue, Slot, Typed, WindowOp
 
 _TEXT_ORDER = (Kind.VARCHAR, Kind.TINYTEXT, Kind.TEXT, Kind.MEDIUMTEXT, Kind.LONGTEXT)
+NOT_FIXED: Final = 31
+"""The scale of a FLOAT or DOUBLE that has no fixed number of decimals."""
 
 
 def display_length(sql_type: SqlType) -> int:
@@ -40,9 +43,9 @@ def display_length(sql_type: SqlType) -> int:
     if kind is Kind.DECIMAL:
         return sql_type.length + (1 if sql_type.scale else 0) + (0 if sql_type.unsigned else 1)
     if kind is Kind.DOUBLE:
-        return 23 if sql_type.scale >= 31 else sql_type.length
+        return 23 if sql_type.scale >= NOT_FIXED else sql_type.length
     if kind is Kind.FLOAT:
-        return 12
+        return 12 if sql_type.scale >= NOT_FIXED else sql_type.length
     if kind is Kind.DATE:
         return 10
     if kind in (Kind.DATETIME, Kind.TIMESTAMP):
@@ -60,11 +63,48 @@ def display_length(sql_type: SqlType) -> int:
     return sql_type.length
 
 
+def decimals_of(sql_type: SqlType) -> int:
+    """Return the digits after the point of a value that is taken as a number; NOT_FIXED if they vary."""
+    return NOT_FIXED if sql_type.kind in STRINGS else sql_type.scale
+
+
+def value_type(node: Typed) -> SqlType:
+    """Return the type of `node` with a length that holds all its values, which the display width of INT(4) does not."""
+    sql_type = node.type
+    if sql_type.kind not in INTEGERS:
+        return sql_type
+    needed = INT_WIDTHS[sql_type.kind][sql_type.unsigned]
+    return sql_type.with_(length=needed, zerofill=False) if 0 < sql_type.length < needed and _is_declared(node) else sql_type
+
+
+def _is_declared(node: Typed) -> bool:
+    """Whether the length of an integer comes from a declaration, and not from the digits that its values can have."""
+    if isinstance(node, ColumnRef):
+        return _is_integer_column(node)
+    if isinstance(node, Slot):
+        return node.declared
+    if isinstance(node, WindowOp):
+        return _is_declared(node.function)
+    if isinstance(node, QueryOp):
+        return node.name == "SUBQUERY" and _is_declared(node.query.outputs[0].expr)
+    if not isinstance(node, (Op, AggregateOp)):
+        return False
+    if isinstance(node.operation, Ours) and node.operation.name in ("routine_", "variable_"):
+        return True
+    return node.name in _SAME_TYPE and any(arg.type == node.type and _is_declared(arg) for arg in node.args)
+
+
+_SAME_TYPE: Final = frozenset({
+    "MIN", "MAX", "ANY_VALUE", "NULLIF", "VALUE", "NAME_CONST", "FLOOR", "CEIL", "CEILING", "LAG", "LEAD", "FIRST_VALUE",
+    "LAST_VALUE", "NTH_VALUE",
+})  # fmt: skip
+
+
 def operand_length(node: Typed) -> int:
     """Characters of an operand; an integer column has those of its type, whatever width it is shown with."""
     if _is_integer_column(node):
         return INT_WIDTHS[node.type.kind][node.type.unsigned]
-    return node.type.length if node.type.kind is Kind.BIT else display_length(node.type)
+    return node.type.length if node.type.kind is Kind.BIT else display_length(value_type(node))
 
 
 def operand_precision(node: Typed) -> int:
@@ -119,7 +159,11 @@ def _merge_two(a: SqlType, b: SqlType, collation: str) -> SqlType:
 
 def _merge_numbers(a: SqlType, b: SqlType) -> SqlType:
     if a.kind in FLOATS or b.kind in FLOATS:
-        if a.kind is Kind.FLOAT and b.kind is Kind.FLOAT:
+        kind = Kind.FLOAT if a.kind is Kind.FLOAT and b.kind is Kind.FLOAT else Kind.DOUBLE
+        scale = max(a.scale, b.scale)
+        if scale < NOT_FIXED:
+            return SqlType(kind, min(max(display_length(a) - a.scale, display_length(b) - b.scale) + scale, 255), scale)
+        if kind is Kind.FLOAT:
             return a if a.scale >= b.scale else b
         return SqlType(Kind.DOUBLE, 22, 31)
     if a.kind is Kind.YEAR and b.kind is Kind.YEAR:
@@ -179,7 +223,7 @@ def _merge_strings(a: SqlType, b: SqlType, collation: str) -> SqlType:
 EXPLICIT, NONE, IMPLICIT, SYSTEM, LITERAL, NUMERIC_, IGNORABLE = 0, 1, 2, 3, 4, 5, 6
 # Functions whose bytes are new, whatever their arguments are.
 _MAKE_BYTES = frozenset(
-    {"AES_DECRYPT", "AES_ENCRYPT", "CHAR", "COMPRESS", "FROM_BASE64", "INET6_ATON", "RANDOM_BYTES", "UNCOMPRESS", "UNHEX"}
+    "AES_DECRYPT AES_ENCRYPT CHAR COMPRESS DECODE ENCODE FROM_BASE64 INET6_ATON RANDOM_BYTES UNCOMPRESS UNHEX".split()
 )
 AS_BINARY = "BINARY"  # BINARY x and CAST(x AS BINARY): a byte string on purpose
 # Functions whose results are digits and letters of their own, whatever they are given.
@@ -232,15 +276,29 @@ def aggregate_collation(nodes: Sequence[Typed], operation: str, default: str) ->
         if best is None:
             best = (strength, collation)
             continue
-        best = _stronger(best, (strength, collation), operation)
+        stronger = _stronger(best, (strength, collation))
+        if stronger is None:
+            raise _illegal_mix(nodes if operation != "UNION" else (), (best, (strength, collation)), operation, default)
+        best = stronger
     return best[1] if best else default
+
+
+def _illegal_mix(nodes: Sequence[Typed], pair: Sequence[tuple[int, str]], operation: str, default: str) -> SqlError:
+    """Return the error for operands without a common collation; it names two or three of them, and none of more."""
+    if len(nodes) > 3:
+        return error("CANT_AGGREGATE_N_COLLATIONS", operation)
+    named = [(coercibility(node), node.type.collation or default) for node in nodes] if len(nodes) == 3 else pair
+    parts = [part for strength, collation in named for part in (collation, _COERCIBILITY_NAMES[strength])]
+    if len(nodes) == 3:
+        return error("CANT_AGGREGATE_3_COLLATIONS", *parts, operation.lower())
+    return error("CANT_AGGREGATE_COLLATIONS", *parts, operation)
 
 
 def _charset(collation: str) -> str:
     return collation.partition("_")[0]
 
 
-def _stronger(a: tuple[int, str], b: tuple[int, str], operation: str) -> tuple[int, str]:
+def _stronger(a: tuple[int, str], b: tuple[int, str]) -> tuple[int, str] | None:
     if a[1] == b[1]:
         return min(a, b)
     if a[0] != b[0]:
@@ -249,6 +307,8 @@ def _stronger(a: tuple[int, str], b: tuple[int, str], operation: str) -> tuple[i
     if "binary" in (a[1], b[1]) and a[0] != EXPLICIT:
         return a if a[1] == "binary" else b
     if a[0] == LITERAL:
+        if _charset(a[1]) != _charset(b[1]) and not any(each[1].startswith(("utf", "ucs", "ascii")) for each in (a, b)):
+            return None
         if _charset(a[1]) == _charset(b[1]) and b[1].endswith("_bin"):
             return b
         return b if b[1].startswith("utf8") and not a[1].startswith("utf8") else a
@@ -265,9 +325,7 @@ def _stronger(a: tuple[int, str], b: tuple[int, str], operation: str) -> tuple[i
             return a
         elif _charset(b[1]).startswith("utf8"):
             return b
-    raise error(
-        "CANT_AGGREGATE_COLLATIONS", a[1], _COERCIBILITY_NAMES[a[0]], b[1], _COERCIBILITY_NAMES[b[0]], operation
-    )
+    return None
 
 
 def _is_wider(a: tuple[int, str], b: tuple[int, str]) -> bool:

@@ -27,7 +27,7 @@ from fauna.sql.bind.operators import (
     not_,
 )
 from fauna.sql.bind.row_values import row_comparison
-from fauna.sql.bind.unify import unified
+from fauna.sql.bind.unify import unified_unrounded
 
 _ARITHMETIC = frozenset({"+", "-", "*", "/", "DIV", "%"})
 _COMPARISON = frozenset({"=", "<=>", "<>", "<", "<=", ">", ">="})
@@ -133,6 +133,6 @@ def _case(binder: Binder, node: ast.Case) -> Typed:
     values = [binder.scalar(then) for _, then in node.whens]
     if node.default is not None:
         values.append(binder.scalar(node.default))
-    values, sql_type = unified(binder.context, values, "CASE")
+    values, sql_type, extra = unified_unrounded(binder.context, values, "CASE")
     nullable = node.default is None or any(v.nullable for v in values)
-    return Op(sql_type, nullable, "CASE", (*conditions, *values), Case())
+    return Op(sql_type, nullable, "CASE", (*conditions, *values), Case(), extra)

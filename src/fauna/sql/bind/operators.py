@@ -75,11 +75,14 @@ from fauna.sql.bind.coerce import (
     wide_of,
 )
 from fauna.sql.bind.context import BindContext, ListOutOfPlace
-from fauna.sql.bind.declared import in_declared_form
+from fauna.sql.bind.declared import compared_word, in_declared_form
 from fauna.sql.bind.exact_constants import constants_against
+from fauna.sql.bind.fixed_floats import as_displayed, real_type
+from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.hashed import compared, hidden, must_not_have
 from fauna.sql.bind.instants import all_instants
 from fauna.sql.bind.merge import aggregate_collation, operand_length, operand_precision, precision_of
+from fauna.sql.bind.ordering import compared_by
 from fauna.sql.bind.years import with_years
 from fauna.sql.collation import sort_key
 from fauna.sql.convert import Mode, conversion
@@ -110,12 +113,7 @@ def arithmetic(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
 
 
 def _real_arithmetic(op: str, left: Typed, right: Typed, nullable: bool) -> Typed:
-    left, right = to_real(left), to_real(right)
-    scale = 31
-    if op in "+-" and left.type.scale < 31 and right.type.scale < 31:
-        scale = max(left.type.scale, right.type.scale)
-    result = SqlType(Kind.DOUBLE, 23, scale)
-    return Op(result, nullable, op, (left, right), Arithmetic(op, "REAL"))
+    return Op(real_type(left, right), nullable, op, (to_real(left), to_real(right)), Arithmetic(op, "REAL"))
 
 
 def _integer_arithmetic(op: str, left: Typed, right: Typed, nullable: bool) -> Typed:
@@ -187,8 +185,8 @@ def _at_scale(node: Typed, scale: int, wide: bool) -> Typed:
 
 def _divide(b: BindContext, left: Typed, right: Typed) -> Typed:
     if left.type.kind in FLOATS or right.type.kind in FLOATS:
-        left, right = to_real(left), to_real(right)
-        return Op(SqlType(Kind.DOUBLE, 23, 31), True, "/", (left, right), Arithmetic("/", "REAL"))
+        real = real_type(left, right, increment=b.scope.div_precision_increment)
+        return Op(real, True, "/", (to_real(left), to_real(right)), Arithmetic("/", "REAL"))
     increment = b.scope.div_precision_increment
     scale = min(_scale(left) + increment, 38)
     precision = min(precision_of(left.type) + _scale(right) + increment, 65)
@@ -199,9 +197,12 @@ def _divide(b: BindContext, left: Typed, right: Typed) -> Typed:
 
 def division(b: BindContext, left: Typed, right: Typed, scale: int, precision: int) -> tuple[SqlType, int, Quotient]:
     """Result type, extra digits and the operation of an exact quotient with `scale` shown digits."""
-    run = -(-scale // 9) * 9
+    # MariaDB computes in words of nine digits: as many as both operands have together, and enough for the shown digits.
+    words = -(-runtime_scale(left) // 9) - (-runtime_scale(right) // 9)
+    needed = -(-(runtime_scale(left) + runtime_scale(right) + scale - _scale(left)) // 9)
+    run = max(-(-scale // 9), min(max(words, needed), 2)) * 9
     big = left.type.is_big_unsigned or right.type.is_big_unsigned
-    wide = left.type.wide or right.type.wide or b.anew.wide or big or run > 18
+    wide = left.type.wide or right.type.wide or b.anew.wide or big or run >= 18
     unsigned = left.type.unsigned and right.type.unsigned
     result = decimal_type(precision, scale, unsigned=unsigned, wide=wide)
     return result, run - scale, Quotient(runtime_scale(left), runtime_scale(right), run, wide)
@@ -209,8 +210,10 @@ def division(b: BindContext, left: Typed, right: Typed, scale: int, precision: i
 
 def _divide_whole(left: Typed, right: Typed) -> Typed:
     unsigned = left.type.unsigned or right.type.unsigned
-    whole = precision_of(left.type) - _scale(left) if left.type.kind not in FLOATS else 9
-    result = integer_of(whole, unsigned)
+    whole = precision_of(left.type) - _scale(left) + _scale(right)
+    if left.type.kind in FLOATS or right.type.kind in FLOATS:
+        whole = 9 if all(isinstance(n, Const) or isinstance(n, Slot) and n.literal for n in (left, right)) else 20
+    result = integer_of(min(whole, 20), unsigned)
     if left.type.kind in FLOATS or right.type.kind in FLOATS:
         return Op(result, True, "DIV", (to_real(left), to_real(right)), Arithmetic("DIV", "REAL"))
     big = left.type.is_big_unsigned or right.type.is_big_unsigned
@@ -240,7 +243,8 @@ def negated(b: BindContext, node: Typed) -> Typed:
         if node.type.is_big_unsigned:
             # 9223372036854775808 is BIGINT UNSIGNED, yet -9223372036854775808 is a BIGINT.
             return mapped(node, BIGINT_TYPE, _negate_unsigned, "NEG", Arithmetic("NEG", "UNSIGNED"))
-        return mapped(node, node.type.with_(unsigned=False), _negate_integer, "NEG", Arithmetic("NEG", "INTEGER"))
+        signed = node.type.with_(unsigned=False, length=node.type.length + 1)
+        return mapped(node, signed, _negate_integer, "NEG", Arithmetic("NEG", "INTEGER"))
     if node.type.is_big_unsigned:
         return Op(BIGINT_TYPE, node.nullable, "NEG", (node,), Arithmetic("NEG", "UNSIGNED"))
     if kind in SMALL_INTS:
@@ -302,7 +306,7 @@ def complement(node: Typed) -> Typed:
 def comparable(b: BindContext, operands: list[Typed], operation: str) -> tuple[list[Typed], str]:
     """`operands` in one form in which SQLite's own comparison gives MySQL's answer, and the collation ('' for none)."""
     must_not_have(operation, operands)
-    operands = with_years(in_declared_form(operands))
+    operands = compared_by(with_years(in_declared_form(operands)), compared_word(operands), operation)
     if operation not in ("greatest", "least"):  # they return an operand, as a local time
         operands = all_instants(b, operands) or operands
     kinds = [n.type.kind for n in operands if n.type.kind is not Kind.NULL]
@@ -480,7 +484,7 @@ def compare(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
     asked = compared(b, op, left, right)
     if asked is not None:
         return asked
-    left, right = extracted.beside(left, right)
+    left, right = as_displayed(*extracted.beside(left, right, both_json=form_of(left) == form_of(right) == "json"))
     (left, right), collation = comparable(b, [left, right], op)
     nullable = op != "<=>" and (left.nullable or right.nullable)
     said = collation_beside(left, collation) if collation else ""
@@ -496,6 +500,8 @@ def between(b: BindContext, operand: Typed, low: Typed, high: Typed, negate: boo
 
 def in_list(b: BindContext, operand: Typed, items: list[Typed], negate: bool) -> Typed:
     word = "NOT IN" if negate else "IN"
+    if len(items) == 1:
+        operand, items[0] = as_displayed(operand, items[0])
     forms = {_family(n) for n in items if n.type.kind is not Kind.NULL}
     if len(forms) > 1 and not _one_class(operand, items) or hidden(operand) is not None:
         # MySQL compares pair by pair when the list mixes types.

@@ -49,6 +49,7 @@ from fauna.sql.bind.merge import aggregate_collation
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.number_rows import number_rows
 from fauna.sql.bind.operators import all_of, compare
+from fauna.sql.bind.ordering import sorted_by
 from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.recursion import bind_recursive, is_recursive
 from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, must_pass_by_all
@@ -62,7 +63,7 @@ from fauna.sql.bind.ties import with_ties
 from fauna.sql.bind.times import Period
 from fauna.sql.bind.unify import unified
 from fauna.sql.bind.union_types import as_member, union_type
-from fauna.sql.declared import DECLARED
+from fauna.sql.declared import DECLARED, TEXTUAL
 from fauna.sql.information_schema.performance_schema import no_rows
 
 VIEW_DEPTH_MAX: Final = 32
@@ -311,7 +312,7 @@ class QueryBinder:
         collation = expr.type.collation if expr.type.kind in CHARS else ""
         if expr.type.kind is Kind.NULL or isinstance(expr, Const):
             position = position or 0
-        return OrderKey(expr, position, item.descending, collation)
+        return sorted_by(OrderKey(expr, position, item.descending, collation))
 
     def _limit(self, limit: ast.Limit | None, scope: Scope) -> tuple[Typed | None, Typed | None]:
         if limit is None:
@@ -410,7 +411,11 @@ class QueryBinder:
             scope = Scope([ScopeSource("", "", "", columns)], binder.scope.parent, clause="ORDER")
             expr = ExpressionBinder(self.context, scope, self.subquery).scalar(item.expr)
             return OrderKey(expr, 0, item.descending, expr.type.collation if expr.type.kind in CHARS else "")
-        expr = outputs[position - 1].expr
+        output = outputs[position - 1]
+        expr = output.expr
+        if output.form in TEXTUAL:
+            column = ColumnRef(expr.type, expr.nullable, "", output.alias, output.name, form=output.form)
+            return sorted_by(OrderKey(column, 0, item.descending))
         return OrderKey(expr, position, item.descending, expr.type.collation if expr.type.kind in CHARS else "")
 
     # ── FROM ──

@@ -9,7 +9,7 @@ from fauna.answer import CHARS
 from fauna.plan.query import ShortSort, SortKey
 from fauna.shard.typed import BoundQuery, BoundSelect, ColumnRef, Typed, indexed, place_of
 from fauna.sql.bind.context import BindContext
-from fauna.sql.collation import is_supported, sort_keys
+from fauna.sql.collation import is_supported, levels_of, sort_keys
 from fauna.sql.collation_in_c import collation_in_c
 
 
@@ -40,4 +40,4 @@ def short_sort(context: BindContext, query: BoundQuery) -> ShortSort | None:
 def _is_text(node: Typed) -> bool:
     if not isinstance(node, ColumnRef) or node.table is None or node.type.kind not in CHARS or indexed(node):
         return False
-    return bool(node.type.collation) and is_supported(node.type.collation)
+    return bool(node.type.collation) and is_supported(node.type.collation) and not levels_of(node.type.collation)

@@ -17,6 +17,7 @@ from fauna.sql.bind.inner_locks import inner_locks
 from fauna.sql.bind.insert import InsertBinder
 from fauna.sql.bind.query_plan import bind_query_plan
 from fauna.sql.bind.update import bind_update
+from fauna.sql.convert.specs import PLAN_ROUNDS_FRACTIONS
 from fauna.sql.parse.core import DEPTH_MAX
 
 
@@ -25,12 +26,15 @@ def bind_statement(context: BindContext, statement: ast.Statement) -> Plan:
     context.statement = statement
     context.times.of_session = context.scope.as_of and isinstance(statement, ast.QueryStatement)
     context.locking.collects = True
+    rounding = PLAN_ROUNDS_FRACTIONS.set("TIME_ROUND_FRACTIONAL" in context.scope.sql_mode)
     try:
         plan = _bound(context, statement)
         if context.locking.is_asked and not isinstance(plan, QueryPlan):
             plan = replace(plan, locks=inner_locks(context))
     except RecursionError:
         raise error("STACK_OVERRUN_NEED_MORE", DEPTH_MAX) from None
+    finally:
+        PLAN_ROUNDS_FRACTIONS.reset(rounding)
     return replace(plan, sequences=tuple(context.needed.sequences), needs=context.needed.found())
 
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from fauna.answer import BYTES, CHARS, DATETIMES, FLOATS, INTEGERS, STRINGS, TEXTS, Kind, SqlType
-from fauna.shard.typed import Typed
-from fauna.sql.bind.coerce import coercible_as_text, converted, retyped, shown, to_bytes, to_text
+from fauna.answer import BYTES, CHARS, DATETIMES, DECIMAL_SCALE_MAX, FLOATS, INTEGERS, STRINGS, TEXTS, Kind, SqlType, decimal_type
+from fauna.shard.typed import Typed, extra_scale, runtime_scale
+from fauna.sql.bind.coerce import coercible_as_text, converted, rescaled, retyped, shown, to_bytes, to_text
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, common_word
 from fauna.sql.bind.forms import form_of
-from fauna.sql.bind.merge import aggregate_collation, merge_types
+from fauna.sql.bind.merge import aggregate_collation, merge_types, value_type
 from fauna.sql.declared import DECLARED
 
 
@@ -19,7 +19,7 @@ def unified(context: BindContext, values: list[Typed], operation: str) -> tuple[
         return [as_declared(v, word) for v in values], DECLARED[word.upper()]
     values = coercible_as_text([shown(v) for v in values])
     collation = aggregate_collation(values, operation, context.scope.collation)
-    target = merge_types([v.type for v in values], collation)
+    target = merge_types([value_type(v) for v in values], collation)
     if (
         target.kind in STRINGS
         and target.kind in (Kind.ENUM, Kind.SET)
@@ -29,6 +29,18 @@ def unified(context: BindContext, values: list[Typed], operation: str) -> tuple[
     if target.kind in (Kind.ENUM, Kind.SET) and operation != "UNION":
         target = merge_types([SqlType(Kind.VARCHAR, max(len(m) for m in target.members), collation=collation)], collation)
     return [unify(v, target) for v in values], target
+
+
+def unified_unrounded(context: BindContext, values: list[Typed], operation: str) -> tuple[list[Typed], SqlType, int]:
+    """As `unified`, but a quotient keeps its hidden digits; the third result is their number in the common type."""
+    rounded, target = unified(context, values, operation)
+    if target.kind is not Kind.DECIMAL or not any(map(extra_scale, values)):
+        return rounded, target, 0
+    scale = min(max(map(runtime_scale, values)), DECIMAL_SCALE_MAX)
+    wide = any(v.type.wide or v.type.is_big_unsigned for v in values) or context.anew.wide
+    carrier = decimal_type(target.length - target.scale + scale, scale, wide=wide)
+    exact = [v if v.type.kind is Kind.NULL else rescaled(v, scale, carrier) for v in values]
+    return exact, target.with_(wide=wide), scale - target.scale
 
 
 def unify(value: Typed, target: SqlType) -> Typed:

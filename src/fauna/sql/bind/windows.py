@@ -12,6 +12,7 @@ from fauna.sql.bind import functions as core
 from fauna.sql.bind.aggregates import bind_aggregate
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.hashed import must_not_have
+from fauna.sql.bind.ordering import sorted_by
 
 
 def aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
@@ -38,7 +39,7 @@ def _bind_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
 def order_key(binder: Binder, item: ast.OrderItem) -> OrderKey:
     expr = binder.scalar(item.expr)
     collation = expr.type.collation if expr.type.kind in CHARS else ""
-    return OrderKey(expr, 0, item.descending, collation)
+    return sorted_by(OrderKey(expr, 0, item.descending, collation))
 
 
 def window(binder: Binder, node: ast.WindowCall) -> Typed:

@@ -26,7 +26,7 @@ from fauna.answer import (
     to_wide,
 )
 from fauna.catalog.charsets import Charset, charset_of, string_codec
-from fauna.catalog.values import format_double, format_scaled, text_of
+from fauna.catalog.values import format_double, format_scaled, single, text_of
 from fauna.errors import error
 from fauna.plan.context import DateModes, current
 from fauna.sql.convert.modes import Mode, note, report, shown
@@ -61,6 +61,7 @@ from fauna.sql.parse.raw_text import raw
 
 Converter = Callable[[Any], Any]
 SCALE_NOT_FIXED: Final = 31
+FLOAT_MAX: Final = 3.4028234663852886e38
 DECIMAL_OVERFLOW: Final = 10**81  # past the digits of MariaDB's decimal buffers
 CAST_TO_UNSIGNED: Final = "Cast to unsigned converted negative integer to it's positive complement"
 CAST_TO_SIGNED: Final = "Cast to signed converted positive out-of-range integer to it's negative complement"
@@ -74,7 +75,7 @@ def operand_conversion(source: SqlType, target: SqlType, mode: Mode) -> Converte
     if kind is Kind.DECIMAL:
         return _to_decimal(source, target, mode)
     if kind in FLOATS:
-        return to_double(source)
+        return _cast_to_float(source, target) if mode is Mode.CAST else to_double(source)
     if kind in BYTES:
         return _to_bytes(source, target, mode)
     if kind in CHARS:
@@ -287,6 +288,23 @@ def decimal_finisher(target: SqlType, mode: Mode) -> Callable[[int], int | bytes
 
 
 # ── DOUBLE ─────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _cast_to_float(source: SqlType, target: SqlType) -> Converter | None:
+    """CAST AS FLOAT and AS DOUBLE(M,D) round to the type, and clip to its range with a note."""
+    read, scale = to_double(source), target.scale
+    if target.kind is Kind.DOUBLE and scale >= SCALE_NOT_FIXED:
+        return read
+    high = FLOAT_MAX if target.kind is Kind.FLOAT else float(10 ** (target.length - scale) - 10.0**-scale)
+
+    def convert(value: Any) -> float:
+        number: float = value if read is None else read(value)
+        if abs(number) > high:
+            note("WARN_DATA_OUT_OF_RANGE", f"CAST(… AS {target.kind.name})", 1)
+            number = math.copysign(high, number)
+        return single(number) if target.kind is Kind.FLOAT else round(number, scale)
+
+    return convert
 
 
 def to_double(source: SqlType) -> Converter | None:

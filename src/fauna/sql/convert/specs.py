@@ -3,12 +3,14 @@
 The text is stable: it also stands in the schema of database files (generated columns, CHECKs).
 
     <mode>;<source>;<target>[;<schema>.<table>.<column>]
+    a mode that begins with r rounds the fraction of a second (TIME_ROUND_FRACTIONAL)
     a type: <kind>,<length>,<scale>,<flags: u z w>,<collation>,<member>/<member>…   names and members percent-encoded
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextvars import ContextVar
 from functools import lru_cache
 from typing import Any, Final
 from urllib.parse import quote, unquote
@@ -16,12 +18,16 @@ from urllib.parse import quote, unquote
 import apsw
 
 from fauna import native
-from fauna.answer import INT_BYTES, Kind, SqlType, Stored
+from fauna.answer import INT_BYTES, TEMPORAL, Kind, SqlType, Stored
+from fauna.plan.context import current
 from fauna.sql.convert.modes import NO_LABEL, Mode, StoreLabel
 from fauna.sql.convert.operand import Converter, operand_conversion
+from fauna.sql.convert.rounding import ROUNDED_KINDS, rounding
 from fauna.sql.convert.store import store_converter
 
 SPECS_MAX: Final = 10_000
+PLAN_ROUNDS_FRACTIONS: Final[ContextVar[bool]] = ContextVar("plan_rounds_fractions")
+"""Set while a plan is bound, which may happen outside its statement's context: whether its scope has TIME_ROUND_FRACTIONAL."""
 _FLAGS: Final = (("u", "unsigned"), ("z", "zerofill"), ("w", "wide"))
 
 
@@ -29,19 +35,30 @@ def _same(value: Any) -> Any:
     return value
 
 
+def _rounds(source: SqlType, target: SqlType, mode: Mode) -> bool:
+    """Whether a conversion that is chosen now rounds fractions of a second."""
+    if target.kind not in ROUNDED_KINDS or mode not in (Mode.STORE, Mode.CAST):
+        return False
+    rounds = PLAN_ROUNDS_FRACTIONS.get(current().dates.round_fractions)
+    return rounds and (source.kind not in TEMPORAL or source.scale > target.scale)
+
+
 @lru_cache(maxsize=4096)
-def _conversion(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel) -> Converter | None:
+def _conversion(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel, rounds: bool) -> Converter | None:
     """Over values that are not NULL."""
     if source.kind is Kind.NULL:
         return None
+    if rounds:
+        exact = _conversion(source, target.with_(scale=6), mode, label, False)
+        return rounding(source, target, exact, storing=mode is Mode.STORE)
     if mode is Mode.STORE:
         return store_converter(source, target, label)
     return operand_conversion(source, target, mode)
 
 
 @lru_cache(maxsize=4096)
-def _null_safe(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel) -> Callable[[Stored], Stored] | None:
-    convert = _conversion(source, target, mode, label)
+def _null_safe(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel, rounds: bool) -> Converter | None:
+    convert = _conversion(source, target, mode, label, rounds)
     if convert is None:
         return None
     known = convert
@@ -50,12 +67,12 @@ def _null_safe(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel) 
 
 def conversion(source: SqlType, target: SqlType, mode: Mode) -> Callable[[Stored], Stored] | None:
     """How a value of `source` becomes one of `target`; None: it is one already.  NULL stays NULL."""
-    return _null_safe(source, target, mode, NO_LABEL)
+    return _null_safe(source, target, mode, NO_LABEL, _rounds(source, target, mode))
 
 
 def store_conversion(source: SqlType, target: SqlType, label: StoreLabel) -> Callable[[Stored], Stored] | None:
     """As `conversion` under Mode.STORE, with the column's name for messages."""
-    return _null_safe(source, target, Mode.STORE, label)
+    return _null_safe(source, target, Mode.STORE, label, _rounds(source, target, Mode.STORE))
 
 
 # ── the text form ──────────────────────────────────────────────────────────────────────────────────────────────
@@ -79,7 +96,7 @@ def _type_of_spec(text: str) -> SqlType:
 
 def spec(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel | None = None) -> str:
     """The text form of a conversion."""
-    text = f"{mode.value};{_type_spec(source)};{_type_spec(target)}"
+    text = f"{'r' if _rounds(source, target, mode) else ''}{mode.value};{_type_spec(source)};{_type_spec(target)}"
     if label is None:
         return text
     return text + ";" + ".".join(_quoted(name) for name in (label.schema, label.table, label.column))
@@ -95,7 +112,7 @@ def _converter_of(text: str) -> Converter:
     if rest:
         schema, table, column = (unquote(name) for name in rest[0].split("."))
         label = StoreLabel(schema, table, column)
-    converter = _conversion(_type_of_spec(source), _type_of_spec(target), Mode(mode), label) or _same
+    converter = _conversion(_type_of_spec(source), _type_of_spec(target), Mode(mode[-1]), label, mode[0] == "r") or _same
     if len(_by_spec) >= SPECS_MAX:
         _by_spec.clear()
     _by_spec[text] = converter

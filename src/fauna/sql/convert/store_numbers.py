@@ -247,7 +247,7 @@ def _float_putter(target: SqlType, reporter: Reporter) -> Callable[[float], floa
             reporter.out_of_range()
             return 0.0
         if fixed and math.isfinite(value):
-            value = _rounded(value, scale)
+            value = round_double(value, scale)
         if not -high <= value <= high:
             reporter.out_of_range()
             value = -high if value < -high else high
@@ -256,7 +256,7 @@ def _float_putter(target: SqlType, reporter: Reporter) -> Callable[[float], floa
     return put
 
 
-def _rounded(value: float, scale: int) -> float:
+def round_double(value: float, scale: int) -> float:
     """Rounded as MariaDB does: the whole part set apart, then rint of the scaled fraction."""
     whole = math.floor(value)
     unit = 10.0**scale

@@ -16,8 +16,7 @@ max_allowed_packet.
     >>> load()["CONCAT"].call("a", "b")
     'ab'
 
-Known limits: names of months and days are English; FORMAT knows a dozen locales; regular expressions are
-Python's, not PCRE's; a TIME inside JSON shows its fraction with six digits.
+Known limit: XPath in ExtractValue and UpdateXML is a subset (see `xml`).
 """
 
 from __future__ import annotations
@@ -31,11 +30,13 @@ _MODULES = (
     "numeric",
     "temporal",
     "json",
+    "json_values",
     "regex",
     "digest",
     "network",
     "information",
     "misc",
+    "xml",
     "aggregates",
     "geojson",
     "geometry",

@@ -9,7 +9,9 @@ from typing import Any, Final
 
 from fauna.answer import FLOATS, INT_WIDTHS, INTEGERS, STRINGS, Kind, SqlType, decimal_type, from_wide, to_wide
 from fauna.plan.context import current
+from fauna.sql.collation import casefold_key
 from fauna.sql.convert.modes import report
+from fauna.sql.declared import order_key
 from fauna.sql.functions.json import from_sql
 from fauna.sql.functions.json_text import dump, escape
 from fauna.sql.functions.registry import Aggregate, Arg, ArgInfo, register_aggregate
@@ -201,13 +203,62 @@ class _JsonItems:
 
 
 class JsonArrayAgg(_JsonItems):
+    """step(value, letters), or for DISTINCT and LIMIT step(value, letters, collation, offset, count).
+
+    collation  by which DISTINCT compares texts; 'binary' for other values; '' without DISTINCT
+    count      -1 without LIMIT
+    """
+
     name = "JSON_ARRAYAGG"
 
-    def step(self, value: Any, letters: str) -> None:
-        self._add(dump(from_sql(value, letters[0], verbatim=True)))
+    def __init__(self) -> None:
+        super().__init__()
+        self._seen: set[object] = set()
+        self._rows = 0
+
+    def step(self, value: Any, letters: str, collation: str = "", offset: int = 0, count: int = -1) -> None:
+        if collation and not self._cut:
+            key = casefold_key(collation)(value) if isinstance(value, str) else value
+            if key in self._seen:
+                return
+            self._seen.add(key)
+        self._rows += 1
+        if offset < self._rows and (count < 0 or self._rows <= offset + count):
+            self._add(dump(from_sql(value, letters[0], verbatim=True)))
+
+    def inverse(self, *values: Any) -> None:
+        self._rows -= 1
+        super().inverse(*values)
 
     def value(self) -> str | None:
-        return "[" + ",".join(self._found()) + "]" if self._items else None
+        return "[" + ",".join(self._found()) + "]" if self._rows else None
+
+    final = value
+
+
+class DeclaredExtreme:
+    """MIN and MAX of INET4, INET6 and UUID values: step(value, word, greatest).
+
+    Rows leave a window in the order in which they came, so only values that no later value beats are kept.
+    """
+
+    def __init__(self) -> None:
+        self._candidates: deque[tuple[bytes, str]] = deque()
+
+    def step(self, value: str | None, word: str, greatest: int) -> None:
+        key, kept = order_key(value, word), self._candidates
+        if key is None or value is None:
+            return
+        while kept and (kept[-1][0] < key if greatest else kept[-1][0] > key):
+            kept.pop()
+        kept.append((key, value))
+
+    def inverse(self, value: str | None, *_constants: object) -> None:
+        if self._candidates and self._candidates[0][1] == value:
+            self._candidates.popleft()
+
+    def value(self) -> str | None:
+        return self._candidates[0][1] if self._candidates else None
 
     final = value
 
@@ -310,6 +361,8 @@ def _digits(sql_type: SqlType) -> int:
 
 def _variance_rule(args: Sequence[ArgInfo]) -> SqlType:
     sql_type = args[0].type
+    if sql_type.kind in FLOATS and sql_type.scale + 4 < NOT_FIXED:
+        return SqlType(Kind.DOUBLE, 21 + sql_type.scale, sql_type.scale + 4)
     if sql_type.kind in FLOATS or sql_type.kind in STRINGS:
         return SqlType(Kind.DOUBLE, 23, NOT_FIXED)
     return SqlType(Kind.DOUBLE, _digits(sql_type) * 2 + 6, min(sql_type.scale + 4, 30))
@@ -338,6 +391,7 @@ register_aggregate(Aggregate("STDDEV_SAMP", (Arg.REAL,), _variance_rule, SampleD
 register_aggregate(Aggregate("JSON_ARRAYAGG", (Arg.ANY,), _TEXT, JsonArrayAgg, pass_types=True))
 register_aggregate(Aggregate("JSON_OBJECTAGG", (Arg.STRING, Arg.ANY), _TEXT, JsonObjectAgg, pass_types=True))
 # For the binder: their arguments are stored values, unconverted.
+register_aggregate(Aggregate("DECLARED_EXTREME", (Arg.ANY,), lambda args: args[0].type, DeclaredExtreme))
 register_aggregate(Aggregate("DECIMAL_SUM", (Arg.ANY,), _sum_rule, DecimalSum))
 register_aggregate(Aggregate("DECIMAL_AVG", (Arg.ANY, Arg.INTEGER, Arg.INTEGER), _average_rule, DecimalAverage))
 register_aggregate(Aggregate("UBIGINT_SUM", (Arg.ANY,), _sum_rule, BigIntSum))

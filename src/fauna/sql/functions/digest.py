@@ -5,7 +5,8 @@ from __future__ import annotations
 import hashlib
 import secrets
 import zlib
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import cache, partial
 from typing import Any, Final
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
@@ -13,11 +14,14 @@ from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from fauna.answer import STRINGS, Kind, SqlType
 from fauna.chain.unpacking import CannotUnpack, TooLarge, unpack_zlib
 from fauna.plan.context import current
+from fauna.sql.functions.numeric import Random
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, register
 from fauna.sql.functions.results import BLOB_WIDTH, bytes_of, bytes_per_char, constant_int, fixed, string_type, text_of, width
 
 _B: Final = (Arg.BYTES,)
 _SHA2: Final = {0: hashlib.sha256, 224: hashlib.sha224, 256: hashlib.sha256, 384: hashlib.sha384, 512: hashlib.sha512}
+_UINT32: Final = 0xFFFF_FFFF
+_CASTAGNOLI: Final = 0x82F63B78  # the polynomial of CRC-32C, reflected
 RANDOM_BYTES_MAX: Final = 1024
 UNCOMPRESSED_MASK: Final = 0x3FFF_FFFF
 
@@ -47,11 +51,36 @@ register(Function("SHA1", _B, 1, 1, text_of(40), lambda data: hashlib.sha1(data,
 register(Function("SHA2", (Arg.BYTES, Arg.INTEGER), 2, 2, _sha2_rule, _sha2, null_aware=True))
 
 
-def _crc32(*values: int | bytes) -> int:
-    return zlib.crc32(values[-1], values[0]) if len(values) > 1 and isinstance(values[0], int) else zlib.crc32(values[-1])  # type: ignore[arg-type]
+@cache
+def _castagnoli_table() -> tuple[int, ...]:
+    table = []
+    for value in range(256):
+        for _ in range(8):
+            value = value >> 1 ^ (_CASTAGNOLI if value & 1 else 0)
+        table.append(value)
+    return tuple(table)
 
 
-register(Function("CRC32", _B, 1, 1, fixed(SqlType(Kind.INT, 10, unsigned=True)), _crc32, nullable=False))
+def _castagnoli(data: bytes, start: int) -> int:
+    table, value = _castagnoli_table(), start ^ _UINT32
+    for byte in data:
+        value = table[value & 0xFF ^ byte] ^ value >> 8
+    return value ^ _UINT32
+
+
+def _register_checksum(name: str, compute: Callable[[bytes, int], int]) -> None:
+    """NAME(data), and NAME(checksum, data), which continues the checksum of the data before."""
+
+    def call(*values: Any) -> int:
+        return compute(values[-1], values[0] & _UINT32 if len(values) > 1 else 0)
+
+    result = fixed(SqlType(Kind.INT, 10, unsigned=True))
+    register(Function(name, _B, 1, 1, result, call, nullable=False))
+    register(Function(f"{name}_CONTINUED", (Arg.INTEGER, Arg.BYTES), 2, 2, result, call, nullable=False))
+
+
+_register_checksum("CRC32", zlib.crc32)
+_register_checksum("CRC32C", _castagnoli)
 
 # --- AES --------------------------------------------------------------------------------------------------------
 
@@ -201,3 +230,28 @@ def _uncompressed_length(data: bytes) -> int | None:
 register(Function("COMPRESS", _B, 1, 1, lambda a: string_type(_octets(a[0]) * 120 // 100 + 12, "binary"), _compress))
 register(Function("UNCOMPRESS", _B, 1, 1, bytes_of(BLOB_WIDTH), _uncompress))
 register(Function("UNCOMPRESSED_LENGTH", _B, 1, 1, fixed(SqlType(Kind.INT, 10)), _uncompressed_length))
+
+
+def _scrambled(data: bytes, password: bytes, *, decoding: bool) -> bytes:
+    """ENCODE and DECODE: a substitution and a key stream that the old password hash seeds.  It is not secure."""
+    seeds = _old_password(password or b" ")
+    random = Random.of_state(int(seeds[:8], 16), int(seeds[8:], 16))
+    plain = list(range(256))
+    for index in range(256):
+        other = int(random.next() * 255)
+        plain[index], plain[other] = plain[other], plain[index]
+    coded = {byte: index for index, byte in enumerate(plain)}
+    result, shift = bytearray(), 0
+    for byte in data:
+        shift ^= int(random.next() * 255)
+        result.append(plain[byte ^ shift] if decoding else coded[byte] ^ shift)
+        shift ^= result[-1] if decoding else byte
+    return bytes(result)
+
+
+def _scrambled_rule(args: Sequence[ArgInfo]) -> SqlType:
+    return string_type(width(args[0].type) * bytes_per_char(args[0].type.collation), "binary")
+
+
+register(Function("ENCODE", _B, 2, 2, _scrambled_rule, partial(_scrambled, decoding=False)))
+register(Function("DECODE", _B, 2, 2, _scrambled_rule, partial(_scrambled, decoding=True)))

@@ -29,11 +29,16 @@ from fauna.sql.functions.json_text import (
     parse,
     parse_path,
 )
+from fauna.sql.functions.limits import bounded
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, TypeRule, register
 from fauna.sql.functions.results import BLOB_WIDTH, fixed, int_type, same_width, string_type, text_of, width
 
 _J: Final = (Arg.JSON,)
 _FLAG: Final = fixed(SqlType(Kind.INT, 1))
+_GROWING: Final = frozenset({
+    "JSON_ARRAY", "JSON_OBJECT", "JSON_QUOTE", "JSON_SET", "JSON_INSERT", "JSON_REPLACE", "JSON_ARRAY_APPEND",
+    "JSON_ARRAY_INSERT", "JSON_MERGE_PRESERVE", "JSON_MERGE_PATCH", "JSON_DETAILED", "JSON_LOOSE",
+})  # fmt: skip
 
 
 class _Bad(Exception):
@@ -141,7 +146,8 @@ def _register(
     *synonyms: str,
     **flags: Any,
 ) -> None:
-    register(Function(name, args, min_args, max_args, rule, _null_when_bad(call), **flags), *synonyms)
+    guarded = bounded(name.lower(), _null_when_bad(call)) if name in _GROWING else _null_when_bad(call)
+    register(Function(name, args, min_args, max_args, rule, guarded, **flags), *synonyms)
 
 
 # --- looking ----------------------------------------------------------------------------------------------------
@@ -559,6 +565,18 @@ def _merger(function: str, merge: Callable[[Any, Any], Any]) -> Callable[..., st
     return call
 
 
+def _merge_patch(*texts: str | None) -> str | None:
+    """A patch that is no object replaces all that came before it, so the result may be known after a NULL."""
+    merged: Any = NOTHING
+    for index, text in enumerate(texts, 1):
+        patch = NOTHING if text is None else _document(text, index, "json_merge_patch")
+        if index == 1 or not isinstance(patch, Obj):
+            merged = patch
+        elif merged is not NOTHING:
+            merged = _merge_patch_two(merged, patch)
+    return None if merged is NOTHING else dump(merged)
+
+
 _SET_ARGS: Final = (Arg.JSON, Arg.ANY)
 _CHANGER: Final = {"null_aware": True, "pass_types": True}
 _register("JSON_SET", _SET_ARGS, 3, None, _set_rule, _setter("json_set", insert=True, replace=True), **_CHANGER)
@@ -568,7 +586,7 @@ _register("JSON_ARRAY_APPEND", _SET_ARGS, 3, None, _append_rule, _append, **_CHA
 _register("JSON_ARRAY_INSERT", _SET_ARGS, 3, None, _append_rule, _array_insert, **_CHANGER)
 _register("JSON_REMOVE", _J + (Arg.STRING,), 2, None, lambda args: string_type(width(args[0].type)), _remove)
 _register("JSON_MERGE_PRESERVE", _J, 2, None, _values_rule, _merger("json_merge_preserve", _merge_two), "JSON_MERGE")
-_register("JSON_MERGE_PATCH", _J, 2, None, _values_rule, _merger("json_merge_patch", _merge_patch_two))
+_register("JSON_MERGE_PATCH", _J, 2, None, _values_rule, _merge_patch, null_aware=True)
 
 # --- layout -----------------------------------------------------------------------------------------------------
 

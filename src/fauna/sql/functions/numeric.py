@@ -107,7 +107,7 @@ _double("LOG10", _logarithm(math.log10))
 register(Function("LOG", _R, 1, 2, double_rule, _log))
 _double("POW", _finite("pow", _power), "POWER", args=2)
 _double("SQRT", lambda x: math.sqrt(x) if x >= 0.0 else None)
-_double("DEGREES", lambda x: x * (180.0 / math.pi), nullable=False)
+_double("DEGREES", _finite("degrees", lambda x: x * (180.0 / math.pi)), nullable=False)
 _double("RADIANS", lambda x: x * (math.pi / 180.0), nullable=False)
 register(
     Function(
@@ -180,6 +180,13 @@ class Random:
         seed &= 0xFFFF_FFFF
         self._first = ((seed * 0x10001 + 55555555) & 0xFFFF_FFFF) % _RANDOM_MAX
         self._second = ((seed * 0x10000001) & 0xFFFF_FFFF) % _RANDOM_MAX
+
+    @classmethod
+    def of_state(cls, first: int, second: int) -> Random:
+        """Return the generator that has these two numbers as its state."""
+        generator = cls(0)
+        generator._first, generator._second = first % _RANDOM_MAX, second % _RANDOM_MAX
+        return generator
 
     def next(self) -> float:
         self._first = (self._first * 3 + self._second) % _RANDOM_MAX

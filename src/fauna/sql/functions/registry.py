@@ -76,6 +76,7 @@ class Function:
     of_shapes        its BYTES arguments are geometries: a text or a number there is error 4079
     own_bytes        what it gives for a character string depends on the bytes of that in its own character set (HEX, LENGTH): it
                      arrives as them, unless they are UTF-8, which `call` and `native` do themselves
+    setting          a field of `FunctionSettings`, which `call` takes as a keyword argument unless it has its default
     native_for       like `native`, over the arguments as loaded, before conversion to their `Arg` forms, of these types;
                      None: not for them.  Asked first; session values, scale and type letters are not passed.
 
@@ -101,6 +102,7 @@ class Function:
     blocking: bool = False
     own_bytes: bool = False
     of_shapes: bool = False
+    setting: str = ""
     native_for: Callable[[Sequence[SqlType]], Operation | None] | None = None
 
     def takes(self, count: int) -> bool:

@@ -53,6 +53,8 @@ def width(sql_type: SqlType) -> int:
         return 10 + (sql_type.scale + 1 if sql_type.scale else 0)
     if kind in (Kind.DATETIME, Kind.TIMESTAMP):
         return 19 + (sql_type.scale + 1 if sql_type.scale else 0)
+    if kind in (Kind.FLOAT, Kind.DOUBLE) and sql_type.scale < NOT_FIXED:
+        return sql_type.length
     return {Kind.NULL: 0, Kind.FLOAT: 12, Kind.DOUBLE: 22, Kind.YEAR: 4, Kind.DATE: 10, Kind.BIT: (sql_type.length + 7) // 8}[
         kind
     ]
@@ -176,6 +178,7 @@ def integer_or_decimal(digits: int, scale: int, length: int) -> SqlType:
 # Calls whose result is JSON to the functions that build JSON: it goes in as it is, not as a quoted string.
 JSON_RESULTS: Final = frozenset(
     {
+        "JSON",
         "JSON_EXTRACT",
         "JSON_QUERY",
         "JSON_OBJECT",

@@ -1,4 +1,5 @@
-"""Makes the library known to an SQLite connection: `f_<name>` for functions, `a_<name>` for aggregates.
+"""Makes the library known to an SQLite connection: `f_<name>` for functions, `a_<name>` for aggregates, and
+`with_setting(name, value, …)` for a function whose setting does not have its default.
 
 The wrappers stand between SQLite's values and the plain values that functions take: NULL in, NULL out; a BIGINT
 UNSIGNED may arrive as 8 bytes and leaves so; a DECIMAL arrives as text.
@@ -7,8 +8,9 @@ UNSIGNED may arrive as 8 bytes and leaves so; a DECIMAL arrives as text.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from decimal import Decimal
-from functools import cache
+from functools import cache, lru_cache, partial
 from typing import Any
 
 import apsw
@@ -174,6 +176,17 @@ def _windows() -> tuple[tuple[str, Callable[[], _Window]], ...]:
     return tuple((f"a_{name.lower()}", _window_factory(aggregate)) for name, aggregate in AGGREGATES.items())
 
 
+@lru_cache(maxsize=256)
+def _variant(name: str, value: str | int) -> Call:
+    function = FUNCTIONS[name]
+    assert function.call is not None, name
+    return wrapped(replace(function, call=partial(function.call, **{function.setting: value})))
+
+
+def _with_setting(*values: Any) -> Any:
+    return _variant(values[0], values[1])(*values[2:])
+
+
 def _decimal_argument(*values: Any) -> Any:
     """A stored DECIMAL, and its scale, as the text in which functions are handed it."""
     value, scale = values
@@ -191,5 +204,6 @@ def register_all(connection: apsw.Connection) -> None:
         connection.create_scalar_function(name, call, deterministic=deterministic)
     for name, factory in _windows():
         connection.create_window_function(name, factory)
+    connection.create_scalar_function("with_setting", _with_setting, deterministic=True)
     connection.create_scalar_function("d_arg", _decimal_argument, 2, deterministic=True)
     connection.create_scalar_function("u_arg", _unsigned_argument, 1, deterministic=True)

@@ -19,9 +19,12 @@ from fauna.catalog.charsets import CHARSETS, Charset, find_charset
 from fauna.catalog.values import format_time
 from fauna.plan.context import current
 from fauna.shard.operations import Joined, Native
+from fauna.sql.collation import compare, is_supported, weight_string
 from fauna.sql.convert.modes import report
-from fauna.sql.functions.collate import compare_key, fold, is_case_insensitive
+from fauna.sql.functions.collate import compare_key, fold
 from fauna.sql.functions.intervals import integer_of
+from fauna.sql.functions.limits import bounded, fits, size_of
+from fauna.sql.functions.locales import ENGLISH, find_locale, locale_or_english
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, TypeRule, register
 from fauna.sql.functions.results import (
     BLOB_WIDTH,
@@ -62,15 +65,6 @@ def _same(first: Text, *others: Text) -> tuple[Any, ...]:
     return texts
 
 
-def fits(size: int, name: str) -> bool:
-    """Whether a result of `size` bytes is within max_allowed_packet; a warning when it is not."""
-    limit = current().limits.max_allowed_packet
-    if size <= limit:
-        return True
-    report("WARN_ALLOWED_PACKET_OVERFLOWED", name, limit)
-    return False
-
-
 # --- lengths and codes ------------------------------------------------------------------------------------------
 
 
@@ -91,12 +85,12 @@ def _whole(value: float) -> int:
     return int(value + (0.5 if value > 0 else -0.5)) if -(2.0**63) < value < 2.0**64 else _ALL_BITS
 
 
-def _hex(value: Any, letters: str) -> str:
+def _hex(value: Any, letters: str) -> str | None:
     if letters[0] in "ibrd":
         return format((value if isinstance(value, int) else _whole(float(value))) & _ALL_BITS, "X")
     if letters[0] == "t":
         value = format_time(value, 0)
-    return as_bytes(value).hex().upper()
+    return as_bytes(value).hex().upper() if fits(2 * size_of(value), "hex") else None
 
 
 def _unhex(text: Text) -> bytes | None:
@@ -219,16 +213,17 @@ def _join(separator: Text, texts: Sequence[Text]) -> Text:
     return as_bytes(separator).join(as_bytes(text) for text in texts)
 
 
+def _joined(separator: Text, texts: Sequence[Text], name: str) -> Text | None:
+    size = sum(map(size_of, texts)) + size_of(separator) * (len(texts) - 1)
+    return _join(separator, texts) if fits(size, name) else None
+
+
 def _concat(*texts: Text) -> Text | None:
-    result = _join("", texts)
-    return result if len(result) < 1 << 20 or fits(len(as_bytes(result)), "concat") else None
+    return _joined("", texts, "concat")
 
 
 def _concat_ws(separator: Text | None, *texts: Text | None) -> Text | None:
-    if separator is None:
-        return None
-    result = _join(separator, [text for text in texts if text is not None])
-    return result if len(result) < 1 << 20 or fits(len(as_bytes(result)), "concat_ws") else None
+    return None if separator is None else _joined(separator, [text for text in texts if text is not None], "concat_ws")
 
 
 def _elt(index: int | None, *texts: Text | None) -> Text | None:
@@ -243,10 +238,7 @@ def _make_set(bits: int | None, *texts: Text | None) -> Text | None:
     if bits is None:
         return None
     chosen = [text for index, text in enumerate(texts) if bits >> index & 1 and text is not None]
-    if not chosen:
-        return ""
-    parts = _same(*chosen)
-    return b",".join(parts) if isinstance(parts[0], bytes) else ",".join(parts)
+    return _joined(",", chosen, "make_set")
 
 
 def _make_set_rule(args: Sequence[ArgInfo]) -> SqlType:
@@ -254,12 +246,10 @@ def _make_set_rule(args: Sequence[ArgInfo]) -> SqlType:
     return string_type(chars, collation_of(args[1:]))
 
 
-def _export_set(bits: int, on: Text, off: Text, *rest: Any) -> Text:
-    separator = rest[0] if rest else ","
+def _export_set(bits: int, on: Text, off: Text, *rest: Any) -> Text | None:
     count = rest[1] if len(rest) > 1 and 0 <= rest[1] <= 64 else 64
-    on, off, glue = _same(on, off, separator)
-    joined: Text = glue.join(on if bits >> index & 1 else off for index in range(count))
-    return joined
+    on, off, separator = _same(on, off, rest[0] if rest else ",")
+    return _joined(separator, [on if bits >> index & 1 else off for index in range(count)], "export_set")
 
 
 def _export_set_rule(args: Sequence[ArgInfo]) -> SqlType:
@@ -335,14 +325,13 @@ def _substring_index(text: Text, delimiter: Text, count: int) -> Text:
     return result
 
 
-def _insert(text: Text, start: int, count: int, new: Text) -> Text:
+def _insert(text: Text, start: int, count: int, new: Text) -> Text | None:
     text, new = _same(text, new)
     if not 1 <= start <= len(text):
         return text
     start -= 1
     end = len(text) if count < 0 else start + count
-    joined: Text = text[:start] + new + text[end:]  # type: ignore[operator]
-    return joined
+    return _joined(text[:0], (text[:start], new, text[end:]), "insert")
 
 
 register(Function("LEFT", (Arg.STRING, Arg.INTEGER), 2, 2, _cut_rule, _left, bytes_too=True))
@@ -434,17 +423,18 @@ def _replace(text: Text, old: Text, new: Text) -> Text | None:
     text, old, new = _same(text, old, new)
     if not old:
         return text
-    if len(new) > len(old) and not fits(len(text) + text.count(old) * (len(new) - len(old)), "replace"):  # type: ignore[arg-type]
+    growth = size_of(new) - size_of(old)
+    if growth > 0 and not fits(size_of(text) + text.count(old) * growth, "replace"):  # type: ignore[arg-type]
         return None
     return text.replace(old, new)  # type: ignore[arg-type]
 
 
 def _replace_rule(args: Sequence[ArgInfo]) -> SqlType:
     chars, old, new = (width(arg.type) for arg in args[:3])
-    if new > old > 0:
+    known = args[1].constant() if new > 1 and old > 1 and args[1].type.kind in STRINGS else None
+    old = max(len(known), 1) if isinstance(known, (str, bytes)) else 1  # a column's value may be shorter than its type
+    if new > old:
         chars += chars // old * (new - old)
-    elif old == 0:
-        chars = chars * max(new, 1)
     return string_type(chars, collation_of(args))
 
 
@@ -498,6 +488,10 @@ def _quote(text: Text | None) -> Text:
     return "'" + text.translate(_QUOTED) + "'"
 
 
+def _quote_rule(args: Sequence[ArgInfo]) -> SqlType:
+    return string_type(max(width(args[0].type) * 2 + 2, len("NULL") * args[0].nullable), collation_of(args))
+
+
 def _quote_bytes(data: bytes) -> bytes:
     return b"'" + data.replace(b"\\", b"\\\\").replace(b"'", b"\\'").replace(b"\0", b"\\0").replace(b"\x1a", b"\\Z") + b"'"
 
@@ -542,7 +536,7 @@ register(
 )
 register(Function("LPAD", (Arg.STRING, Arg.INTEGER, Arg.STRING), 2, 3, _pad_rule, _padder("lpad", left=True), bytes_too=True))
 register(Function("RPAD", (Arg.STRING, Arg.INTEGER, Arg.STRING), 2, 3, _pad_rule, _padder("rpad", left=False), bytes_too=True))
-register(Function("QUOTE", _S, 1, 1, same_width(2, 2), _quote, null_aware=True, bytes_too=True))
+register(Function("QUOTE", _S, 1, 1, _quote_rule, bounded("quote", _quote), null_aware=True, bytes_too=True))
 register(Function("SOUNDEX", _S, 1, 1, lambda args: string_type(max(width(args[0].type), 4), collation_of(args)), _soundex))
 
 # --- searching and comparing ------------------------------------------------------------------------------------
@@ -554,7 +548,14 @@ def _find(text: Text, wanted: Text, collation: str, start: int = 1) -> int:
         return 0
     if isinstance(text, bytes):
         return text.find(wanted, start - 1) + 1  # type: ignore[arg-type]
-    return fold(text, collation).find(fold(wanted, collation), start - 1) + 1  # type: ignore[arg-type]
+    folded, key = fold(text, collation), fold(wanted, collation)  # type: ignore[arg-type]
+    at = folded.find(key, start - 1)
+    if collation.startswith("utf8") and not (text.isascii() and wanted.isascii()):
+        # MariaDB compares runs of as many bytes as the wanted text has, so 'a' does not find 'á'.
+        size = size_of(wanted)
+        while at >= 0 and size_of(text[at : at + len(wanted)]) != size:
+            at = folded.find(key, at + 1)
+    return at + 1
 
 
 def _locate(wanted: Text, text: Text, *rest: Any) -> int:
@@ -564,6 +565,8 @@ def _locate(wanted: Text, text: Text, *rest: Any) -> int:
 
 def _strcmp(left: Text, right: Text, collation: str) -> int:
     left, right = _same(left, right)
+    if isinstance(left, str) and isinstance(right, str) and is_supported(collation):
+        return int(compare(collation)(left, right))
     first, second = compare_key(left, collation), compare_key(right, collation)
     return 0 if first == second else -1 if first < second else 1  # type: ignore[operator]
 
@@ -655,7 +658,9 @@ register(
 # --- base 64, numbers as text -----------------------------------------------------------------------------------
 
 
-def _to_base64(text: Text) -> str:
+def _to_base64(text: Text) -> str | None:
+    if not fits(_base64_size(size_of(text)), "to_base64"):
+        return None
     encoded = base64.b64encode(as_bytes(text)).decode("ascii")
     return "\n".join(encoded[i : i + 76] for i in range(0, len(encoded), 76))
 
@@ -670,27 +675,21 @@ def _from_base64(text: Text) -> bytes | None:
         return None
 
 
+def _base64_size(size: int) -> int:
+    encoded = (size + 2) // 3 * 4
+    return encoded + max(encoded - 1, 0) // 76
+
+
 def _to_base64_rule(args: Sequence[ArgInfo]) -> SqlType:
-    encoded = (_octets(args[0]) + 2) // 3 * 4
-    return string_type(encoded + max(encoded - 1, 0) // 76)
+    return string_type(_base64_size(_octets(args[0])))
 
 
-# locale -> (decimal point, thousands separator)
-_LOCALES: Final = {
-    **dict.fromkeys(("de_DE", "nl_NL", "da_DK", "es_ES", "id_ID", "tr_TR", "it_IT", "el_GR", "pt_BR"), (",", ".")),
-    **dict.fromkeys(("fr_FR", "pl_PL", "cs_CZ", "pt_PT"), (",", "")),
-    **dict.fromkeys(("ru_RU", "sv_SE", "fi_FI", "nb_NO", "uk_UA"), (",", "\xa0")),
-    "de_CH": (".", "'"),
-    "de_AT": (",", ""),
-}
-
-
-def _format(value: Any, digits: int, *rest: str) -> str:
-    *locale, letters = rest
+def _format(value: Any, digits: int | None, *rest: Any) -> str | None:
+    *given, letters = rest
+    if value is None or digits is None:
+        return None
     digits = min(max(digits, 0), _FORMAT_DIGITS_MAX)
-    if locale and locale[0] not in _LOCALES and locale[0] != "en_US":
-        current().warn("UNKNOWN_LOCALE", locale[0])
-    point, comma = _LOCALES.get(locale[0], (".", ",")) if locale else (".", ",")
+    locale = locale_or_english(given[0]) if given else ENGLISH
     number, rounding = (
         (Decimal(value), ROUND_HALF_UP) if letters[0] in "idb" else (Decimal(repr(to_float(value))), ROUND_HALF_EVEN)
     )
@@ -698,8 +697,14 @@ def _format(value: Any, digits: int, *rest: str) -> str:
     body = text.removeprefix("-")
     sign = "-" if body != text and body.strip("0.") else ""
     whole, _, fraction = body.partition(".")
-    grouped = f"{int(whole):,}".replace(",", comma)
-    return f"{sign}{grouped}{point}{fraction}" if fraction else sign + grouped
+    grouped = locale.grouped(whole)
+    return f"{sign}{grouped}{locale.point}{fraction}" if fraction else sign + grouped
+
+
+def _smallest_group(locale: Sequence[ArgInfo]) -> int:
+    """Return the fewest digits between two separators in the locale of FORMAT, if it is given one."""
+    name = keyword_of(locale[0]) if locale else ENGLISH.name
+    return min((find_locale(name) or ENGLISH).groups, default=3) if name is not None else 2
 
 
 def _format_rule(args: Sequence[ArgInfo]) -> SqlType:
@@ -710,17 +715,19 @@ def _format_rule(args: Sequence[ArgInfo]) -> SqlType:
     digits = min(max(digits, 0), _FORMAT_DIGITS_MAX) if digits is not None else _FORMAT_DIGITS_MAX
     scale = sql_type.scale if sql_type.kind is Kind.DECIMAL else 0
     whole = max((sql_type.length if sql_type.kind is Kind.DECIMAL else width(sql_type)) - scale, 1)
-    if sql_type.kind in FLOATS or sql_type.kind in STRINGS or sql_type.kind is Kind.NULL:
+    if sql_type.kind is Kind.BIT:
+        whole = len(str((1 << sql_type.length) - 1))
+    elif sql_type.kind in FLOATS or sql_type.kind in STRINGS or sql_type.kind is Kind.NULL:
         whole, scale = _DOUBLE_WHOLE_DIGITS, 0 if sql_type.kind is Kind.NULL else NOT_FIXED
     whole += scale > 0 and (not known or digits < scale)
-    return string_type(whole + whole // 3 + (digits > 0) + 1 + digits)
+    return string_type(whole + whole // _smallest_group(args[2:]) + (digits > 0) + 1 + digits)
 
 
 register(Function("TO_BASE64", _S, 1, 1, _to_base64_rule, _to_base64, bytes_too=True, own_bytes=True))
 register(
     Function("FROM_BASE64", _S, 1, 1, lambda args: string_type(_octets(args[0]) * 3 // 4, "binary"), _from_base64, bytes_too=True)
 )
-register(Function("FORMAT", (Arg.ANY, Arg.INTEGER, Arg.STRING), 2, 3, _format_rule, _format, pass_types=True))
+register(Function("FORMAT", (Arg.ANY, Arg.INTEGER, Arg.STRING), 2, 3, _format_rule, _format, null_aware=True, pass_types=True))
 
 
 _WIDE_FIELD = re.compile(r"\d{5}")  # a width or a precision that asks for too much memory
@@ -732,20 +739,26 @@ def _sformat(pattern: str, *rest: Any) -> str | None:
     *values, letters = rest
     automatic = iter(range(len(values)))
 
+    size, limit = 0, current().limits.max_allowed_packet
+
     def fill(match: re.Match[str]) -> str:
+        nonlocal size
         if match.group() in ("{{", "}}"):
             return match.group()[0]
         index = int(match[1]) if match[1] else next(automatic)
         value = values[index]
         if letters[index + 1] in "d":
             value = float(value)
-        return format(as_str(value) if isinstance(value, bytes) else value, match[2] or "")
+        text = format(as_str(value) if isinstance(value, bytes) else value, match[2] or "")
+        size += len(text)
+        return text if size <= limit else ""
 
     if re.search(r"[{}]", _PLACEHOLDER.sub("", pattern)) or _WIDE_FIELD.search(pattern):
         current().warn("SFORMAT_ERROR", "invalid format string")
         return None
     try:
-        return _PLACEHOLDER.sub(fill, pattern)
+        result = _PLACEHOLDER.sub(fill, pattern)
+        return result if fits(max(size, size_of(result)), "sformat") else None
     except (IndexError, StopIteration):
         current().warn("SFORMAT_ERROR", "argument not found")
     except ValueError:
@@ -767,29 +780,34 @@ def _natural_sort_key(text: str) -> str:
     return re.sub(r"\d+", key, text)
 
 
-register(Function("NATURAL_SORT_KEY", _S, 1, 1, same_width(1, 2), _natural_sort_key))
+def _natural_sort_key_rule(args: Sequence[ArgInfo]) -> SqlType:
+    return string_type((width(args[0].type) * 3 + 1) // 2, collation_of(args))
 
 
-def _weight_string(text: Text, collation: str) -> bytes:
-    if isinstance(text, bytes):
-        return text
-    if not is_case_insensitive(collation):
-        return as_bytes(text)
-    return b"".join(ord(char).to_bytes(2, "big") for char in fold(text, collation))
+register(Function("NATURAL_SORT_KEY", _S, 1, 1, _natural_sort_key_rule, bounded("natural_sort_key", _natural_sort_key)))
+
+
+def _weight_string(value: Any, *rest: Any) -> bytes | None:
+    """WEIGHT_STRING(value), and WEIGHT_STRING(value, length) for `AS CHAR(length)`: the value cut or padded to that."""
+    *length, collation, letters = rest
+    if letters[0] not in "sxj" or length and not fits(length[0], "weight_string"):
+        return None
+    if length:
+        value = value[: length[0]].ljust(length[0], b"\0" if isinstance(value, bytes) else " ")
+    return value if isinstance(value, bytes) else weight_string(collation, value)
+
+
+def _weight_string_rule(args: Sequence[ArgInfo]) -> SqlType:
+    length = constant_int(args[1]) if len(args) > 1 else width(args[0].type)
+    return string_type(BLOB_WIDTH if length is None else length * 16, "binary")
 
 
 register(
     Function(
-        "WEIGHT_STRING",
-        _S,
-        1,
-        1,
-        lambda args: string_type(width(args[0].type) * 2, "binary"),
-        _weight_string,
-        bytes_too=True,
-        collate_args=True,
+        "WEIGHT_STRING", (Arg.ANY, Arg.INTEGER), 1, 2, _weight_string_rule, bounded("weight_string", _weight_string),
+        collate_args=True, pass_types=True,
     )
-)
+)  # fmt: skip
 
 # --- TO_CHAR (Oracle's formats over datetimes) ------------------------------------------------------------------
 
@@ -798,7 +816,7 @@ _TO_CHAR = re.compile(
 )
 
 
-def _to_char(text: str, *rest: str) -> str | None:
+def _to_char(text: str, *rest: str, locale: str = ENGLISH.name) -> str | None:
     from fauna.sql.functions.temporal_format import format_fields
     from fauna.sql.functions.temporal_parse import fields_of
 
@@ -825,7 +843,8 @@ def _to_char(text: str, *rest: str) -> str | None:
     parts = []
     for match in _TO_CHAR.finditer(rest[0] if rest else "YYYY-MM-DD HH24:MI:SS"):
         piece = match.group()
-        made = format_fields(fields, names[piece.upper()]) if piece.upper() in names else piece.strip('"')
+        specifier = names.get(piece.upper())
+        made = format_fields(fields, specifier, locale_or_english(locale)) if specifier else piece.strip('"')
         if made is None:
             return None
         parts.append(made)
@@ -843,4 +862,4 @@ def _to_char_rule(args: Sequence[ArgInfo]) -> SqlType:
     return string_type(sum(_TO_CHAR_WIDTHS.get(piece, min(len(piece), 2)) for piece in pieces))
 
 
-register(Function("TO_CHAR", (Arg.DATETIME, Arg.STRING), 1, 2, _to_char_rule, _to_char))
+register(Function("TO_CHAR", (Arg.DATETIME, Arg.STRING), 1, 2, _to_char_rule, _to_char, setting="locale"))

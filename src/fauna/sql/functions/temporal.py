@@ -13,6 +13,7 @@ from fauna.catalog.values import format_time
 from fauna.errors import error
 from fauna.shard.operations import SAME, Native, Operation
 from fauna.sql.convert.modes import report
+from fauna.sql.convert.temporal import TIME_NUMBER_MAX
 from fauna.sql.functions.calendar import (
     DAY_NUMBER_MAX,
     US_PER_SECOND,
@@ -25,6 +26,7 @@ from fauna.sql.functions.calendar import (
     weekday,
 )
 from fauna.sql.functions.intervals import DATE_UNITS, SIMPLE, TIME_UNITS, add_interval, add_to_time, interval_of
+from fauna.sql.functions.locales import ENGLISH, locale_or_english
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, TypeRule, register
 from fauna.sql.functions.results import (
     FRACTION_MAX,
@@ -48,9 +50,7 @@ from fauna.sql.functions.temporal_arguments import (
     warn_truncated,
 )
 from fauna.sql.functions.temporal_format import (
-    DAYS,
     GET_FORMATS,
-    MONTHS,
     format_fields,
     format_parts,
     format_width,
@@ -77,9 +77,9 @@ _LOOKS_LIKE_DATE = re.compile(r"\s*\d+[^\w\s:.]\d")
 def _fsp_rule(make: Callable[[int], SqlType]) -> TypeRule:
     def rule(args: Sequence[ArgInfo]) -> SqlType:
         digits = (constant_int(args[0]) or 0) if args else 0
-        if digits < 0:
-            raise error("TOO_BIG_PRECISION", "now", FRACTION_MAX)
-        return make(min(digits, FRACTION_MAX))
+        if not 0 <= digits <= FRACTION_MAX:
+            raise error("TOO_BIG_PRECISION", "current_timestamp" if make is datetime_type else "curtime", FRACTION_MAX)
+        return make(digits)
 
     return rule
 
@@ -260,9 +260,13 @@ def _yearweek(date: str, mode: int) -> int:
     return year * 100 + week
 
 
-def _monthname(date: str) -> str | None:
+def _monthname(date: str, locale: str = ENGLISH.name) -> str | None:
     month = int(date[5:7])
-    return MONTHS[month - 1] if month else None
+    return locale_or_english(locale).months[month - 1] if month else None
+
+
+def _dayname(date: str, locale: str = ENGLISH.name) -> str | None:
+    return locale_or_english(locale).days[weekday(_day(date))] if _whole(date) else None
 
 
 def _last_day(date: str) -> str | None:
@@ -292,7 +296,7 @@ register(
         "DATE", (Arg.DATE,), 1, 1, date_rule, lambda date: date[:10], native=Native("DATE"), native_for=_native_date
     )
 )
-register(Function("DAYNAME", (Arg.DATE,), 1, 1, text_of(9), _on_whole(lambda d: DAYS[weekday(_day(d))])))
+register(Function("DAYNAME", (Arg.DATE,), 1, 1, text_of(9), _dayname, setting="locale"))
 register(Function("DAYOFWEEK", (Arg.DATE,), 1, 1, int_type(1), _on_whole(lambda d: weekday(_day(d), sunday_first=True) + 1)))
 register(Function("WEEKDAY", (Arg.DATE,), 1, 1, int_type(1), _on_whole(lambda d: weekday(_day(d)))))
 register(
@@ -300,7 +304,7 @@ register(
         "DAYOFYEAR", (Arg.DATE,), 1, 1, int_type(3), _on_whole(lambda d: day_number(*_ymd(d)) - day_number(int(d[:4]), 1, 1) + 1)
     )
 )
-register(Function("MONTHNAME", (Arg.DATE,), 1, 1, text_of(9), _monthname))
+register(Function("MONTHNAME", (Arg.DATE,), 1, 1, text_of(9), _monthname, setting="locale"))
 register(
     Function(
         "WEEK", (Arg.DATE, Arg.INTEGER), 1, 2, int_type(2), _with_mode(_week), null_aware=True, session=("default_week_format",)
@@ -769,7 +773,7 @@ def _extract_rule(args: Sequence[ArgInfo]) -> SqlType:
     return SqlType(Kind.BIGINT if big else Kind.INT, length)
 
 
-def _extract(unit: str, value: Any, now: str, letters: str) -> int | None:
+def _extract(unit: str, value: Any, now: str, letters: str, week_format: int = 0) -> int | None:
     letter = letters[1]
     negative = False
     fields: Fields | None
@@ -777,7 +781,7 @@ def _extract(unit: str, value: Any, now: str, letters: str) -> int | None:
     if looks_like_date and unit not in _CALENDAR_UNITS and datetime_fields(as_text(value)) is None:
         warn_incorrect("interval", value)
         return None
-    if unit in _CALENDAR_UNITS or letter in "DT" or looks_like_date:
+    if unit in _CALENDAR_UNITS or letter in "DT" or looks_like_date or _is_datetime_number(value, letter):
         fields = as_datetime(value, letter, now, zero_ok=unit != "WEEK")
     else:
         found = as_time(value, letter, "interval")
@@ -790,8 +794,18 @@ def _extract(unit: str, value: Any, now: str, letters: str) -> int | None:
         fields.day, fields.hour, fields.minute, fields.second = days, seconds // 3600, seconds // 60 % 60, seconds % 60
     if fields is None:
         return None
+    if unit == "WEEK":
+        return week_of(fields.year, fields.month, fields.day, week_format)[0]
     number = _extract_unit(unit, fields)
     return -number if negative else number
+
+
+def _is_datetime_number(value: Any, letter: str) -> bool:
+    """Whether a number is too large for a time, and is a date or a datetime."""
+    if letter not in "idr":
+        return False
+    whole, microsecond = split_number(value)
+    return whole > TIME_NUMBER_MAX and fields_from_number(whole, microsecond) is not None
 
 
 def _extract_unit(unit: str, f: Fields) -> int:
@@ -804,8 +818,6 @@ def _extract_unit(unit: str, f: Fields) -> int:
             return (f.month + 2) // 3
         case "MONTH":
             return f.month
-        case "WEEK":
-            return week_of(f.year, f.month, f.day, current_week_format())[0]
     parts = unit.split("_")
     order = ("DAY", "HOUR", "MINUTE", "SECOND", "MICROSECOND")
     values = {"DAY": f.day, "HOUR": f.hour, "MINUTE": f.minute, "SECOND": f.second, "MICROSECOND": f.microsecond}
@@ -815,11 +827,12 @@ def _extract_unit(unit: str, f: Fields) -> int:
     return total
 
 
-def current_week_format() -> int:
-    return 0
-
-
-register(Function("EXTRACT", (Arg.KEYWORD, Arg.TEMPORAL), 2, 2, _extract_rule, _extract, session=("now",), pass_types=True))
+register(
+    Function(
+        "EXTRACT", (Arg.KEYWORD, Arg.TEMPORAL), 2, 2, _extract_rule, _extract, session=("now",), pass_types=True,
+        setting="week_format",
+    )
+)  # fmt: skip
 
 # --- formats ----------------------------------------------------------------------------------------------------
 
@@ -834,12 +847,12 @@ def _format_rule(index: int) -> TypeRule:
     return rule
 
 
-def _date_format(value: Any, pattern: str, *rest: Any) -> str | None:
-    letters = rest[-1]
-    if letters[0] == "t":
-        return format_fields(_time_as_fields(value), pattern)
-    fields = as_datetime(value, letters[0], zero_ok=True)
-    return None if fields is None else format_fields(fields, pattern)
+def _date_format(value: Any, pattern: str | None, *rest: Any, locale: str = ENGLISH.name) -> str | None:
+    *given, letters = rest
+    if value is None or pattern is None:
+        return None
+    fields = _time_as_fields(value) if letters[0] == "t" else as_datetime(value, letters[0], zero_ok=True)
+    return None if fields is None else format_fields(fields, pattern, locale_or_english(given[0] if given else locale))
 
 
 def _time_as_fields(time_us: int) -> Fields:
@@ -852,7 +865,12 @@ def _time_format(time_us: int, pattern: str) -> str | None:
     return "-" + text if text is not None and time_us < 0 else text
 
 
-register(Function("DATE_FORMAT", (Arg.TEMPORAL, Arg.STRING, Arg.STRING), 2, 3, _format_rule(1), _date_format, pass_types=True))
+register(
+    Function(
+        "DATE_FORMAT", (Arg.TEMPORAL, Arg.STRING, Arg.STRING), 2, 3, _format_rule(1), _date_format, null_aware=True,
+        pass_types=True, setting="locale",
+    )
+)  # fmt: skip
 register(Function("TIME_FORMAT", (Arg.TIME, Arg.STRING), 2, 2, _format_rule(1), _time_format))
 register(
     Function(
@@ -877,9 +895,10 @@ def _str_to_date_rule(args: Sequence[ArgInfo]) -> SqlType:
     return time_type(scale) if has_time else DATE_TYPE
 
 
-def _str_to_date(text: str, pattern: str, scale: int) -> Any:
+def _str_to_date(text: str, pattern: str, scale: int, as_datetime: int = 0) -> Any:
+    """as_datetime: the result is a DATETIME whatever the pattern has, because that was not known when it was typed."""
     has_date, has_time, _ = format_parts(pattern)
-    kind = "datetime" if has_date and has_time else "time" if has_time else "date"
+    kind = "datetime" if as_datetime or has_date and has_time else "time" if has_time else "date"
     fields = parse_by_format(text, pattern, kind)
     if fields is None:
         return None
@@ -921,7 +940,7 @@ def _from_unixtime_rule(args: Sequence[ArgInfo]) -> SqlType:
     return datetime_type(min(decimals_of(args[0]), FRACTION_MAX))
 
 
-def _from_unixtime(value: Any, *rest: Any) -> str | None:
+def _from_unixtime(value: Any, *rest: Any, locale: str = ENGLISH.name) -> str | None:
     *pattern, zone_name, scale = rest
     total = _decimal_us(value)
     if total < 0:
@@ -931,7 +950,7 @@ def _from_unixtime(value: Any, *rest: Any) -> str | None:
         return None
     zone = zone_of(zone_name)
     fields = local_from_unix(total // 1_000_000, total % 1_000_000, zone or time_zone_missing())
-    return format_fields(fields, pattern[0]) if pattern else fields.text(scale)
+    return format_fields(fields, pattern[0], locale_or_english(locale)) if pattern else fields.text(scale)
 
 
 register(
@@ -942,6 +961,7 @@ register(
         2,
         _from_unixtime_rule,
         _from_unixtime,
+        setting="locale",
         session=("time_zone",),
         pass_scale=True,
     )

@@ -97,6 +97,8 @@ def as_time(value: Any, letter: str, what: str = "time") -> int | None:
     else:
         whole, microsecond = split_number(value)
         found = time_from_number(whole, microsecond)
+        if found is not None and not whole and float(value) < 0:
+            found.microseconds = -found.microseconds
     if found is None:
         warn_incorrect(what, value)
         return None

@@ -2,30 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.calendar import date_of, day_number, week_of, weekday
+from fauna.sql.functions.limits import all_fit
+from fauna.sql.functions.locales import ENGLISH, Locale
 from fauna.sql.functions.temporal_parse import Fields
-
-MONTHS: Final = (
-    "January",
-    "February",
-    "March",
-    "April",
-    "May",
-    "June",
-    "July",
-    "August",
-    "September",
-    "October",
-    "November",
-    "December",
-)
-DAYS: Final = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
-_MONTHS_SHORT: Final = tuple(name[:3] for name in MONTHS)
-_DAYS_SHORT: Final = tuple(name[:3] for name in DAYS)
 
 # Characters that each specifier may take, at most: MariaDB's own table, for the result's length.
 _WIDTHS: Final = {
@@ -87,7 +71,7 @@ def _weekday(f: Fields) -> int:
     return weekday(day_number(f.year, f.month, f.day))
 
 
-def _month_name(f: Fields, names: tuple[str, ...]) -> str:
+def _month_name(f: Fields, names: Sequence[str]) -> str:
     if not 1 <= f.month <= 12:
         raise _Missing
     return names[f.month - 1]
@@ -117,11 +101,13 @@ def _week(f: Fields, mode: int) -> tuple[int, int]:
     return week_of(f.year, f.month, f.day, mode)
 
 
+_NAMES: Final[dict[str, Callable[[Fields, Locale], str]]] = {
+    "M": lambda f, locale: _month_name(f, locale.months),
+    "b": lambda f, locale: _month_name(f, locale.short_months),
+    "W": lambda f, locale: locale.days[_weekday(f)],
+    "a": lambda f, locale: locale.short_days[_weekday(f)],
+}
 _FORMATS: Final[dict[str, Callable[[Fields], str]]] = {
-    "M": lambda f: _month_name(f, MONTHS),
-    "b": lambda f: _month_name(f, _MONTHS_SHORT),
-    "W": lambda f: DAYS[_weekday(f)],
-    "a": lambda f: _DAYS_SHORT[_weekday(f)],
     "D": lambda f: f"{f.day}{_suffix(f.day)}",
     "Y": lambda f: f"{f.year:04d}",
     "y": lambda f: f"{f.year % 100:02d}",
@@ -153,7 +139,7 @@ _FORMATS: Final[dict[str, Callable[[Fields], str]]] = {
 _DATE_ONLY: Final = frozenset("YymcdeMbWaDjUuVvXxw")
 
 
-def format_fields(fields: Fields, pattern: str, *, time_only: bool = False) -> str | None:
+def format_fields(fields: Fields, pattern: str, locale: Locale = ENGLISH, *, time_only: bool = False) -> str | None:
     """`fields` in `pattern`; None when a name of a zero month or weekday is asked for, or the pattern is empty."""
     if not pattern:
         return None
@@ -171,10 +157,10 @@ def format_fields(fields: Fields, pattern: str, *, time_only: bool = False) -> s
             if time_only and specifier in _DATE_ONLY:
                 return None
             make = _FORMATS.get(specifier)
-            parts.append(make(fields) if make else specifier)
+            parts.append(make(fields) if make else _NAMES[specifier](fields, locale) if specifier in _NAMES else specifier)
     except _Missing:
         return None
-    return "".join(parts)
+    return "".join(parts) if len(parts) < 16 or all_fit(parts, "date_format") else None
 
 
 class _Failed(Exception):
@@ -209,7 +195,7 @@ class _Scan:
             raise _Failed
         return int(self.text[start : self.pos])
 
-    def word(self, names: tuple[str, ...]) -> int:
+    def word(self, names: Sequence[str]) -> int:
         """The index of the name that stands here."""
         start = self.pos
         while self.pos < self.end and self.text[self.pos].isalpha():
@@ -242,9 +228,9 @@ class _Scan:
             case "m" | "c":
                 f.month = self.number(2)
             case "M":
-                f.month = self.word(MONTHS) + 1
+                f.month = self.word(ENGLISH.months) + 1
             case "b":
-                f.month = self.word(_MONTHS_SHORT) + 1
+                f.month = self.word(ENGLISH.short_months) + 1
             case "d" | "e":
                 f.day = self.number(2)
             case "D":
@@ -278,9 +264,9 @@ class _Scan:
     def take_week(self, specifier: str) -> None:
         match specifier:
             case "W":
-                self.weekday = self.word(DAYS) + 1
+                self.weekday = self.word(ENGLISH.days) + 1
             case "a":
-                self.weekday = self.word(_DAYS_SHORT) + 1
+                self.weekday = self.word(ENGLISH.short_days) + 1
             case "w":
                 self.weekday = self.number(1) or 7
                 if self.weekday > 7:
@@ -372,4 +358,6 @@ def format_parts(pattern: str) -> tuple[bool, bool, bool]:
     """(has date parts, has time parts, has a fraction)."""
     specifiers = {pattern[i + 1] for i in range(len(pattern) - 1) if pattern[i] == "%"}
     fraction = "f" in specifiers
-    return bool(specifiers & DATE_PARTS), bool(specifiers & TIME_PARTS) or fraction, fraction
+    has_time = bool(specifiers & TIME_PARTS) or fraction
+    days_of_time = has_time and specifiers & DATE_PARTS <= {"d"}  # beside a time, %d alone counts its days
+    return bool(specifiers & DATE_PARTS) and not days_of_time, has_time, fraction

@@ -412,6 +412,23 @@ def _weekofyear(expr: Call) -> tuple[str, int]:
     return f"week({_list(expr.args)},3)", _ATOM
 
 
+def _member_of(expr: Call) -> tuple[str, int] | None:
+    if len(expr.args) != 2:
+        return None
+    return f"({_print(expr.args[0], _SUM)} member of ({_print(expr.args[1], _OR)}))", _ATOM
+
+
+def _json_value(expr: Call) -> tuple[str, int] | None:
+    match expr.args:
+        case (document, path, Cast(to=to), UnitArg(on_empty), if_empty, UnitArg(on_error), if_error):
+            clauses = [
+                f"default {_print(default, _OR)} on {event}" if word == "DEFAULT" else f"{word.lower()} on {event}"
+                for word, default, event in ((on_empty, if_empty, "empty"), (on_error, if_error, "error"))
+            ]
+            return f"json_value({_list((document, path))} returning {_cast_type(to)} {' '.join(clauses)})", _ATOM
+    return None
+
+
 _CALLS: Final[dict[str, Callable[[Call], tuple[str, int] | None]]] = {
     "DATE_ADD": _date_arithmetic,
     "DATE_SUB": _date_arithmetic,
@@ -423,6 +440,8 @@ _CALLS: Final[dict[str, Callable[[Call], tuple[str, int] | None]]] = {
     "CHAR": _char,
     "GET_FORMAT": _get_format,
     "ISNULL": _isnull,
+    "JSON_MEMBER_OF": _member_of,
+    "JSON_VALUE": _json_value,
     "INSTR": _instr,
     "DATE": _as_cast(TypeName("DATE")),
     "TIME": _as_cast(TypeName("TIME")),
@@ -440,7 +459,9 @@ def _cast_type(to: TypeName) -> str:
     if to.name == "BIGINT":
         return "unsigned" if to.unsigned else "signed"
     if to.name == "CHAR":
-        return f"char{length} charset {'binary' if to.binary else to.charset or 'utf8mb4'}"
+        collation = " binary" if to.binary else f" collate {to.collation}" if to.collation else ""
+        charset = to.charset or (to.collation.partition("_")[0] if to.collation and "_" in to.collation else "utf8mb4")
+        return f"char{length} charset {charset}{collation}"
     if to.name == "BINARY":
         return f"char{length} charset binary"
     if to.name == "DECIMAL":

@@ -263,6 +263,20 @@ def _sounds(p: Stream, left: Expr, floor: int) -> Expr | None:
     return Binary("SOUNDS LIKE", left, _pattern(p))
 
 
+def _member_of(p: Stream, left: Expr, floor: int) -> Expr | None:
+    """value MEMBER [OF] (array); MEMBER alone is an alias."""
+    if p.peek().key not in ("OF", "("):
+        return None
+    p.advance()
+    p.accept("OF")
+    p.enter()
+    p.expect("(")
+    array = expression(p)
+    p.expect(")")
+    p.depth -= 1
+    return Call("JSON_MEMBER_OF", (left, array))
+
+
 def _plain(op: str, level: int) -> tuple[int, _Infix]:
     """A left-associative operator."""
     above = level + 1
@@ -297,7 +311,7 @@ def _json_arrow(p: Stream, left: Expr, floor: int) -> Expr | None:
     arrow = p.advance().key
     if p.token.kind != STRING:
         p.fail()
-    value = Call("JSON_EXTRACT", (left, literal(p)))
+    value = Call("JSON_EXTRACT", (left, literal(p)), None, arrow)
     return value if arrow == "->" else Call("JSON_UNQUOTE", (value,))
 
 
@@ -324,6 +338,7 @@ _INFIX: Final[dict[str, tuple[int, _Infix]]] = {
     "NOT": (PREDICATE, _negated),
     **{word: (level, _positive(parse)) for word, (level, parse) in _NEGATABLE.items()},
     "SOUNDS": (LIKE, _sounds),
+    "MEMBER": (LIKE, _member_of),
     "|": _plain("|", BIT_OR),
     "&": _plain("&", BIT_AND),
     "<<": _plain("<<", SHIFT),

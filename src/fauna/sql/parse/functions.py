@@ -25,6 +25,7 @@ from fauna.sql.ast import (
     OrderItem,
     RowExpr,
     SetValue,
+    TypeName,
     UnitArg,
     WindowCall,
     WindowSpec,
@@ -464,11 +465,54 @@ def _interval_function(p: Stream) -> Expr:
     return Call("INTERVAL", _arguments(p))
 
 
-def _unsupported(what: str) -> Callable[[Stream], Expr]:
-    def parse(p: Stream) -> Expr:
-        raise unsupported(what)
+def _weight_string(p: Stream) -> Expr:
+    """WEIGHT_STRING(s [AS CHAR(n) | AS BINARY(n)]); a definition is stored with `, n` for AS CHAR(n)."""
+    p.enter()
+    p.advance()
+    p.expect("(")
+    args = [p.expression()]
+    if p.accept(","):
+        args.append(p.expression())
+    elif p.accept("AS"):
+        word = p.expect_any("CHAR", "BINARY")
+        p.expect("(")
+        length = p.integer()
+        p.expect(")")
+        args = [args[0], Literal(LiteralKind.INTEGER, length)] if word == "CHAR" else [Cast(args[0], TypeName(word, length))]
+    if p.at("LEVEL") or p.at(","):
+        raise unsupported("WEIGHT_STRING with levels or flags")
+    p.expect(")")
+    p.depth -= 1
+    return Call("WEIGHT_STRING", tuple(args))
 
-    return parse
+
+def _json_value(p: Stream) -> Expr:
+    """JSON_VALUE(document, path [RETURNING type] [… ON EMPTY] [… ON ERROR]).
+
+    With any of the clauses the call has seven arguments: the document, the path, a NULL cast to the type, and for EMPTY and
+    then ERROR a keyword (NULL, ERROR or DEFAULT) and the default.
+    """
+    p.enter()
+    written = str(p.advance().value)
+    p.expect("(")
+    args = p.list_of(p.expression) if not p.at(")") else ()
+    if len(args) == 2 and not p.at(")"):
+        null = Literal(LiteralKind.NULL, None)
+        to = cast_type(p) if p.accept("RETURNING") else TypeName("CHAR", 512)
+        responses: dict[str, tuple[Expr, Expr]] = {}
+        while word := p.accept_any("NULL", "ERROR", "DEFAULT"):
+            default = p.expression() if word == "DEFAULT" else null
+            p.expect("ON")
+            responses[p.expect_any(*[each for each in ("EMPTY", "ERROR") if each not in responses])] = UnitArg(word), default
+        nothing = UnitArg("NULL"), null
+        args = (*args, Cast(null, to), *responses.get("EMPTY", nothing), *responses.get("ERROR", nothing))
+    p.expect(")")
+    p.depth -= 1
+    return Call("JSON_VALUE", args, None, written)
+
+
+def _column_get(p: Stream) -> Expr:
+    raise unsupported("COLUMN_GET()")
 
 
 def _add_months(p: Stream) -> Expr:
@@ -508,7 +552,9 @@ SPECIAL_CALLS: Final[dict[str, Callable[[Stream], Expr]]] = {
     "SETVAL": _set_value,
     "ROW": _row,
     "INTERVAL": _interval_function,
-    "WEIGHT_STRING": _unsupported("WEIGHT_STRING"),
+    "WEIGHT_STRING": _weight_string,
+    "JSON_VALUE": _json_value,
+    "COLUMN_GET": _column_get,
     "CURRENT_TIMESTAMP": _renamed("NOW"),
     "LOCALTIME": _renamed("NOW"),
     "LOCALTIMESTAMP": _renamed("NOW"),

@@ -89,7 +89,7 @@ def _base(p: Stream) -> TypeName:
     if word in ("BOOL", "BOOLEAN"):
         return TypeName("TINYINT", 1)
     name = _SYNONYMS.get(word, word)
-    if name == "CHAR" and p.accept("VARYING"):
+    if name == "CHAR" and (p.accept("VARYING") or national and p.accept_any("VARCHAR", "VARCHARACTER")):
         name = "VARCHAR"
     if word == "DOUBLE":
         p.accept("PRECISION")
@@ -142,8 +142,12 @@ def _with_scale(p: Stream, name: str) -> TypeName:
         return TypeName(name)
     length = p.integer()
     scale = p.integer() if p.accept(",") else None
+    if name != "DECIMAL" and max(length, scale or 0) >= 1 << 31:
+        p.fail()
     p.expect(")")
     if name == "FLOAT" and scale is None:  # FLOAT(p): the precision only chooses between the two types
+        if length > 53:
+            raise error("WRONG_FIELD_SPEC", "FLOAT")
         return TypeName("FLOAT" if length <= 24 else "DOUBLE")
     if name == "DOUBLE" and scale is None:
         p.back_to((p.position - 1, p.markers))

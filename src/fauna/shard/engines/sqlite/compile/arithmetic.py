@@ -71,7 +71,7 @@ def quotient(operation: Quotient, operands: Sequence[str]) -> str:
 
 
 def wide_product(operation: WideProduct, operands: Sequence[str]) -> str:
-    return f"dec_rescale(dec_mul({operands[0]}, {operands[1]}), {operation.digits}, {operation.scale})"
+    return f"dec_mul({operands[0]}, {operands[1]}, {operation.digits}, {operation.scale})"
 
 
 def rounded(operation: Rounded, operands: Sequence[str]) -> str:

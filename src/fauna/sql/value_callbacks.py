@@ -1,0 +1,79 @@
+"""Functions that SQLite calls back for conversions and orderings that depend on a value's type.
+
+    snapped(x, stored_scale, scale, is_single)   a double in the stored form of a FLOAT(M,D) or DOUBLE(M,D)
+    round_temporal(x, digits, how, scale)        ROUND, TRUNCATE, FLOOR and CEILING of a TIME or a DATETIME
+    temporal_digits(text)                        the text of a date or a time as the text of a number
+    declared_key(text, word)                     the sort key of an INET4, INET6 or UUID
+    declared_outermost(word, greatest, x, …)     GREATEST and LEAST of such values
+    last_argument(…)                             LAST_VALUE(a, …, z)
+    json_key(text)                               the sort key of a JSON value
+    json_cast(x, letter)                         CAST(x AS JSON)
+    json_value_as(…)                             JSON_VALUE with RETURNING, ON EMPTY or ON ERROR
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from typing import Any, Final
+
+import apsw
+
+from fauna.answer import from_unsigned
+from fauna.catalog.values import single
+from fauna.sql.convert.rounding import round_datetime, round_time
+from fauna.sql.convert.store_numbers import round_double
+from fauna.sql.convert.temporal import with_digits
+from fauna.sql.declared import order_key
+from fauna.sql.functions.json_values import json_cast, json_key, json_value_as
+
+_SEPARATORS: Final = re.compile(r"(?<=\d)[-: ]")
+
+
+def snapped(value: Any, stored_scale: int, scale: int, is_single: int) -> Any:
+    """Return what a column with `stored_scale` decimals stores for `value`, if the two are equal at `scale` decimals."""
+    if value is None:
+        return None
+    stored = round_double(value, stored_scale)
+    if scale > stored_scale and abs(stored - value) >= 0.5 * 10.0**-scale:
+        return value
+    return single(stored) if is_single else stored
+
+
+def _round_temporal(value: Any, digits: Any, how: str, scale: int) -> Any:
+    if value is None or digits is None:
+        return None
+    digits = min(max(from_unsigned(digits), 0), scale)
+    if isinstance(value, int):
+        return round_time(value, digits, how)
+    text = round_datetime(value, digits, how)
+    return None if text is None else with_digits(text, scale)
+
+
+def _temporal_digits(text: Any) -> Any:
+    return None if text is None else _SEPARATORS.sub("", text)
+
+
+def _declared_outermost(word: str, greatest: int, *values: Any) -> Any:
+    if None in values:
+        return None
+    return (max if greatest else min)(values, key=lambda value: order_key(value, word) or b"")
+
+
+_FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
+    ("snapped", snapped, 4),
+    ("round_temporal", _round_temporal, 4),
+    ("temporal_digits", _temporal_digits, 1),
+    ("declared_key", order_key, 2),
+    ("declared_outermost", _declared_outermost, -1),
+    ("last_argument", lambda *values: values[-1], -1),
+    ("json_key", json_key, 1),
+    ("json_value_as", json_value_as, 8),
+    ("json_cast", json_cast, 2),
+)
+
+
+def register_value_callbacks(connection: apsw.Connection) -> None:
+    """Make the functions above known to `connection`."""
+    for name, function, arguments in _FUNCTIONS:
+        connection.create_scalar_function(name, function, arguments, deterministic=True)
