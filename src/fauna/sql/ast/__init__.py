@@ -642,9 +642,12 @@ class ColumnDef:
 
 @dataclass(frozen=True, slots=True)
 class KeyPart:
+    """expr: of a functional key part, which has no column."""
+
     column: str
     length: int | None = None
     descending: bool = False
+    expr: Expr | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -44,7 +44,9 @@ from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.forms import common_form, output_form
 from fauna.sql.bind.fulltext import most_relevant_first
 from fauna.sql.bind.hashed import kept, must_not_have
+from fauna.sql.bind.index_conditions import with_index_conditions
 from fauna.sql.bind.info_lookups import info_source, with_lookups
+from fauna.sql.bind.instants import column_in_session_zone, ordered_by_instants, with_instants
 from fauna.sql.bind.merge import aggregate_collation
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.number_rows import number_rows
@@ -96,7 +98,7 @@ class QueryBinder:
             return self._bind_with(with_, query, parent)
         if not isinstance(query, (ast.Select, ast.SetOperation, ast.ValuesQuery)):
             raise unsupported(type(query).__name__)
-        bound = self._bind_body(query, parent)
+        bound = ordered_by_instants(self.context, self._bind_body(query, parent))
         return with_ties(self.context, bound) if query.limit is not None and query.limit.ties else bound
 
     def _bind_body(self, query: ast.Select | ast.SetOperation | ast.ValuesQuery, parent: Scope | None) -> BoundQuery:
@@ -129,7 +131,7 @@ class QueryBinder:
                 outputs = body.outputs
             else:
                 guards = self.context.guards
-                body = kept(inner.bind(cte.query, parent))
+                body = with_instants(self.context, kept(inner.bind(cte.query, parent)))
                 if self.context.guards > guards:
                     body = _finished(self.context, body)
                 outputs = _renamed(body.outputs, cte.columns)
@@ -166,7 +168,8 @@ class QueryBinder:
             where = with_lookups(where, source)
             if source is not None and self.context.guards > guards and not is_silent(where):
                 source = fenced(source)
-        where = asked_last(self.context, among_allowed(scope, where), source)
+        where = among_allowed(scope, where)
+        where = asked_last(self.context, where and with_index_conditions(self.context, where), source)
         where_needs, needed.columns = needed.columns, before  # the columns of the SELECT are refused first
         scope.clause = "SELECT"
         items = ExpressionBinder(self.context, scope, self.subquery, aggregates=aggregates, windows=windows)
@@ -537,7 +540,7 @@ class QueryBinder:
             policies=policies,
         )  # fmt: skip
         try:
-            query = kept(QueryBinder(inner).bind(context.parse_view(view.text)))
+            query = with_instants(context, kept(QueryBinder(inner).bind(context.parse_view(view.text))))
         except SqlError as err:
             if err.errno in (1146, 1054, 1049, 1305, 1356):
                 raise error("VIEW_INVALID", view.schema, view.name) from err
@@ -579,7 +582,7 @@ class QueryBinder:
         period, uses = times.period, times.uses
         times.period = self._period(ref.system_time)
         try:
-            query = kept(self.bind(ref.query, scope if ref.lateral else scope.parent))
+            query = with_instants(self.context, kept(self.bind(ref.query, scope if ref.lateral else scope.parent)))
         finally:
             times.period = period
         if ref.system_time is not None and times.uses == uses:
@@ -643,6 +646,7 @@ class QueryBinder:
         scope.outer += [allowed_or_none(each) for each in asked]
         if asked:
             on = all_of([*[each.condition for each in asked], *([on] if on is not None else [])])
+        on = on and with_index_conditions(self.context, on, of_outer_join=join.kind != "INNER")
         return JoinSource(left, right, join.kind, on)
 
     def _using(
@@ -651,7 +655,7 @@ class QueryBinder:
         tests = []
         for name in names:
             a, b = _only(lefts, name, scope.merged), _only(rights, name, {})
-            tests.append(compare(self.context, "=", a, b))
+            tests.append(compare(self.context, "=", *[column_in_session_zone(self.context, each) for each in (a, b)]))
             for source in (*lefts, *rights):
                 if source.find(name) is not None:
                     source.hidden.add(name.lower())
