@@ -222,7 +222,7 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
         result = result.with_(collation=_result_collation(context, entry, args, collation))
     if entry.own_bytes:
         args = [a if a.type.kind not in CHARACTERS or is_utf8(a.type) else to_bytes(a) for a in args]
-    if entry.name == "UNIX_TIMESTAMP" and args and (stored := as_stored(args[0])) is not None:
+    if entry.name == "UNIX_TIMESTAMP" and args and (stored := as_stored(context, args[0])) is not None:
         return Op(result, True, entry.name, (stored,), Native(entry.name))  # the same in every session, so a table may compute it
     if entry.native_for is not None:
         native = entry.native_for([a.type for a in args])

@@ -37,7 +37,8 @@ from fauna.sql.parse.raw_text import as_text, is_text, kept, raw
 
 _BYTE_LITERALS = frozenset({ast.LiteralKind.HEX, ast.LiteralKind.BIT, ast.LiteralKind.BYTES})
 _EXTRA_DIGITS = re.compile(r"(?<=\.\d{6})\d+(?=\s*$)")
-_DATE_AND_TIME = re.compile(r"\s*(\d+[^\d\s]+\d+[^\d\s.]+\d+\D+\d|\d+\.\d+\.\d+\D+\d|\d{9}|\d{6,8}T\d)")
+_DATE_AND_TIME = re.compile(r"\s*(\d+\D+\d+\D+\d+\D+\d|\d{9}|\d{6,8}T\d)")
+_STARTS_WITH_DATE = re.compile(r"\s*(\d+[-/]\d+[-/]\d|\d{9})")
 _WIDE_CODECS = frozenset({"utf-16-be", "utf-16-le", "utf-32-be"})
 
 
@@ -90,7 +91,7 @@ def _temporal_literal(binder: Binder, node: ast.Literal) -> Typed:
 def _has_parts_of(kind: Kind, text: str) -> bool:
     """Tell whether a typed literal has a date and a time exactly where its type has them."""
     if kind is Kind.TIME:
-        return _DATE_AND_TIME.match(text) is None
+        return _STARTS_WITH_DATE.match(text) is None
     return (_DATE_AND_TIME.match(text) is not None) == (kind is Kind.DATETIME)
 
 

@@ -8,7 +8,7 @@ from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.hashed import exposed
-from fauna.sql.bind.instants import column_in_session_zone, converted_instant
+from fauna.sql.bind.instants import column_in_session_zone, instant_of
 
 
 def name(binder: Binder, node: ast.Name) -> Typed:
@@ -28,17 +28,12 @@ def loaded(context: BindContext, node: Typed) -> Typed:
     return exposed(column_in_session_zone(context, node))
 
 
-def as_stored(node: Typed) -> Typed | None:
+def as_stored(context: BindContext, node: Typed) -> Typed | None:
     """Return the UTC value of a TIMESTAMP that was `loaded`; None for all else."""
-    if (instant := converted_instant(node)) is not None and _is_derived(instant):
+    if (instant := instant_of(context, node)) is not None:
         return instant
-    node = converted_instant(node) or node
     is_plain = isinstance(node, ColumnRef) and node.table is not None and node.column is not None and not node.column.secret
     return node if is_plain and node.type.kind is Kind.TIMESTAMP else None
-
-
-def _is_derived(node: Typed) -> bool:
-    return not isinstance(node, ColumnRef) or node.table is None
 
 
 def inserted_value(binder: Binder, node: ast.InsertedValue) -> Typed:
