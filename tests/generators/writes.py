@@ -12,6 +12,8 @@ Left out, because SQL does not define the result or MariaDB's depends on its que
   time; multi-table statements change no keys, and delete only from tables that no foreign keys connect.
 - Two paths of foreign keys between the same tables: the order of their actions decides.
 - Subqueries on a table that the statement changes through a cascade.
+- A statement with IGNORE that MariaDB refuses with 1761, because InnoDB cascades a key before it sees that the key is a duplicate.
+  FaunaDB skips the duplicate.  Such a statement runs on MariaDB only.
 - AUTO_INCREMENT, because a failed insert uses up any number of values.
 """
 
@@ -38,7 +40,8 @@ from tests.servers.server import PASSWORD
 SERVERS = ("MariaDB", "one shard", "four shards")
 DATABASE = "generated_writes"
 WRITES_PER_SCHEMA = 250
-_CONSTRAINT_ERRORS = {1048, 1062, 1451, 1452, 1644, 1761, 4025}
+_CONSTRAINT_ERRORS = {1048, 1062, 1451, 1452, 1644, 4025}
+_CASCADE_DUPLICATE = "error 1761"
 
 
 @dataclass
@@ -127,7 +130,7 @@ class Comparison:
 
     def run(self, step: Step) -> dict[str, str]:
         """Run one statement; return what differs afterwards, by server."""
-        outcomes = [client.outcome(step.sql) for client in self.clients]
+        outcomes = self._outcomes(step)
         contents = [client.contents(self.columns) for client in self.clients]
         self.outcome, self.contents = outcomes[0], contents[0]
         differing = [name for name in self.columns if any(each[name] != contents[0][name] for each in contents)]
@@ -138,14 +141,23 @@ class Comparison:
             for server, outcome, tables in zip(SERVERS, outcomes, contents, strict=True)
         }
 
+    def _outcomes(self, step: Step) -> list[str]:
+        first = self.clients[0].outcome(step.sql)
+        if first == _CASCADE_DUPLICATE and " IGNORE " in step.sql:
+            return ["refused"] * len(self.clients)
+        return [
+            "refused" if each == _CASCADE_DUPLICATE else each
+            for each in (first, *[c.outcome(step.sql) for c in self.clients[1:]])
+        ]
+
     def replay(self, steps: Sequence[Step]) -> dict[str, str]:
         """Empty the tables, run `steps`, and return what differs after the last."""
         for client in self.clients:
             for sql in ("ROLLBACK", "SET foreign_key_checks = 0", *[f"DELETE FROM {name}" for name in self.columns]):
                 client.outcome(sql)
             client.outcome("SET foreign_key_checks = 1")
-            for step in steps[:-1]:
-                client.outcome(step.sql)
+        for step in steps[:-1]:
+            self._outcomes(step)
         return self.run(steps[-1])
 
 

@@ -203,7 +203,7 @@ def _parent_triggers(
     matching = " AND ".join(
         f"{mine.physical} = {referred((parent, column), f'OLD.{column.physical}', (table, mine))}" for mine, column in pairs
     )
-    following = assignments(table, {mine.physical: held((parent, column), f"NEW.{column.physical}") for mine, column in pairs})
+    following = assignments(table, {mine.physical: _followed(parent, column, mine, len(pairs)) for mine, column in pairs})
     present = " AND ".join(f"OLD.{column.physical} IS NOT NULL" for column in columns)
     self_reference = parent.id == table.id
     # InnoDB lets ON UPDATE CASCADE and SET NULL act as RESTRICT where they would come back to the same table.
@@ -224,6 +224,14 @@ def _parent_triggers(
             f"BEGIN {updating}; END",
         ),
     ]
+
+
+def _followed(parent: Table, column: Column, mine: Column, width: int) -> str:
+    """Return the value that a cascade gives the child's column.  A part of the key that has not changed keeps its spelling."""
+    new = held((parent, column), f"NEW.{column.physical}")
+    if width == 1 or column.sql_type.kind not in CHARS or column.secret or mine.secret:
+        return new
+    return f"iif(OLD.{column.physical} IS {new} COLLATE BINARY, {mine.physical}, {new})"
 
 
 def _parent_action(table: Table, action: str, nothing: str, matching: str, label: str, following: str) -> str:

@@ -15,6 +15,7 @@ from fauna.errors import error
 from fauna.sql import ast
 from fauna.sql.parse.deparse import deparse_query
 from fauna.sql.parse.trees import walk
+from fauna.sql.updatable_views import is_updatable
 
 
 def create_view(work: DdlWork, statement: ast.CreateView) -> None:
@@ -36,7 +37,7 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
     selected = work.context.select_columns(statement.query)
     if statement.columns and len(statement.columns) != len(selected):
         raise error("VIEW_WRONG_LIST")
-    names = statement.columns or tuple(_column_name(at, name) for at, (name, *_) in enumerate(selected, 1))
+    names = statement.columns or _distinct_names(statement.query, [name for name, *_ in selected])
     _check_names(names)
     elsewhere = work.context.database if work.context.database != schema else None
     query = settled(statement.query, work.context.select_columns, elsewhere)
@@ -46,18 +47,45 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
         for at, (column, (_, sql_type, nullable, form, _)) in enumerate(zip(names, selected, strict=True), 1)
     )
     text = deparse_query(kept(named or query, schema, work.catalog))
+    updatable = is_updatable(statement.query, statement.algorithm)
+    if statement.check_option and not (updatable and _has_base_table(work, statement.query)):
+        raise error("VIEW_NONUPD_CHECK", schema, name)
     work.put(
         View(
             schema, name, text, () if named is not None else statement.columns,
             statement.check_option, statement.algorithm, statement.security, "@".join(work.context.user), columns,
-            is_updatable(statement.query), work.context.character_set_client, work.context.collation_connection,
+            updatable, work.context.character_set_client, work.context.collation_connection,
         )
     )
+
+
+def _has_base_table(work: DdlWork, query: ast.Query) -> bool:
+    """Return whether FROM names a table or an updatable view."""
+    assert isinstance(query, ast.Select)
+    named = [node.table for node in walk(query.source, without=(ast.Query, ast.Expr)) if isinstance(node, ast.NamedTable)]
+    relations = [work.catalog.relation(name.schema or work.context.database or "", name.name) for name in named]
+    return any(each.updatable if isinstance(each, View) else each is not None for each in relations)
 
 
 def _shown(column: Column, sql_type: SqlType, form: str) -> Column:
     """With the type of the expression itself, unless that has a form that decides."""
     return column if column.declared or form == "long" else replace(column, sql_type=sql_type)
+
+
+def _distinct_names(query: ast.Query, selected: list[str]) -> tuple[str, ...]:
+    """Return the names of a view's columns.  An expression without an alias gives way to another column of its name."""
+    while isinstance(query, ast.SetOperation):
+        query = query.left
+    items = query.items if isinstance(query, ast.Select) else ()
+    texts = {item.text for item in items if item.alias is None and not isinstance(item.expr, (ast.Name, ast.Star))}
+    texts |= {str(item.expr.value) for item in items if item.alias is None and isinstance(item.expr, ast.Literal)}
+    names = [_column_name(at, name) for at, name in enumerate(selected, 1)]
+    for at, name in enumerate(names):
+        if name in texts and name.lower() in [each.lower() for each in names[:at]]:
+            taken = {each.lower() for each in names}
+            candidates = (f"My_exp_{f'{n}_' if n else ''}{name}"[:NAME_MAX] for n in range(len(names) + 1))
+            names[at] = next(each for each in candidates if each.lower() not in taken)
+    return tuple(names)
 
 
 def _column_name(at: int, name: str) -> str:
@@ -76,19 +104,6 @@ def _check_query(work: DdlWork, query: ast.Query) -> None:
             schema = node.table.schema or work.context.database
             if schema is not None and (schema, node.table.name) in work.temporaries:
                 raise error("VIEW_SELECT_TMPTABLE", node.table.name)
-
-
-def is_updatable(query: ast.Query) -> bool:
-    """Whether each row of the query is one row of its tables, by the query's form."""
-    if not isinstance(query, ast.Select) or query.source is None:
-        return False
-    if query.distinct or query.group_by or query.having is not None or query.limit is not None:
-        return False
-    if not any(isinstance(item.expr, (ast.Name, ast.Star)) for item in query.items):
-        return False
-    if any(isinstance(node, (ast.AggregateCall, ast.WindowCall)) for node in walk(query.items)):
-        return False
-    return not any(isinstance(node, ast.DerivedTable) for node in walk(query.source))
 
 
 def _check_names(names: tuple[str, ...]) -> None:

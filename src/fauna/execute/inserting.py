@@ -161,6 +161,7 @@ class Inserter:
         try:
             taken = self._taken(row, shards) if plan.spread_keys else None
             if taken is not None:
+                self._check_unwritten(row, taken.shard)
                 raise taken.problem(plan.table)
             written = self._write(plan.insert, row, shards)
         except EngineError as problem:
@@ -316,6 +317,7 @@ class Inserter:
                 else:
                     self._upsert_by_row(upsert.by_row, row, shards)
             elif taken is not None:
+                self._check_unwritten(row, taken.shard)
                 raise taken.problem(plan.table)
             else:
                 self._insert(row, shards)
@@ -460,8 +462,7 @@ class Inserter:
         if rowid is None:
             self._insert(row, shards)
             return
-        if plan.table.checks:
-            self._check_unwritten(row, shards[0])
+        self._check_unwritten(row, shards[0])
         run.context.matched = 1
         if isinstance(by_row.values, RowQuery):
             (new,) = query_row(run, by_row.values, self.tail, [*given, rowid])
@@ -484,8 +485,9 @@ class Inserter:
 
     def _check_unwritten(self, row: Sequence[Stored], shard: int) -> None:
         """Apply CHECK to a row that has a duplicate on `shard`.  The engine tests CHECK before unique keys."""
-        with suppress(UniqueViolation):
-            self._write(self.plan.insert, row, (shard,))
+        if self.plan.table.checks:
+            with suppress(UniqueViolation):
+                self._write(self.plan.insert, row, (shard,))
 
     def _in_the_way(self, by_row: UpsertByRow, row: Sequence[Stored], shard: int) -> Stored:
         """The rowid of the row that has the first of the unique keys which any row has.  That row is locked."""

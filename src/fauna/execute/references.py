@@ -70,7 +70,7 @@ def parents_changed(run: Run, children: Sequence[ChildAction], old: Values, new:
         if child.on_update in ("CASCADE", "SET NULL"):
             values = after if child.on_update == "CASCADE" else [None] * len(after)
             for shard, rowid in _children(run, child, before, depth):
-                _change(run, child, shard, rowid, values, depth)
+                _change(run, child, shard, rowid, values, depth, before if child.on_update == "CASCADE" else ())
         else:
             _restrict(run, child, before)
 
@@ -104,11 +104,16 @@ def _delete(run: Run, child: ChildAction, shard: int, rowid: Stored, depth: int)
     parents_went(run, child.children(), old, depth + 1)
 
 
-def _change(run: Run, child: ChildAction, shard: int, rowid: Stored, values: Sequence[Stored], depth: int) -> None:
+def _change(
+    run: Run, child: ChildAction, shard: int, rowid: Stored, values: Sequence[Stored], depth: int, before: Sequence[Stored] = ()
+) -> None:
+    """Set the foreign key of a child row.  before: the parent's old key, whose unchanged parts keep the child's spelling."""
     transaction, table = run.transaction, child.table
     old = row_if_there(transaction.writer(shard), table, rowid)
     if old is None:
         return
+    if before and not any(table.by_name[name].secret for name in child.columns):
+        values = [old[name] if was == now else now for name, was, now in zip(child.columns, before, values, strict=True)]
     for each in range(run.shards) if child.spread == "BROADCAST" else (shard,):
         transaction.writer(each).write(child.update, [rowid, *values])
     rowid = _rowid(table, rowid, {**old, **dict(zip(child.columns, values, strict=True))})

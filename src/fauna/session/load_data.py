@@ -27,8 +27,8 @@ from fauna.shard.postponed import Postponed
 from fauna.shard.shard import Transaction
 from fauna.sql import ast
 from fauna.sql.bind.context import SlotTypes
+from fauna.sql.bind.insert_target import loaded_table
 from fauna.sql.bind.merge import display_length
-from fauna.sql.bind.target_table import target_table
 from fauna.sql.convert.plain import UTF8_SETS
 from fauna.sql.infile.layout import Layout
 from fauna.sql.infile.records import Front, records
@@ -69,7 +69,7 @@ class _Load:
     def __init__(self, session: State, statement: ast.LoadData) -> None:
         self.session = session
         self.statement = statement
-        self.table = target_table(bind_context(session, SlotTypes()), statement.table, "LOAD DATA")
+        self.table = loaded_table(bind_context(session, SlotTypes()), statement.table)
         self.targets = [_whole(target) for target in _targets(self.table, statement)]
         self.file = FileText(must_charset(statement.charset or str(session.variables.values["character_set_database"])))
         self.layout = self._layout()
@@ -260,6 +260,8 @@ class _Load:
         library, layout = native.compiled(), self.layout
         columns = [target.column for target in self.targets if target.column is not None]
         if library is None or self.copies or self.statement.assignments or len(columns) < len(self.targets):
+            return plan, None
+        if plan.table.columns != self.table.columns:  # a view
             return plan, None
         stored = stored_fields(self.session, plan, columns, utf8=self.file.charset.name in UTF8_SETS)
         if stored is None or layout.escape and layout.escape == layout.quote:

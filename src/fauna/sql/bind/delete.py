@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from fauna.answer import ResultColumn
-from fauna.errors import error, unsupported
+from fauna.errors import error
 from fauna.plan.plan import Plan
 from fauna.plan.query import accesses
 from fauna.plan.writing import DeletePlan, RowwiseDeletePlan, TargetDelete
 from fauna.shard.row_statements import DeleteRow
 from fauna.shard.statements import Delete, Matching
-from fauna.shard.typed import BoundSelect, OutputColumn, Source, TableSource, Typed, has_query
+from fauna.shard.typed import BoundSelect, DerivedSource, OutputColumn, Source, TableSource, Typed, has_query
 from fauna.sql import ast
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.asked_last import asked_last
@@ -24,9 +24,11 @@ from fauna.sql.bind.references import children_of
 from fauna.sql.bind.returning import returned_columns, unqualified
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.stored_functions import calls_have_effects
-from fauna.sql.bind.target_rows import condition, may_change, place_of_rows, reads_rows, route_to, rowid_of, turns
+from fauna.sql.bind.target_rows import condition, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
 from fauna.sql.bind.triggers import matching_alone, meets_triggers
+from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
+from fauna.sql.parse.trees import walk
 
 
 def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
@@ -37,15 +39,17 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         must_be_made(context, statement.source.table)
     scope = Scope(commands=("SELECT",) if statement.targets else ("DELETE", "SELECT") if reads_rows(statement) else ("DELETE",))
     source = queries.source(statement.source, scope, "SELECT" if statement.targets else "DELETE")
-    targets = _delete_targets(context, scope, source, statement) if statement.targets else []
-    scope.allowed += may_change(context, source, targets, "DELETE")
-    where = asked_last(context, condition(queries, scope, statement), source)
+    views = ViewMerger(context)
+    chosen = _delete_targets(context, views, source, statement)
+    targets = [each.source for each in chosen]
+    where = condition(queries, scope, statement)
+    source, where = views.applied(source, where)
+    where = asked_last(context, among_writable(chosen, source, where, "DELETE", joined=bool(statement.targets)), source)
     returning: tuple[ResultColumn, ...] | None = None
     returned: tuple[Typed, ...] = ()
     if statement.returning:
-        if not isinstance(source, TableSource):
-            raise unsupported("RETURNING of a DELETE from a view")
         returning, returned = returned_columns(context, queries, scope.sources[0], statement.returning)
+        returned = views.substituted(returned)
     direct = not (statement.order_by or statement.limit or statement.targets or ctes or any(map(has_query, returned)))
     if isinstance(source, TableSource) and direct:
         compiler = context.compiler
@@ -66,8 +70,8 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
             return DeletePlan(
                 source.table, written, match, reads, returning, statement.ignore, point, spread=spread, route=route
             )
-    targets = targets or _delete_targets(context, scope, source, statement)
     order, limit = turns(queries, scope, statement)
+    order = views.substituted(order) or chosen[0].order(limited=limit is not None)
     outputs: list[OutputColumn] = []
     deletes = []
     for target in targets:
@@ -98,21 +102,55 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     )
 
 
-def _delete_targets(context: BindContext, scope: Scope, source: Source, statement: ast.Delete) -> list[TableSource]:
-    tables = table_sources(source)
+def _delete_targets(context: BindContext, views: ViewMerger, source: Source, statement: ast.Delete) -> list[WrittenTable]:
     if not statement.targets:
-        if not isinstance(source, TableSource):
-            raise error("NON_UPDATABLE_TABLE", scope.sources[0].name, "DELETE")
-        return tables[:1]
-    targets = []
+        assert isinstance(statement.source, ast.NamedTable)
+        return [_target(context, views, source, statement.source.alias or statement.source.table.name)]
+    refs = [ref for ref in walk(statement.source, without=(ast.Query, ast.Expr)) if isinstance(ref, ast.NamedTable)]
+    sources = {each.name: each for each in table_sources(source)}
+    derived = {each.view: each for each in derived_sources(source)}
+    targets: list[WrittenTable] = []
     for name in statement.targets:
-        found = [t for t in tables if t.name == name.name and (name.schema is None or t.table.schema == name.schema)]
-        if not found:
-            if any(each.name == name.name for each in scope.sources):
-                raise error("NON_UPDATABLE_TABLE", name.name, "DELETE")
+        found: Source | None = derived.get(name.name)
+        if name.name in sources:
+            found = _named_table(context, source, name, refs)
+        elif found is None and name.name in _derived_names(statement.source):
+            raise error("NON_UPDATABLE_TABLE", name.name, "DELETE")
+        if found is None:
             raise error("UNKNOWN_TABLE", name.name, "MULTI DELETE")
-        if found[0].past is not None:
-            raise error("TABLE_NOT_LOCKED_FOR_WRITE", found[0].name)
-        targets.append(found[0])
-        context.needed.also("DELETE", found[0].table)
+        if any(found is each.source for each in targets):
+            raise error("NONUNIQ_TABLE", name.name)
+        targets.append(_target(context, views, found, name.name))
+        targets[-1].needs("DELETE")
     return targets
+
+
+def _named_table(context: BindContext, source: Source, name: ast.TableName, refs: list[ast.NamedTable]) -> TableSource | None:
+    """Find a target by its alias, or else by its name in the target's database, which defaults to the current one."""
+    aliased = name.schema is None and any(ref.alias == name.name for ref in refs)
+    schema = name.schema or context.scope.database
+    if schema is None and not aliased:
+        raise error("NO_DB")
+    return next((t for t in table_sources(source) if t.name == name.name and (aliased or t.table.schema == schema)), None)
+
+
+def _derived_names(source: ast.TableRef) -> list[str | None]:
+    """Return the names in FROM, for those of them that are neither tables nor views."""
+    if isinstance(source, ast.Join):
+        return _derived_names(source.left) + _derived_names(source.right)
+    return [source.alias or source.table.name] if isinstance(source, ast.NamedTable) else [getattr(source, "alias", None)]
+
+
+def _target(context: BindContext, views: ViewMerger, source: Source, name: str) -> WrittenTable:
+    if isinstance(source, TableSource):
+        if source.past is not None:
+            raise error("TABLE_NOT_LOCKED_FOR_WRITE", source.name)
+        return WrittenTable(context, source)
+    merged = views.merge(source) if isinstance(source, DerivedSource) else None
+    if merged is None:
+        raise error("NON_UPDATABLE_TABLE", name, "DELETE")
+    if merged.is_join:
+        raise error("VIEW_DELETE_MERGE_VIEW", merged.view.schema, merged.view.name)
+    written = WrittenTable(context, merged.tables[0], merged)
+    written.needs("DELETE")
+    return written

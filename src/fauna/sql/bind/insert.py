@@ -37,24 +37,25 @@ from fauna.sql.bind.assignment import assigned, holds_numbers, implicit_default,
 from fauna.sql.bind.coerce import hex_to_store, is_hex
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
-from fauna.sql.bind.expressions import ExpressionBinder, default_value
+from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import kept
+from fauna.sql.bind.insert_target import InsertTarget
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
 from fauna.sql.bind.names import loaded
-from fauna.sql.bind.new_rows import checked_changes, checked_row, only_into
+from fauna.sql.bind.new_rows import Given, checked_changes, checked_row, only_into, with_new_values
 from fauna.sql.bind.other_shards import set_keys, set_references, sets_shard_key
 from fauna.sql.bind.place import keys_in_order, row_move, row_place, spread_keys
 from fauna.sql.bind.point import point_insert
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.references import children_of, parents_of
 from fauna.sql.bind.returning import returned_columns, unqualified
+from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default, reads_row, with_row_defaults
 from fauna.sql.bind.row_queries import row_query, row_value
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import rowid_of
-from fauna.sql.bind.target_table import target_table
 from fauna.sql.bind.triggers import as_given, meets_triggers, with_assigned
 from fauna.sql.parse.trees import walk
 
@@ -68,8 +69,8 @@ class InsertBinder:
         self.context = context
         self.statement = statement
         self.queries = QueryBinder(context)
-        self.table = target_table(context, statement.table, "INSERT", *_privileges(statement))
-        self.notes: list[tuple[str, ...]] = []
+        self.target = InsertTarget(context, statement)
+        self.table = self.target.table
         self._values: list[list[Typed]] = []  # of each row
         self._parents = parents_of(context.compiler, context.catalog, self.table)
         self._children = children_of(context.compiler, context.catalog, self.table)
@@ -78,7 +79,8 @@ class InsertBinder:
         also: RowEvent = "UPDATE" if statement.on_duplicate else "DELETE" if statement.replace else "INSERT"
         self._triggered = meets_triggers(self.table, "INSERT", also)
         self._undefaulted: set[str] = set()
-        self.strict = bool({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"} & context.scope.sql_mode) and not statement.ignore
+        self._pending: list[Column] = []  # of the current row: columns whose default names other columns
+        self.strict = is_strict(context, ignore=statement.ignore)
 
     def bind(self) -> InsertPlan:
         statement, table = self.statement, self.table
@@ -96,7 +98,8 @@ class InsertBinder:
         returned_by_query = None
         if statement.returning:
             source = TableSource(table, self.context.new_alias(), table.name)
-            returning, returned = returned_columns(self.context, self.queries, self._visible(source.alias), statement.returning)
+            returning, returned = returned_columns(self.context, self.queries, self.target.row(source.alias), statement.returning)
+            returned = tuple([self.target.of_row(value, source.alias) for value in returned])
             if any(map(has_query, returned)):  # a subquery may read other shards
                 returned_by_query, returned = row_query(self.context, source, returned), (rowid_of(""),)
             returned = unqualified(returned)
@@ -107,6 +110,7 @@ class InsertBinder:
         point = None
         special = upsert or replacement or returning or statement.ignore or self.context.needed.hashes.any
         special = special or table.row_security.enabled or self._triggered or bool(statement.partitions)
+        special = special or self.target.is_view or any(reads_row(self.context, column) for column in written)
         if len(self._values) == 1 and not special:
             point = point_insert(self.context, table, written, self._values[0], insert)
         keys = spread_keys(self.context.compiler, self.context.catalog, table)
@@ -122,7 +126,7 @@ class InsertBinder:
             auto,
             returning,
             point,
-            (*self.notes, *self.context.notes),
+            tuple(self.context.notes),
             place=place,
             numbers_rows=numbers_rows,
             spread_keys=tuple([key for key in keys if not _is_computed(table, key)]),
@@ -132,26 +136,17 @@ class InsertBinder:
             triggered=self._triggered,
             undefaulted=frozenset(self._undefaulted),
             returned=returned_by_query,
+            view_check=self.target.written.check(),
         )
 
-    def _visible(self, alias: str) -> ScopeSource:
-        """Return the columns of the written row, for names in RETURNING and ON DUPLICATE KEY UPDATE."""
-        table = self.table
-        columns: list[tuple[str, Typed]] = [
-            (c.name, ColumnRef(c.sql_type, c.nullable, alias, c.physical, c.name, table.name, table, c)) for c in table.columns
-        ]
-        invisible = {c.name.lower() for c in table.columns if c.invisible}
-        return ScopeSource(table.name, table.schema, alias, columns, invisible=invisible)
-
     def _named_columns(self) -> list[Column]:
-        table = self.table
         if self.statement.columns is None:
-            shown = [c for c in table.columns if not c.invisible]
-            self.context.needed.column("INSERT", table, *[c.name for c in shown])
+            shown = [c for c in self.target.columns.values() if self.target.is_view or not c.invisible]
+            self.target.written.needs("INSERT", *shown)
             return shown
         named: list[Column] = []
         for name in self.statement.columns:
-            column = table.column(name)
+            column = self.target.column(name)
             if column is None:
                 raise error("BAD_FIELD", name, "INSERT INTO")
             if column in named:
@@ -163,7 +158,7 @@ class InsertBinder:
 
     def _assigns(self, column: Column) -> None:
         for privilege in ("INSERT", "UPDATE") if self.statement.on_duplicate else ("INSERT",):
-            self.context.needed.column(privilege, self.table, column.name)
+            self.target.written.needs(privilege, column)
 
     def _rows(self, named: list[Column], written: list[Column]) -> tuple[tuple[RowProgram, ...], SelectedRows | None]:
         if self.statement.query is not None:
@@ -183,39 +178,37 @@ class InsertBinder:
 
     def _row_values(self, named: list[Column], row: tuple[ast.Expr, ...]) -> dict[str, Typed]:
         scope = Scope(clause="VALUES")
-        source = ScopeSource(self.table.name, self.table.schema, "", [])
-        for column in self.table.columns:
+        source = ScopeSource(self.target.name, self.target.schema, "", [])
+        for name, column in self.target.columns.items():
             if not column.is_hashed:  # whose value is no hash yet
-                source.columns.append((column.name, in_session_zone(self.context, self._placeholder(column))))
+                source.columns.append((name, in_session_zone(self.context, self._placeholder(column))))
         scope.add(source)
         values: dict[str, Typed] = {}
         for column, expr in zip(named, row, strict=True):
-            if isinstance(expr, ast.DefaultValue) and expr.column is None:
-                if not column.generated:
-                    values[column.name] = self._default(column, asked=True)
-                continue
             if column.generated:
-                if isinstance(expr, ast.Literal) and expr.kind is ast.LiteralKind.NULL:
-                    continue
-                if self.strict:
-                    raise error("GENERATED_COLUMN_NON_DEFAULT", column.name, self.table.name)
-                self.notes.append(("GENERATED_COLUMN_NON_DEFAULT", column.name, self.table.name))
+                must_be_default(self.context, self.table, column, expr, ignore=self.statement.ignore)
+                continue
+            if isinstance(expr, ast.DefaultValue) and expr.column is None:
+                values[column.name] = self._default(column, asked=True)
                 continue
             binder = ExpressionBinder(self.context, scope, self.queries.subquery)
-            binder.default_of = self._default_of
+            binder.default_of = lambda name: self._default_of(name, self._so_far(values))
             value = stored(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "INSERT"), insert=True)
             values[column.name] = value
             for i, (name, _) in enumerate(source.columns):
-                if name == column.name:
+                if name == self.target.name_of(column):
                     source.columns[i] = (name, in_session_zone(self.context, value))
         return values
 
-    def _default_of(self, name: str) -> Typed:
+    def _so_far(self, values: dict[str, Typed]) -> Given:
+        return [(c, values.get(c.name) or self._placeholder(c)) for c in self.table.columns if not c.generated]
+
+    def _default_of(self, name: str, row: Given) -> Typed:
         """DEFAULT(name)."""
-        column = self.table.column(name)
+        column = self.target.column(name)
         if column is None:
             raise error("BAD_FIELD", name, "VALUES")
-        return Const(column.sql_type, False, 0) if column.auto_increment else self._default(column, asked=True)
+        return Const(column.sql_type, False, 0) if column.auto_increment else self._default(column, asked=True, row=row)
 
     def _placeholder(self, column: Column) -> Typed:
         """What a column means inside VALUES before it has been given: its default."""
@@ -223,20 +216,34 @@ class InsertBinder:
             return Const(column.sql_type, column.nullable, column.default)
         return Const(column.sql_type, True, None)
 
-    def _default(self, column: Column, asked: bool = False) -> Typed:
+    def _default(self, column: Column, asked: bool = False, row: Given | None = None) -> Typed:
+        """Return the default of a column.  Without `row`, one that names other columns is left to `_checked`."""
         if column.auto_increment and not asked:
             self._undefaulted.add(column.name.lower())
-        value = default_value(self.context, self.table, column)
+        if row is None and reads_row(self.context, column):
+            self._pending.append(column)
+            return Const(column.sql_type, True, None)
+        value = default_in_row(self.context, self.table, column, row or ())
         if value is not None:
             return value
         if not asked and as_given(self.table, column, "INSERT") is not column:
             self._undefaulted.add(column.name.lower())
             return Const(column.sql_type, True, None)
-        if self.strict:
-            raise error("NO_DEFAULT_FOR_FIELD", column.name)
-        self.notes.append(("NO_DEFAULT_FOR_FIELD", column.name))
+        if asked or not self._is_updated(column):
+            target = self.target
+            condition: tuple[str, ...] = ("NO_DEFAULT_FOR_FIELD", column.name)
+            if target.is_view:
+                condition = ("NO_DEFAULT_FOR_VIEW_FIELD", target.schema, target.name)
+            if self.strict:
+                raise error(*condition)
+            self.context.notes.append(condition)
         value = Const(column.sql_type, False, implicit_default(column))
         return stored(self.context, value, self.table, column, insert=True) if column.is_hashed else value
+
+    def _is_updated(self, column: Column) -> bool:
+        """Return whether ON DUPLICATE KEY UPDATE sets the column.  MariaDB then lets VALUES leave it out."""
+        names = [assignment.column.parts[-1] for assignment in self.statement.on_duplicate]
+        return self.statement.query is None and any(self.target.column(name) is column for name in names)
 
     def _program(self, values: list[Typed], written: list[Column]) -> RowProgram:
         row = BoundSelect(tuple([OutputColumn("", f"k{i + 1}", value) for i, value in enumerate(values)]))
@@ -249,14 +256,17 @@ class InsertBinder:
         return RowProgram(None, self.context.compiler.statement(row), distribute(self.context, row), reads_target)
 
     def _checked(self, written: list[Column], row: BoundSelect, first: int) -> BoundSelect:
-        """With what row policies ask of the values from number `first` on."""
+        """With the defaults that name other columns, and what row policies ask of the values from number `first` on."""
         statement = self.statement
+        row = with_row_defaults(self.context, self.table, written, row, self._pending, first=first)
+        self._pending.clear()
         if statement.partitions:
             row = only_into(self.context, self.table, statement.partitions, written, row, first=first)
         if not self.table.row_security.enabled or not written:
             return row
         seen = bool(statement.returning or statement.on_duplicate)
-        return checked_row(self.context, self.table, written, row, first=first, seen=seen, replaces=statement.replace)
+        with self.target.written.as_writer() as context:
+            return checked_row(context, self.table, written, row, first=first, seen=seen, replaces=statement.replace)
 
     def _from_query(self, named: list[Column], written: list[Column]) -> SelectedRows:
         assert self.statement.query is not None
@@ -276,7 +286,9 @@ class InsertBinder:
         # ON DUPLICATE KEY may read further names of the query, whose columns come after those inserted.
         for column, output in zip(named, query.outputs, strict=False):
             if column.generated:
-                raise error("GENERATED_COLUMN_NON_DEFAULT", column.name, self.table.name)
+                if output.expr.type.kind is not Kind.NULL:
+                    must_be_default(self.context, self.table, column, ast.Name((output.name,)), ignore=self.statement.ignore)
+                continue
             ref = ColumnRef(
                 output.expr.type, output.expr.nullable, alias, output.alias, output.name, form=output_form(output)
             )
@@ -305,7 +317,7 @@ class InsertBinder:
         for assignment in self.statement.on_duplicate:
             for name in _names_in(assignment.value):
                 qualifier = name.parts[-2] if len(name.parts) > 1 else ""
-                if qualifier != self.table.name if qualifier else self.table.column(name.parts[-1]) is None:
+                if qualifier != self.target.name if qualifier else self.target.column(name.parts[-1]) is None:
                     named.setdefault(name.parts, name)
                 elif not qualifier and query.source is not None:
                     self._must_be_of_one(name, query.source)
@@ -322,11 +334,11 @@ class InsertBinder:
     def _upsert(self, insert: Insert) -> Upsert:
         table = self.table
         scope = Scope(clause="SET")
-        own = self._visible("a0")
+        own = self.target.row("a0")
         scope.add(own)
 
         def inserted(name: str) -> Typed:
-            column = table.column(name)
+            column = self.target.column(name)
             if column is None:
                 raise error("BAD_FIELD", name, "field list")
             return ColumnRef(
@@ -335,7 +347,7 @@ class InsertBinder:
             )  # fmt: skip
 
         if self.statement.row_alias:
-            names = self.statement.row_alias_columns or [c.name for c in self._named_columns()]
+            names = self.statement.row_alias_columns or [self.target.name_of(c) for c in self._named_columns()]
             alias_columns = [(n, inserted(c.name)) for n, c in zip(names, self._named_columns(), strict=False)]
             scope.add(ScopeSource(self.statement.row_alias, "", "excluded", alias_columns))
         elif self._query is not None:
@@ -346,17 +358,24 @@ class InsertBinder:
                 ]
                 schema = qualifier[-2] if len(qualifier) > 1 else ""
                 scope.add(ScopeSource(qualifier[-1] if qualifier else "", schema, "", of_source))
-        sets = []
+        source = TableSource(table, "a0", table.name)
+        sets: list[tuple[Column, Typed]] = []
         for assignment in self.statement.on_duplicate:
-            column = table.column(assignment.column.parts[-1])
+            column = self.target.column(assignment.column.parts[-1])
             if column is None:
                 raise error("BAD_FIELD", assignment.column.parts[-1], "field list")
             for privilege in ("SELECT", "UPDATE"):
-                self.context.needed.column(privilege, table, column.name)
-            value = self._assigned(scope, assignment.value, column, inserted)
+                self.target.written.needs(privilege, column)
+            if column.generated:
+                must_be_default(self.context, table, column, assignment.value, ignore=self.statement.ignore)
+                continue
+            row = with_new_values(source, sets)
+            value = self.target.of_row(self._assigned(scope, assignment.value, column, inserted, row), "a0")
             sets.append((column, value))
             check_written(self.context, BoundSelect((OutputColumn("", "", value),)), [column])
-            own.columns[:] = [(n, in_session_zone(self.context, value) if n == column.name else v) for n, v in own.columns]
+            name = self.target.name_of(column)
+            own.columns[:] = [(n, in_session_zone(self.context, value) if n == name else v) for n, v in own.columns]
+        sets = sets or with_new_values(source, ())[:1]
         changing = [pair for pair in sets if not _is_itself(*pair) and not self._is_same_key(*pair)]
         keys = set_keys(self.context, table, changing)
         touched = {column.name.lower() for column, _ in changing}
@@ -364,7 +383,8 @@ class InsertBinder:
         # The engine's own upsert sees one shard: it neither moves a row, nor cascades, nor reads other shards.
         by_row = sets_shard_key(self.context, table, changing)
         by_row = by_row or any(not touched.isdisjoint(each.ref_columns) for each in self._children)
-        sets = checked_changes(self.context, TableSource(table, "a0", table.name), with_on_update(self.context, table, sets))
+        with self.target.written.as_writer() as context:
+            sets = checked_changes(context, source, with_on_update(context, table, sets))
         returned = list(insert.returning)
         if table.auto_column is not None:
             returned.append(ColumnRef(table.auto_column.sql_type, True, "", table.auto_column.physical, table.auto_column.name))
@@ -374,7 +394,7 @@ class InsertBinder:
         order = keys_in_order(self.context.compiler, self.context.catalog, table)
         # One statement computes a new value twice: to count the row as changed, and to store it.
         self._triggered = self._triggered or calls_have_effects(self.context) and not _has_computed_key(table)
-        by_row = by_row or self._triggered or self._reads_shards(sets)
+        by_row = by_row or self.target.written.is_checked or self._triggered or self._reads_shards(sets)
         return Upsert(written.sql, written.params, keys, parents, order, self._by_row(insert, sets) if by_row else None)
 
     def _reads_shards(self, sets: list[tuple[Column, Typed]]) -> bool:
@@ -413,17 +433,17 @@ class InsertBinder:
         target = TargetUpdate(
             table, context.compiler.row_statement(UpdateRow(table, tuple(sets))), 0, len(sets) + 1,
             tuple([column.name.lower() for column, _ in sets]), None, move, set_keys(context, table, sets),
-            *set_references(context, table, sets), triggered=meets_triggers(table, "UPDATE"),
+            *set_references(context, table, sets), meets_triggers(table, "UPDATE"), self.target.written.check(),
         )  # fmt: skip
         returned = context.compiler.row_statement(ReadReturned(table, insert.returning)) if insert.returning else ""
         return UpsertByRow(finds, values, target, returned)
 
-    def _assigned(self, scope: Scope, expr: ast.Expr, column: Column, inserted: Any) -> Typed:
+    def _assigned(self, scope: Scope, expr: ast.Expr, column: Column, inserted: Any, row: Given) -> Typed:
         if isinstance(expr, ast.DefaultValue) and expr.column is None:
-            return self._default(column)
+            return self._default(column, asked=True, row=row)
         binder = ExpressionBinder(self.context, scope, self.queries.subquery)
         binder.inserted = inserted
-        binder.default_of = self._default_of
+        binder.default_of = lambda name: self._default_of(name, row)
         if column.is_hashed:
             return stored(self.context, binder.scalar(expr), self.table, column, insert=True)
         return assigned(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "UPDATE"))
@@ -451,12 +471,6 @@ class InsertBinder:
             for key in keys
         ]
         return Replacement(delete, tuple(used), tuple(finds))
-
-
-def _privileges(statement: ast.Insert) -> tuple[str, ...]:
-    if statement.replace:
-        return "INSERT", "DELETE"
-    return ("INSERT", "UPDATE") if statement.on_duplicate else ("INSERT",)
 
 
 def _hex_as_numbers(query: BoundQuery, columns: list[Column]) -> BoundQuery:

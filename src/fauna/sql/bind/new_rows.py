@@ -89,10 +89,10 @@ def checked_row(
 ) -> BoundSelect:
     """`row`, whose outputs are the values for `written`, from number `first` on, with what policies ask of them."""
     alias = context.new_alias()
-    outputs = [replace(output, expr=_of_derived(output, alias)) for output in row.outputs]
+    outputs = [replace(output, expr=of_derived(output, alias)) for output in row.outputs]
     given: list[tuple[Column, Typed]] = []
     for column, output, made in zip(written, outputs[first:], row.outputs[first:], strict=False):
-        given.append((column, _as_column(output.expr, table, column)))
+        given.append((column, as_column(output.expr, table, column)))
         if column.auto_increment and isinstance(made.expr, Const) and not made.expr.value:
             given[-1] = column, Op(column.sql_type, True, "AUTO", (), Ours("refuse_auto", (table.schema, table.name)))
     asked = asked_of_new(context, table, given, "INSERT", seen=seen)
@@ -111,18 +111,18 @@ def only_into(
 ) -> BoundSelect:
     """The same for INSERT INTO … PARTITION (…): error 1748 for a row of another one."""
     alias = context.new_alias()
-    outputs = [replace(output, expr=_of_derived(output, alias)) for output in row.outputs]
-    given = [(column, _as_column(each.expr, table, column)) for column, each in zip(written, outputs[first:], strict=False)]
+    outputs = [replace(output, expr=of_derived(output, alias)) for output in row.outputs]
+    given = [(column, as_column(each.expr, table, column)) for column, each in zip(written, outputs[first:], strict=False)]
     asked = in_partitions(context, table, table.name, columns_of(context, table, given), partitions)
     outputs[first] = replace(outputs[first], expr=refusing(asked, outputs[first].expr, table, PARTITION))
     return BoundSelect(tuple(outputs), DerivedSource(row, alias, materialized=True))
 
 
-def _of_derived(output: OutputColumn, alias: str) -> Typed:
+def of_derived(output: OutputColumn, alias: str) -> Typed:
     return ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name)
 
 
-def _as_column(node: Typed, table: Table, column: Column) -> Typed:
+def as_column(node: Typed, table: Table, column: Column) -> Typed:
     """A value that is stored as one of the column, which it is to be: not encrypted yet, but hashed."""
     assert isinstance(node, ColumnRef)
     plain = replace(column, secret="") if column.is_encrypted else column

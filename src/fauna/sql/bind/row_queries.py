@@ -7,17 +7,22 @@ from collections.abc import Sequence
 from fauna.answer import BOOL_TYPE, SqlType
 from fauna.plan.context import ROW_VALUE
 from fauna.plan.writing import RowQuery
-from fauna.shard.operations import EQUAL
+from fauna.shard.operations import EQUAL, Case
 from fauna.shard.typed import BoundSelect, ColumnRef, Op, OutputColumn, SessionValue, Source, TableSource, Typed
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
-from fauna.sql.bind.operators import all_of
+from fauna.sql.bind.operators import all_of, is_test
 from fauna.sql.bind.target_rows import rowid_of
 
 
 def row_value(sql_type: SqlType, index: int) -> SessionValue:
     """Return the parameter for a value of the row that is being written."""
     return SessionValue(sql_type, True, f"{ROW_VALUE}{index}")
+
+
+def if_present(alias: str, value: Typed) -> Typed:
+    """Return `value` where an outer join has a row of the table with that alias, and NULL elsewhere."""
+    return Op(value.type, True, "CASE", (is_test(rowid_of(alias), "NULL", True), value), Case())
 
 
 def row_query(

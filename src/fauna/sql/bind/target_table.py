@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fauna.catalog.number_table import is_fixed, numbers_of
 from fauna.catalog.schema import Sequence, Table, View
-from fauna.errors import SqlError, error, unsupported
+from fauna.errors import SqlError, error
 from fauna.shard.typed import JoinSource, Source, TableSource
 from fauna.sql import ast
 from fauna.sql.bind.context import BindContext
@@ -28,8 +28,8 @@ def must_be_a_users(context: BindContext, table: ast.TableName, verb: str) -> No
         raise SystemTableWritten(error("NON_UPDATABLE_TABLE", table.name, verb), schema, name)
 
 
-def target_table(context: BindContext, name: ast.TableName, verb: str, *privileges: str) -> Table:
-    """The base table that a write names, and needs all these privileges on."""
+def target_relation(context: BindContext, name: ast.TableName, verb: str, *privileges: str) -> Table | View:
+    """The table or view that a write names, and needs all these privileges on."""
     schema = name.schema or context.scope.database
     if schema is None:
         raise error("NO_DB")
@@ -42,9 +42,7 @@ def target_table(context: BindContext, name: ast.TableName, verb: str, *privileg
         raise SystemTableWritten(refused, schema.lower(), name.name.lower())
     must_be_made(context, name)
     relation = find_relation(context.catalog, schema, name.name)
-    if isinstance(relation, View):
-        raise unsupported(f"{verb} through a view")
-    if not isinstance(relation, Table):
+    if not isinstance(relation, (Table, View)):
         raise error("NON_INSERTABLE_TABLE", name.name, verb)
     return relation
 

@@ -4,39 +4,52 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.catalog.schema import Column, Table
+from fauna.catalog.schema import Column
 from fauna.errors import error
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.plan import Plan
 from fauna.plan.query import accesses
 from fauna.plan.writing import RowwiseUpdatePlan, TargetUpdate, UpdatePlan
-from fauna.shard.operations import Case
 from fauna.shard.row_statements import UpdateRow
 from fauna.shard.statements import Matching, NewValues, Sets, Update
-from fauna.shard.typed import BoundSelect, ColumnRef, Const, JoinSource, Op, OrderKey, OutputColumn, TableSource, Typed, has_query
+from fauna.shard.typed import (
+    BoundSelect,
+    ColumnRef,
+    Const,
+    JoinSource,
+    Op,
+    OrderKey,
+    OutputColumn,
+    Source,
+    TableSource,
+    Typed,
+    has_query,
+)
 from fauna.sql import ast
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.asked_last import asked_last
-from fauna.sql.bind.assignment import assigned, with_on_update
+from fauna.sql.bind.assignment import assigned, implicit_default, with_on_update
 from fauna.sql.bind.barrier import fenced, is_silent
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
-from fauna.sql.bind.expressions import ExpressionBinder, default_value
+from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
 from fauna.sql.bind.instants import in_session_zone
-from fauna.sql.bind.new_rows import checked_sets, staying_in
-from fauna.sql.bind.operators import is_test
+from fauna.sql.bind.new_rows import Given, checked_sets, staying_in, with_new_values
 from fauna.sql.bind.other_shards import may_move, set_keys, set_references, sets_shard_key
 from fauna.sql.bind.place import row_move, spread_of
 from fauna.sql.bind.point import point_update
 from fauna.sql.bind.query import QueryBinder
+from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default
+from fauna.sql.bind.row_queries import if_present
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.stored_functions import calls_have_effects
-from fauna.sql.bind.target_rows import condition, may_change, place_of_rows, reads_rows, route_to, rowid_of, turns
+from fauna.sql.bind.target_rows import condition, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
 from fauna.sql.bind.triggers import as_given, matching_alone, meets_triggers, with_assigned
+from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
 from fauna.sql.parse.trees import walk
 
 PREVIEW_ROWS_MAX = 10_000
@@ -52,39 +65,30 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     scope = Scope(clause="SET", commands=("SELECT",) if several else ("UPDATE", "SELECT") if reads else ("UPDATE",))
     source = queries.source(statement.source, scope, *(("SELECT", "UPDATE") if several else ("UPDATE",)))
     binder = ExpressionBinder(context, scope, queries.subquery)
-    sets: dict[str, list[tuple[Column, Typed]]] = {}
-    tables = {s.alias: s for s in table_sources(source)}
-    for assignment in statement.assignments:
-        ref = scope.resolve(assignment.column.parts)
-        if not isinstance(ref, ColumnRef) or ref.table is None or ref.column is None or ref.outer:
-            raise error("NON_UPDATABLE_TABLE", _source_of(scope, assignment.column), "UPDATE")
-        if tables[ref.source].past is not None:
-            raise error("TABLE_NOT_LOCKED_FOR_WRITE", ref.table.name)
-        if several:
-            context.needed.also("UPDATE", ref.table)
-        context.needed.column("UPDATE", ref.table, ref.column.name)
-        if not several:
-            _note_reads(context, assignment.value, [column for each in sets.values() for column, _ in each], ref.table)
-        sets.setdefault(ref.source, []).append((ref.column, _update_value(context, binder, assignment.value, ref)))
-        _substitute(scope, ref, in_session_zone(context, sets[ref.source][-1][1]), len(tables) == 1)
-    scope = _fresh_scope(scope, tables)
+    views = ViewMerger(context)
+    written, sets = _assignments(binder, views, source, statement)
+    tables = {alias: each.source for alias, each in written.items()}
     if several:
-        for alias, table in tables.items():
-            if alias not in sets:
+        for table in table_sources(source):
+            if table.alias not in written:
                 context.needed.also("SELECT", table.table)
-        scope.allowed += may_change(context, source, [tables[alias] for alias in sets], "UPDATE")
     set_needs, context.needed.columns = context.needed.columns, {}
-    where = asked_last(context, condition(queries, scope, statement), source)
+    source, where = views.applied(source, condition(queries, scope, statement))
+    where = asked_last(context, among_writable([*written.values()], source, where, "UPDATE", joined=several), source)
+    sets = {alias: [(column, views.substituted(value)) for column, value in s] for alias, s in sets.items()}
     context.needed.columns.update(set_needs)  # the columns of WHERE are refused first
     for each in sets.values():
         outputs = tuple([OutputColumn("", "", value) for _, value in each])
         check_written(context, BoundSelect(outputs, source), [column for column, _ in each])
     sets = {alias: with_on_update(context, tables[alias].table, s) for alias, s in sets.items()}
     sets = {alias: with_assigned(context, tables[alias], s) for alias, s in sets.items()}
-    sets = {alias: checked_sets(context, tables[alias], s, seen=reads) for alias, s in sets.items()}
+    for alias, target in written.items():
+        with target.as_writer():
+            sets[alias] = checked_sets(context, target.source, sets[alias], seen=reads)
     if isinstance(statement.source, ast.NamedTable):
         sets = {alias: staying_in(context, tables[alias], statement.source.partitions, s) for alias, s in sets.items()}
     single = isinstance(source, TableSource) and not statement.order_by and statement.limit is None
+    single = single and not any(each.is_checked for each in written.values())
     # What sets a user variable is computed once a row, in the order of the rows.
     single = single and not context.users.assignments
     # Passwords are hashed and compared before anything is locked for long, each row's with a salt of its own.
@@ -99,11 +103,73 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
         return _direct_update(context, source, tuple(sets[source.alias]), where, statement)
     match = matching_alone(context, source, where, statement)
     order, limit = turns(queries, scope, statement)
+    order = views.substituted(order) or next(iter(written.values())).order(limited=limit is not None)
     if context.guards and where is not None and not is_silent(where):
         source = fenced(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
-    plan = _rowwise_update(context, rows, tables, sets, ignore=statement.ignore)
+    plan = _rowwise_update(context, rows, written, sets, ignore=statement.ignore)
     return replace(plan, notes=tuple(context.notes), match=match, is_multi=not isinstance(statement.source, ast.NamedTable))
+
+
+def _assignments(
+    binder: ExpressionBinder, views: ViewMerger, source: Source, statement: ast.Update
+) -> tuple[dict[str, WrittenTable], dict[str, list[tuple[Column, Typed]]]]:
+    """Bind SET.  Return the tables that are written and their new values, both by SQL alias."""
+    context, scope = binder.context, binder.scope
+    several = not isinstance(statement.source, ast.NamedTable)
+    written: dict[str, WrittenTable] = {}
+    sets: dict[str, list[tuple[Column, Typed]]] = {}
+    before = [list(each.columns) for each in scope.sources]
+    named = [scope.resolve(assignment.column.parts) for assignment in statement.assignments]
+    for assignment, ref in zip(statement.assignments, named, strict=True):
+        if not isinstance(ref, ColumnRef):
+            raise error("NON_UPDATABLE_TABLE", _source_of(scope, assignment.column), "UPDATE")
+        target, column = _assigned_column(context, views, source, ref, written)
+        alias, table = target.source.alias, target.source.table
+        if several:
+            target.needs("UPDATE")
+        target.needs("UPDATE", column)
+        earlier = sets.setdefault(alias, [])
+        if not several:
+            _note_reads(target, assignment.value, [each for each, _ in earlier])
+        if column.generated:
+            must_be_default(context, table, column, assignment.value, ignore=statement.ignore)
+            continue
+        if isinstance(assignment.value, ast.DefaultValue) and assignment.value.column is None:
+            value = _default(context, target.source, column, () if several else earlier, ignore=statement.ignore)
+        else:
+            value = assigned(context, binder.scalar(assignment.value), table, as_given(table, column, "UPDATE"))
+        earlier.append((column, value))
+        if not several and not column.is_hashed:  # a HASHED column's new value is no hash yet
+            _substitute(scope, before[0], ref, in_session_zone(context, value))
+    for each, columns in zip(scope.sources, before, strict=True):
+        each.columns[:] = columns
+    for alias, chosen in sets.items():
+        if not chosen:  # only generated columns: the rows are matched, and stay as they are
+            column = next(each for each in written[alias].source.table.columns if not each.generated)
+            chosen.append((column, _as_it_is(written[alias].source, column)))
+    return written, sets
+
+
+def _assigned_column(
+    context: BindContext, views: ViewMerger, source: Source, ref: ColumnRef, written: dict[str, WrittenTable]
+) -> tuple[WrittenTable, Column]:
+    """Find the base table and column that an assignment names, and add the table to `written`."""
+    derived = next((each for each in derived_sources(source) if each.alias == ref.source), None)
+    merged = views.merge(derived) if derived is not None else None
+    base = ref if merged is None else merged.columns[ref.name]
+    if base is None:
+        raise error("NONUPDATEABLE_COLUMN", ref.name)
+    if base.table is None or base.column is None:
+        raise error("NON_UPDATABLE_TABLE", ref.source_name, "UPDATE")
+    if base.source not in written:
+        if merged is not None and any(each.view is merged for each in written.values()):
+            raise error("VIEW_MULTIUPDATE", merged.view.schema, merged.view.name)
+        table = next(each for each in table_sources(source if merged is None else merged.source) if each.alias == base.source)
+        if table.past is not None:
+            raise error("TABLE_NOT_LOCKED_FOR_WRITE", table.table.name)
+        written[base.source] = WrittenTable(context, table, merged)
+    return written[base.source], base.column
 
 
 def _source_of(scope: Scope, column: ast.Name) -> str:
@@ -114,66 +180,33 @@ def _source_of(scope: Scope, column: ast.Name) -> str:
     return next((each.name for each in scope.sources if any(own.lower() == name for own, _ in each.columns)), name)
 
 
-def _note_reads(context: BindContext, value: ast.Expr, assigned: list[Column], table: Table) -> None:
+def _note_reads(target: WrittenTable, value: ast.Expr, assigned: list[Column]) -> None:
     """A column that was assigned before stands for its new value; it is read all the same."""
     if not assigned:
         return
     names = {node.parts[-1].lower() for node in walk(value, without=(ast.Query,)) if isinstance(node, ast.Name)}
     for column in assigned:
-        if column.name.lower() in names:
-            context.needed.column("SELECT", table, column.name)
+        if (column.name if target.view is None else target.view.name_of(target.source, column)).lower() in names:
+            target.needs("SELECT", column)
 
 
-def _update_value(context: BindContext, binder: ExpressionBinder, expr: ast.Expr, ref: ColumnRef) -> Typed:
-    assert ref.table is not None and ref.column is not None
-    if isinstance(expr, ast.DefaultValue) and expr.column is None:
-        if ref.column.generated:
-            return Const(ref.type, True, None)
-        value = default_value(context, ref.table, ref.column)
-        if value is None:
-            raise error("NO_DEFAULT_FOR_FIELD", ref.column.name)
+def _default(context: BindContext, source: TableSource, column: Column, earlier: Given, *, ignore: bool) -> Typed:
+    """Bind SET column = DEFAULT, which sees the assignments before it."""
+    value = default_in_row(context, source.table, column, with_new_values(source, earlier))
+    if value is not None:
         return value
-    if ref.column.generated:
-        raise error("GENERATED_COLUMN_NON_DEFAULT", ref.column.name, ref.table.name)
-    return assigned(context, binder.scalar(expr), ref.table, as_given(ref.table, ref.column, "UPDATE"))
+    if is_strict(context, ignore=ignore):
+        raise error("NO_DEFAULT_FOR_FIELD", column.name)
+    context.notes.append(("NO_DEFAULT_FOR_FIELD", column.name))
+    return Const(column.sql_type, False, implicit_default(column))
 
 
-def _substitute(scope: Scope, ref: ColumnRef, value: Typed, single: bool) -> None:
-    """Later assignments of a one-table UPDATE see the new value, as MySQL's left-to-right rule has it; not that of a HASHED
-    column, which is no hash yet."""
-    if not single or ref.column is not None and ref.column.is_hashed:
-        return
-    for source in scope.sources:
-        source.columns[:] = [
-            (n, value if isinstance(c, ColumnRef) and c.source == ref.source and c.physical == ref.physical else c)
-            for n, c in source.columns
-        ]
-
-
-def _fresh_scope(scope: Scope, tables: dict[str, TableSource]) -> Scope:
-    """The scope with its columns as they were before the assignments."""
-    for source in scope.sources:
-        table = tables.get(source.alias)
-        if table is None:
-            continue
-        nullable = {n: c.nullable for n, c in source.columns}
-        source.columns[:] = [
-            (
-                c.name,
-                ColumnRef(
-                    c.sql_type,
-                    c.nullable or nullable.get(c.name, False),
-                    source.alias,
-                    c.physical,
-                    c.name,
-                    source.name,
-                    table.table,
-                    c,
-                ),
-            )
-            for c in table.table.columns
-        ]
-    return scope
+def _substitute(scope: Scope, original: list[tuple[str, Typed]], ref: ColumnRef, value: Typed) -> None:
+    """Let later assignments of a one-table UPDATE see the new value, as MySQL's left-to-right rule has it."""
+    columns = scope.sources[0].columns
+    for index, (name, node) in enumerate(original):
+        if node is ref:
+            columns[index] = name, value
 
 
 def _direct_update(
@@ -215,22 +248,16 @@ def _as_it_is(source: TableSource, column: Column) -> Typed:
     )
 
 
-def _if_present(alias: str, value: Typed) -> Typed:
-    """Return `value`, computed only where an outer join has a row of the table with that alias."""
-    if not isinstance(value, Op):
-        return value
-    return Op(value.type, True, "CASE", (is_test(rowid_of(alias), "NULL", True), value), Case())
-
-
 def _rowwise_update(
     context: BindContext,
     rows: BoundSelect,
-    tables: dict[str, TableSource],
+    written: dict[str, WrittenTable],
     sets: dict[str, list[tuple[Column, Typed]]],
     *,
     ignore: bool,
 ) -> RowwiseUpdatePlan:
-    """rows: what selects those that change, without outputs.  tables, sets: by the alias of each table that is set."""
+    """rows: what selects those that change, without outputs.  written, sets: by the alias of each table that is set."""
+    tables = {alias: each.source for alias, each in written.items()}
     outputs: list[OutputColumn] = []
     targets = []
 
@@ -241,7 +268,7 @@ def _rowwise_update(
         first = len(outputs)
         add(rowid_of(alias))
         for _, value in chosen:
-            add(_if_present(alias, value) if isinstance(rows.source, JoinSource) else value)
+            add(if_present(alias, value) if isinstance(rows.source, JoinSource) and isinstance(value, Op) else value)
         table = tables[alias].table
         text = context.compiler.row_statement(UpdateRow(table, tuple(chosen)))
         width, columns = len(outputs) - first, [column for column, _ in chosen]
@@ -251,18 +278,19 @@ def _rowwise_update(
         names = tuple([column.name.lower() for column in columns])
         keys, references = set_keys(context, table, chosen), set_references(context, table, chosen)
         triggered = meets_triggers(table, "UPDATE")
-        targets.append(TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered=triggered))
+        check = written[alias].check()
+        targets.append(TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check))
     select = replace(rows, outputs=tuple(outputs))
     if context.users.assignments:
         order = rows.order_by or tuple(OrderKey(rowid_of(alias)) for alias in sets)
         select = sorted_first(context, replace(select, order_by=order))
-    written = [tables[alias] for alias in sets]
+    sources = [tables[alias] for alias in sets]
     return RowwiseUpdatePlan(
         context.compiler.statement(select),
         tuple(targets),
         accesses(access_rules(select)),
         ignore,
         distribution=distribute(context, select),
-        found_alone=locks_found_alone(context, written),
-        reads_others=reads_others(context, select, written),
+        found_alone=locks_found_alone(context, sources),
+        reads_others=reads_others(context, select, sources),
     )

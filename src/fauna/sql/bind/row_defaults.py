@@ -1,0 +1,79 @@
+"""DEFAULT in writes: defaults that name other columns of the row, and assignments to generated columns."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+
+from fauna.catalog.schema import Column, Table
+from fauna.errors import error
+from fauna.shard.typed import BoundSelect, ColumnRef, DerivedSource, Typed
+from fauna.sql import ast
+from fauna.sql.bind.assignment import stored
+from fauna.sql.bind.context import BindContext, SlotTypes
+from fauna.sql.bind.expressions import ExpressionBinder, default_value
+from fauna.sql.bind.instants import in_session_zone
+from fauna.sql.bind.new_rows import Given, as_column, columns_of, of_derived
+from fauna.sql.bind.query import subqueries
+from fauna.sql.bind.scope import Scope, ScopeSource
+from fauna.sql.parse.trees import walk
+
+
+def is_strict(context: BindContext, *, ignore: bool) -> bool:
+    return bool({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"} & context.scope.sql_mode) and not ignore
+
+
+def must_be_default(context: BindContext, table: Table, column: Column, value: ast.Expr, *, ignore: bool) -> None:
+    """Raise or warn with 1906 unless a generated column is given DEFAULT or NULL."""
+    if isinstance(value, ast.DefaultValue) and value.column is None:
+        return
+    if isinstance(value, ast.Literal) and value.kind is ast.LiteralKind.NULL:
+        return
+    if is_strict(context, ignore=ignore):
+        raise error("GENERATED_COLUMN_NON_DEFAULT", column.name, table.name)
+    context.notes.append(("GENERATED_COLUMN_NON_DEFAULT", column.name, table.name))
+
+
+def _default_expression(context: BindContext, column: Column) -> ast.Expr:
+    query = context.parse_view(f"SELECT {column.default_expr}")
+    assert isinstance(query, ast.Select)
+    return query.items[0].expr
+
+
+def reads_row(context: BindContext, column: Column) -> bool:
+    """Return whether the column's default names other columns."""
+    return bool(column.default_expr) and any(isinstance(node, ast.Name) for node in walk(_default_expression(context, column)))
+
+
+def default_in_row(context: BindContext, table: Table, column: Column, row: Given) -> Typed | None:
+    """Return the column's default in a row with these stored values; None if it has none."""
+    if not reads_row(context, column):
+        return default_value(context, table, column)
+    columns = [
+        (name, node if isinstance(node, ColumnRef) else in_session_zone(context, node))
+        for name, node in columns_of(context, table, row)
+    ]
+    # The table's definition names these columns, not the statement: they need no privilege.
+    own = replace(context, slots=SlotTypes(), needed=context.needed.apart())
+    scope = Scope([ScopeSource(table.name, table.schema, "", columns)])
+    value = ExpressionBinder(own, scope, subqueries(own)).scalar(_default_expression(context, column))
+    return stored(context, value, table, column)
+
+
+def with_row_defaults(
+    context: BindContext, table: Table, written: Sequence[Column], row: BoundSelect, pending: Collection[Column], *, first: int
+) -> BoundSelect:
+    """Return `row` with the defaults of the `pending` columns.  From output `first` on, `row` has the values of `written`.
+
+    Each default reads a materialized row, so that the values which it names are computed only once."""
+    for column in table.columns:
+        if column in pending:
+            alias = context.new_alias()
+            outputs = [replace(output, expr=of_derived(output, alias)) for output in row.outputs]
+            given = [(each, as_column(output.expr, table, each)) for each, output in zip(written, outputs[first:], strict=False)]
+            value = default_in_row(context, table, column, given)
+            assert value is not None
+            position = first + written.index(column)
+            outputs[position] = replace(outputs[position], expr=value)
+            row = BoundSelect(tuple(outputs), DerivedSource(row, alias, materialized=True))
+    return row

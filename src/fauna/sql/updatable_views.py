@@ -1,0 +1,31 @@
+"""The rules for which views are updatable: those of which each row is made of one row of each of its tables."""
+
+from __future__ import annotations
+
+from fauna.catalog.schema import View
+from fauna.sql import ast
+from fauna.sql.parse.trees import walk
+
+
+def is_updatable(query: ast.Query, algorithm: str) -> bool:
+    """Return IS_UPDATABLE of a view, which its form decides.  A write also needs a base table below it."""
+    if algorithm == "TEMPTABLE" or not isinstance(query, ast.Select) or query.source is None:
+        return False
+    if query.distinct or query.group_by or query.having is not None or query.limit is not None:
+        return False
+    if not any(isinstance(item.expr, (ast.Name, ast.Star)) for item in query.items):
+        return False
+    own = walk((query.items, query.order_by), without=(ast.Query,))
+    return not any(isinstance(node, (ast.AggregateCall, ast.WindowCall)) for node in own)
+
+
+def reads_own_table(query: ast.Query, view: View) -> bool:
+    """Return whether a view of one table has a subquery on that table, whose result a write would change."""
+    if not isinstance(query, ast.Select) or not isinstance(query.source, ast.NamedTable):
+        return False
+    read = [_name(node, view) for node in walk((query.items, query.where)) if isinstance(node, ast.NamedTable)]
+    return _name(query.source, view) in read
+
+
+def _name(table: ast.NamedTable, view: View) -> tuple[str, str]:
+    return table.table.schema or view.schema, table.table.name
