@@ -238,6 +238,11 @@ def find_collation(name: str) -> Collation | None:
     return found
 
 
+def in_charset(collation: str, charset: str) -> str:
+    """Return a collation's full name: those of Unicode 14 may be written without their character set."""
+    return f"{charset}_{collation}" if collation.lower().startswith("uca1400_") else collation
+
+
 def must_collation(name: str) -> Collation:
     """Raises 1273 for an unknown name."""
     found = find_collation(name)

@@ -214,6 +214,9 @@ def selected_column(name: str, number: int, sql_type: SqlType, nullable: bool, f
         )
     elif sql_type.kind is Kind.NULL:
         sql_type = SqlType(Kind.BINARY, 0, collation="binary")
+    elif sql_type.kind in (Kind.VARCHAR, Kind.VARBINARY) and not sql_type.length:
+        kind = Kind.CHAR if sql_type.kind is Kind.VARCHAR else Kind.BINARY
+        sql_type = SqlType(kind, 0, collation=sql_type.collation or DEFAULT_COLLATION)
     elif sql_type.kind is Kind.DECIMAL:
         sql_type = decimal_type(sql_type.length, sql_type.scale, unsigned=sql_type.unsigned)
     elif sql_type.kind is Kind.VARBINARY:

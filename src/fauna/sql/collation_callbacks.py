@@ -14,6 +14,7 @@ from typing import Any, Final
 import apsw
 
 from fauna import native
+from fauna.errors import error
 from fauna.sql.collation import compare, ilike, like, sort_key
 from fauna.sql.collation_in_c import collation_in_c, folding_in_c
 
@@ -66,6 +67,8 @@ def _lk(collation: str, value: Any, pattern: Any, escape: str | bytes = "\\") ->
         return None
     if isinstance(escape, bytes):
         escape = escape.decode("latin-1")
+    if escape is not None and len(escape) > 1:
+        raise error("WRONG_ARGUMENTS", "ESCAPE")
     if isinstance(value, bytes) is not isinstance(pattern, bytes):
         value, pattern = [each if isinstance(each, bytes) else each.encode() for each in (value, pattern)]
     return _matcher(collation, pattern, escape)(value)

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from fauna.catalog.charsets import COLLATIONS, charset_of, must_charset, must_collation
+from fauna.catalog.charsets import COLLATIONS, charset_of, in_charset, must_charset, must_collation
 from fauna.errors import error
 
 
 def resolve(charset: str | None, collation: str | None, default: str) -> str:
     """The collation that the two clauses ask for; `default` when neither is given."""
     if collation is not None:
-        found = must_collation(collation)
+        own = must_charset(charset) if charset is not None else charset_of(default)
+        found = must_collation(own.default_collation if collation == "default" else in_charset(collation, own.name))
         if charset is not None and must_charset(charset).name != found.charset:
             raise error("COLLATION_CHARSET_MISMATCH", found.name, must_charset(charset).name)
         return found.name

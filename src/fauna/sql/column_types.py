@@ -82,7 +82,7 @@ def _integer(kind: Kind, name: ast.TypeName, column: str) -> SqlType:
 
 
 def _decimal(name: ast.TypeName, column: str) -> SqlType:
-    precision, scale = name.length or 10, name.scale or 0
+    precision, scale = name.length or (0 if name.scale else 10), name.scale or 0
     if scale > 38:
         raise error("TOO_BIG_SCALE", column, 38)
     if precision > 65:
@@ -95,12 +95,12 @@ def _decimal(name: ast.TypeName, column: str) -> SqlType:
 def _float(kind: Kind, name: ast.TypeName, column: str) -> SqlType:
     unsigned = name.unsigned or name.zerofill
     if name.length is not None and name.scale is not None:
-        if name.length > 255:
-            raise error("TOO_BIG_DISPLAYWIDTH", column, 255)
         if name.length < name.scale:
             raise error("M_BIGGER_THAN_D", column)
         if name.scale > 30:
             raise error("TOO_BIG_SCALE", column, 30)
+        if name.length > 255:
+            raise error("TOO_BIG_DISPLAYWIDTH", column, 255)
         return SqlType(kind, name.length, name.scale, unsigned, name.zerofill)
     if name.length is not None:
         if name.length > 53:
@@ -134,6 +134,8 @@ def _string(
     else:
         collation = "binary"
     if kind in TEXTS or kind in BLOBS:
+        if (name.length or 0) > BYTES_MAX[Kind.LONGBLOB]:
+            raise error("TOO_BIG_DISPLAYWIDTH", column, BYTES_MAX[Kind.LONGBLOB])
         return sized_text(kind, name.length, collation)
     length = 1 if name.length is None else name.length
     if kind in (Kind.CHAR, Kind.BINARY):

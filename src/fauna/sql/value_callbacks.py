@@ -3,6 +3,7 @@
     snapped(x, stored_scale, scale, is_single)   a double in the stored form of a FLOAT(M,D) or DOUBLE(M,D)
     round_temporal(x, digits, how, scale)        ROUND, TRUNCATE, FLOOR and CEILING of a TIME or a DATETIME
     temporal_digits(text)                        the text of a date or a time as the text of a number
+    allowed_date(text, no_zero, no_zero_part)    the date, or NULL with a warning if sql_mode forbids it
     declared_key(text, word)                     the sort key of an INET4, INET6 or UUID
     declared_outermost(word, greatest, x, …)     GREATEST and LEAST of such values
     last_argument(…)                             LAST_VALUE(a, …, z)
@@ -21,9 +22,10 @@ import apsw
 
 from fauna.answer import from_unsigned
 from fauna.catalog.values import single
+from fauna.sql.convert.modes import report
 from fauna.sql.convert.rounding import round_datetime, round_time
 from fauna.sql.convert.store_numbers import round_double
-from fauna.sql.convert.temporal import with_digits
+from fauna.sql.convert.temporal import ZERO_DATE, with_digits
 from fauna.sql.declared import order_key
 from fauna.sql.functions.json_values import json_cast, json_key, json_value_as
 
@@ -54,6 +56,13 @@ def _temporal_digits(text: Any) -> Any:
     return None if text is None else _SEPARATORS.sub("", text)
 
 
+def _allowed_date(text: Any, no_zero_date: int, no_zero_in_date: int) -> Any:
+    if text is None or "-00" not in text or not (no_zero_date if text.startswith(ZERO_DATE) else no_zero_in_date):
+        return text
+    report("WRONG_VALUE", "datetime", text)
+    return None
+
+
 def _declared_outermost(word: str, greatest: int, *values: Any) -> Any:
     if None in values:
         return None
@@ -64,6 +73,7 @@ _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
     ("snapped", snapped, 4),
     ("round_temporal", _round_temporal, 4),
     ("temporal_digits", _temporal_digits, 1),
+    ("allowed_date", _allowed_date, 3),
     ("declared_key", order_key, 2),
     ("declared_outermost", _declared_outermost, -1),
     ("last_argument", lambda *values: values[-1], -1),

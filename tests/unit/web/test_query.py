@@ -80,6 +80,17 @@ def test_a_write_is_kept_and_told(server: Server) -> None:
     assert rows == [[1, "Ann", {"a": [1, 2.5]}], [2, "Bo", None]]
 
 
+def test_numbers_in_json_keep_their_digits(server: Server) -> None:
+    sql = """SELECT JSON_EXTRACT('{"d": 1.10,\n "e": 0.12345678901234567890123, "s": "a b"}', '$'), 'x y'"""
+    connection = connect(server)
+    try:
+        connection.request("POST", "/query", json.dumps({"sql": sql}).encode(), basic((server.user, server.password)))
+        lines = connection.getresponse().read().splitlines()
+    finally:
+        connection.close()
+    assert lines[1] == b'[{"d":1.10,"e":0.12345678901234567890123,"s":"a b"},"x y"]'
+
+
 def test_what_is_left_open_is_rolled_back(server: Server) -> None:
     ask(server, "CREATE TABLE IF NOT EXISTS left_open (id INT PRIMARY KEY)")
     ask(server, "SET autocommit = 0")

@@ -16,6 +16,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import in_bytes
 from fauna.sql.bind.hashed import stored_hash
 from fauna.sql.bind.instants import instant_to_store
+from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sql.convert.timestamp import store_timestamp
 from fauna.sql.declared import TEXTUAL, checked
@@ -25,7 +26,7 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     """`node` converted as an assignment to `column` converts, with that assignment's errors and warnings."""
     if column.is_hashed:
         return _hashed(context, node, table, column, insert=insert)
-    given = node = unrounded(node)
+    given = node = unrounded(with_all_decimals(node) if column.sql_type.kind in FLOATS else node)
     target = column.sql_type
     label = StoreLabel(table.schema, table.name, column.name)
     zone = context.scope.time_zone

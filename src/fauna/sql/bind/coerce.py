@@ -58,6 +58,7 @@ from fauna.shard.operations import (
 )
 from fauna.shard.typed import Const, Convert, Op, RawText, SessionValue, Slot, Typed, extra_scale, runtime_scale
 from fauna.sql.bind.extracted import is_extracted, read_as_number
+from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.bind.merge import LITERAL, coercibility, display_length, precision_of, value_type
 from fauna.sql.convert import Mode, conversion, spec
 from fauna.sql.convert.operand import read_text
@@ -128,6 +129,8 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
         node = read_as_number(node, target, mode)
     elif _is_temporal_text(node) and target.kind in NUMERIC:
         node = Op(node.type, node.nullable, "DIGITS", (node,), Ours("temporal_digits"))
+    elif target.kind in FLOATS:
+        node = with_all_decimals(node)
     source = node.type
     if source.kind is Kind.NULL:
         return Const(target, True, None) if isinstance(node, Const) else retyped(node, target)
@@ -308,8 +311,16 @@ def is_hex(node: Typed) -> bool:
     return node.type.kind is Kind.VARBINARY and node.type.unsigned and isinstance(node, Constant)
 
 
+def is_never_negative(node: Typed) -> bool:
+    """Whether an integer is unsigned, or a literal without a minus sign."""
+    if isinstance(node, Const):
+        return isinstance(node.value, int) and node.value >= 0 or node.type.unsigned
+    return node.type.unsigned or node.type.kind is Kind.YEAR or isinstance(node, Slot) and node.literal and not node.convert
+
+
 def hex_number(node: Typed) -> Typed:
-    return mapped(node, UBIGINT_TYPE.with_(length=node.type.length * 3), _bytes_number, "HEX", SAME)
+    digits = len(str(256 ** min(node.type.length, 8) - 1))
+    return mapped(node, UBIGINT_TYPE.with_(length=digits), _bytes_number, "HEX", SAME)
 
 
 def hex_to_store(node: Typed) -> Typed:
@@ -345,6 +356,8 @@ def to_bytes(node: Typed) -> Typed:
     """A byte string; a character string gives the bytes of its own character set."""
     if node.type.kind in BYTES:
         return node
+    if node.type.kind is Kind.BIT:
+        return converted(node, SqlType(Kind.VARBINARY, node.type.length, collation="binary"))
     text = to_text(node, node.type.collation if node.type.kind in STRINGS else "utf8mb4_bin")
     codec = string_codec(text.type.collation)
     target = SqlType(Kind.VARBINARY, text.type.length * charset_of(text.type.collation).maxlen, collation="binary")
@@ -388,6 +401,8 @@ def may_be_bytes(node: Typed) -> bool:
 
 def _has_unread_bytes(node: Typed) -> bool:
     """Whether it is a text that is made of a parameter whose bytes may be none."""
+    if isinstance(node, Const):
+        return node.type.kind in CHARS and isinstance(node.value, bytes)
     if isinstance(node, Slot):
         return any(isinstance(each, partial) and each.func is _text_or_bytes for each in node.convert)
     return isinstance(node, Op) and node.type.kind in STRINGS and any(_has_unread_bytes(arg) for arg in node.args)
@@ -450,7 +465,7 @@ def to_boolean(node: Typed) -> Typed:
             return node
         return Op(BIGINT_TYPE, node.nullable, "TRUTH", (node,), NotZero(wide=True))
     if kind in DATETIMES:
-        return exact_number(node)
+        return to_boolean(exact_number(node))
     return to_real(node)
 
 

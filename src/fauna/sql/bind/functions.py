@@ -6,7 +6,8 @@ the entry's rule.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 from decimal import Decimal
 from typing import Final
 
@@ -16,6 +17,7 @@ from fauna.answer import (
     BYTES,
     CHARS,
     DATE_TYPE,
+    DATETIMES,
     DECIMAL_SCALE_MAX,
     DOUBLE_TYPE,
     FLOATS,
@@ -33,7 +35,7 @@ from fauna.answer import (
     time_type,
     varchar,
 )
-from fauna.catalog.charsets import charset_of, string_codec
+from fauna.catalog.charsets import charset_of, in_charset, string_codec
 from fauna.catalog.charsets import must_charset as charset_named
 from fauna.catalog.charsets import must_collation as collation_named
 from fauna.catalog.literals import quote_name
@@ -93,13 +95,16 @@ from fauna.sql.bind.merge import (
 from fauna.sql.bind.names import as_stored
 from fauna.sql.bind.operators import arithmetic, collation_beside, comparable, compare, integer_of
 from fauna.sql.bind.stored_functions import bind_stored
-from fauna.sql.bind.unify import unified, unified_unrounded
+from fauna.sql.bind.unify import chosen_type, unified, unified_unrounded
+from fauna.sql.bind.zero_dates import without_zero_dates
+from fauna.sql.collation_clause import resolve
 from fauna.sql.convert import Mode, spec
 from fauna.sql.convert.rounding import ROUNDED_KINDS
 from fauna.sql.declared import DECLARED
 from fauna.sql.functions import load
 from fauna.sql.functions.letters import letters_of
 from fauna.sql.functions.registry import Arg, Function
+from fauna.sql.functions.results import fraction_of, width
 from fauna.sql.functions.settings import DEFAULT_SETTINGS
 
 FUNCTIONS = load()
@@ -157,6 +162,8 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
     if node.name == "FORMAT" and (args[0].type.kind in TEMPORAL or args[0].type.kind in (Kind.ENUM, Kind.SET)):
         args[0] = exact_number(args[0])
     result = call(binder.context, node.name, args, list(node.args), binder)
+    if node.name in ("DATE", "TIMESTAMP", "STR_TO_DATE"):
+        return without_zero_dates(binder.context, result, args[:1])
     return json_typed(result) if node.written == "->" else result
 
 
@@ -217,6 +224,8 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
     strings = [
         a for a, f in zip(args, _forms(entry, len(args)), strict=True) if f in (Arg.STRING, Arg.ANY) and a.type.kind in STRINGS
     ]
+    if name == "FIELD" and any(a.type.kind in NUMERIC for a in args):
+        strings = []  # all are compared as numbers
     collation = aggregate_collation(strings, name.lower(), context.scope.collation)
     if result.kind in CHARS and result.kind is not Kind.JSON and not result.collation:
         result = result.with_(collation=_result_collation(context, entry, args, collation))
@@ -241,6 +250,15 @@ _ALL_DIGITS: Final = frozenset({Arg.REAL, Arg.INTEGER, Arg.BITS, Arg.DECIMAL})
 _LOCAL_NAME_FACTOR: Final = 4  # no locale has a name that is so many times as long as the English one can be
 _NATIVE_CONCAT_MAX: Final = 1 << 18
 """A CONCAT that may have more characters is computed by the library, which checks max_allowed_packet."""
+
+
+def _joined_length(parts: Sequence[Typed]) -> int:
+    """Return the most characters of a CONCAT, leaving out its literals, which came in one packet."""
+    return sum(
+        _joined_length(part.args) if isinstance(part, Op) and isinstance(part.operation, Joined) else width(part.type)
+        for part in parts
+        if not (isinstance(part, Slot) and part.literal)
+    )
 
 
 def _prepared(entry: Function, node: Typed, form: Arg) -> Typed:
@@ -306,6 +324,8 @@ def _library_op(
         constants.append(collation)
     if entry.pass_types:
         constants.append(letters)
+    if entry.name == "SUBSTRING_INDEX" and charset_of(collation).maxlen == 1:
+        constants.append(1)
     if entry.name == "STR_TO_DATE" and result.kind is Kind.DATETIME:
         constants.append(1)
     binary = result.kind in BYTES or any(a.type.kind in BYTES for a in bound)
@@ -315,7 +335,7 @@ def _library_op(
         operation = Ours("with_setting", tuple(constants), (entry.name, setting))
         if entry.name in ("MONTHNAME", "DAYNAME", "TO_CHAR"):
             result = result.with_(length=result.length * _LOCAL_NAME_FACTOR)
-    is_long = isinstance(entry.native, Joined) and result.length > _NATIVE_CONCAT_MAX
+    is_long = isinstance(entry.native, Joined) and _joined_length(bound) > _NATIVE_CONCAT_MAX
     if entry.native is not None and not is_long and (entry.bytes_too or not binary) and not any(map(may_be_bytes, bound)):
         operation = Joined(in_bytes=True) if isinstance(entry.native, Joined) and result.kind in BYTES else entry.native
     return Op(result, nullable, entry.name, tuple(all_args), operation, deterministic=entry.deterministic)
@@ -354,9 +374,15 @@ def _coalesce(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 
 def _nullif(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     value = args[0]
-    test = compare(binder.context, "=", value, args[1])
+    compared = list(args)
+    if isinstance(binder.context.statement, ast.Insert) and sum(each.type.kind in DATETIMES for each in args) == 1:
+        # A constant that is no date is an error only if there is a row to store.
+        compared = [Op(a.type, a.nullable, "VALUE", (a,), SAME) if isinstance(a, (Const, Slot)) else a for a in args]
+    test = compare(binder.context, "=", compared[0], compared[1])
     if value.type.kind in (Kind.ENUM, Kind.SET):
         value = to_text(value, value.type.collation)
+    elif not compared_word([value]):
+        value = retyped(value, chosen_type(value.type))
     return Op(value.type, True, "NULLIF", (test, value), Native("NULLIF"), extra_scale(value))
 
 
@@ -387,11 +413,28 @@ def _greatest(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     operands, collation = (
         (given, "") if kinds <= NUMERIC else comparable(binder.context, [shown(a) for a in given], node.name.lower())
     )
+    if kinds & ROUNDED_KINDS and kinds - TEMPORAL:
+        operands = _with_all_fractions(binder, args, node, operands)
     values, sql_type, extra = unified_unrounded(binder.context, operands, node.name)
     if any(v.type.kind is Kind.NULL for v in values):
         return Const(sql_type, True, None)
     outermost = Outermost(greatest, collation_beside(values[0 if greatest else -1], collation), sql_type.kind is Kind.DATE)
-    return Op(sql_type, any(v.nullable for v in values), node.name, tuple(values), outermost, extra)
+    result = Op(sql_type, any(v.nullable for v in values), node.name, tuple(values), outermost, extra)
+    return without_zero_dates(binder.context, result, args)
+
+
+def _with_all_fractions(binder: Binder, args: list[Typed], node: ast.Call, compared: list[Typed]) -> list[Typed]:
+    """Return the arguments of GREATEST or LEAST over times and other values, with the most fraction digits of any of them."""
+    kinds = {each.type.kind for each in compared} - {Kind.NULL}
+    if not kinds <= TEMPORAL:
+        return compared
+    is_time = kinds == {Kind.TIME}
+    scale = max(fraction_of(info_of(a, n, binder), as_time=is_time) for a, n in zip(args, node.args, strict=True))
+    target = time_type(scale) if is_time else datetime_type(scale)
+    if is_time:
+        return [converted(each, target) for each in compared]
+    exact = comparable(binder.context, [*args, Const(target, True, None)], node.name.lower())[0][:-1]
+    return [converted(each, target) for each in exact]
 
 
 def _isnull(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
@@ -481,6 +524,8 @@ def _round_decimal(binder: Binder, value: Typed, args: list[Typed], digits: obje
     if isinstance(digits, (int, float)) and not isinstance(digits, bool):
         digits = int(digits)
         scale = min(max(digits, 0), DECIMAL_SCALE_MAX)
+        if value.type.wide and isinstance(value, (Const, Slot)):
+            scale = min(scale, max(65 - whole, value.type.scale))
         if scale > value.type.scale:  # more places than there are: zeros
             length = min(whole + scale, 65)
             return rescaled(value, scale, decimal_type(length, scale, wide=value.type.wide or length > NARROW_DIGITS))
@@ -611,19 +656,13 @@ def cast_type(context: BindContext, to: ast.TypeName, operand: Typed) -> SqlType
         return time_type(digits) if name == "TIME" else datetime_type(digits)
     if name == "YEAR":
         return SqlType(Kind.YEAR, 4)
-    if name in ("BINARY", "VARBINARY") or to.charset == "binary":
+    if name in ("BINARY", "VARBINARY") or name == "CHAR" and (to.charset or to.collation or context.scope.collation) == "binary":
         if to.length is not None:
             return SqlType(Kind.BINARY, to.length, collation="binary")
         length = _text_length(operand) * (charset_of(operand.type.collation).maxlen if operand.type.kind in CHARS else 1)
         return SqlType(Kind.VARBINARY if length < 65536 else Kind.LONGBLOB, length, collation="binary")
     if name in ("CHAR", "VARCHAR", "TEXT", "LONGTEXT"):
-        collation = charset_named(to.charset).default_collation if to.charset else context.scope.collation
-        if to.collation == "default":
-            collation = charset_of(collation).default_collation
-        elif to.collation:
-            collation = collation_named(to.collation).name
-            if to.charset and charset_of(collation) != charset_named(to.charset):
-                raise error("COLLATION_CHARSET_MISMATCH", to.collation, to.charset)
+        collation = resolve(to.charset, to.collation, context.scope.collation)
         if to.binary:
             collation = collation.partition("_")[0] + "_bin"
         length = to.length if to.length is not None else _text_length(operand)
@@ -649,14 +688,15 @@ def _text_length(operand: Typed) -> int:
 def _cast_integer_type(operand: Typed, unsigned: bool) -> SqlType:
     """Return the type of CAST AS SIGNED or UNSIGNED, which holds every value that the operand can give."""
     source = value_type(operand)
+    if source.kind is Kind.NULL:
+        return SqlType(Kind.INT, 1 if unsigned else 2, unsigned=unsigned)
+    if is_hex(operand):
+        length = hex_number(operand).type.length
+        return SqlType(Kind.INT if source.length + (not unsigned) <= 4 else Kind.BIGINT, length, unsigned=unsigned)
     if unsigned:
         return UBIGINT_TYPE
-    if source.kind is Kind.NULL:
-        return SqlType(Kind.INT, 2)
     if source.kind in FLOATS or source.kind in (Kind.BIT, Kind.SET, Kind.ENUM):
         return BIGINT_TYPE
-    if is_hex(operand):
-        return integer_of(min(source.length * 3, 20), False)
     length = display_length(source) - (source.scale if source.kind is Kind.DECIMAL else 0) + source.unsigned
     return integer_of(min(max(length, 2), 20), False)
 
@@ -682,21 +722,26 @@ def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
         return _cast_to_json(context, operand, target)
     if target.kind in STRINGS and to.length is None:  # the length is an estimate, which must not cut the value
         result = retyped(converted(operand, target.with_(length=0), Mode.CAST), target)
+    elif target.kind in STRINGS and not to.length:
+        text = converted(operand, target.with_(length=0), Mode.CAST)
+        empty = Const(target, False, b"" if target.kind in BYTES else "")
+        result = Op(target, True, "NVL2", (text, empty, Const(target, True, None)), Native("NVL2"))
     else:
-        result = converted(operand, target, Mode.CAST)
+        result = without_zero_dates(context, converted(operand, target, Mode.CAST), [operand])
     if to.charset and operand.type.kind in CHARS and target.kind in CHARS and not is_utf8(target):
         result = _recoded(retyped(result, target.with_(collation=operand.type.collation)), target)
-    nullable = operand.nullable or target.kind in TEMPORAL
     if target.kind in BYTES:
         return as_binary(result)
+    is_strict = not context.scope.sql_mode.isdisjoint(("STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"))
+    nullable = operand.nullable or target.kind in TEMPORAL or target.kind in FLOATS or target.kind in CHARS and is_strict
     if isinstance(result, (Slot, Const, SessionValue)):
-        return result
+        return replace(result, nullable=nullable)
     return Op(target, nullable, "CAST", (result,), SAME)
 
 
 def as_binary(node: Typed) -> Typed:
     """A byte string that stays one beside character strings."""
-    return Op(node.type, node.nullable, AS_BINARY, (node,), SAME)
+    return Op(node.type, True, AS_BINARY, (node,), SAME)
 
 
 def convert_using(context: BindContext, operand: Typed, charset: str) -> Typed:
@@ -707,23 +752,23 @@ def convert_using(context: BindContext, operand: Typed, charset: str) -> Typed:
     text = to_text(shown(operand), context.scope.collation)
     if text.type.kind in BYTES:
         result = SqlType(Kind.VARCHAR, text.type.length, collation=target.default_collation)
-        return Op(result, text.nullable, "CONVERT", (text,), Ours("decode_", (target.name,)))
+        return Op(result, True, "CONVERT", (text,), Ours("decode_", (target.name,)))
     kind = text.type.kind if text.type.kind in TEXTS else Kind.VARCHAR
     result = SqlType(kind, text.type.length, collation=target.default_collation)
     if target.codec == "utf-8":
-        return Op(result, text.nullable, "CONVERT", (text,), SAME)
+        return Op(result, True, "CONVERT", (text,), SAME)
     return _recoded(text, result)
 
 
 def _recoded(text: Typed, result: SqlType) -> Typed:
     source, target = charset_of(text.type.collation).name, charset_of(result.collation).name
-    return Op(result, text.nullable, "CONVERT", (text,), Ours("recode_", (source, target)))
+    return Op(result, True, "CONVERT", (text,), Ours("recode_", (source, target)))
 
 
 def collate(context: BindContext, operand: Typed, collation: str) -> Typed:
     """operand COLLATE collation; errors 1273 and 1253."""
-    known = collation_named(collation)
     text = to_text(shown(operand), context.scope.collation)
+    known = collation_named(in_charset(collation, charset_of(text.type.collation).name))
     if text.type.kind in BYTES:
         if collation.lower() == "binary":
             return text

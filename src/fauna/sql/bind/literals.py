@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Callable
 
 from fauna.answer import (
     BOOL_TYPE,
+    DECIMAL_DIGITS_MAX,
     DECIMAL_LARGEST,
+    DECIMAL_SCALE_MAX,
     DOUBLE_TYPE,
     INT64_MAX,
     NULL_TYPE,
@@ -32,7 +35,9 @@ from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import ListOutOfPlace, SessionScope
 from fauna.sql.bind.literal_widths import widest_type
+from fauna.sql.bind.long_decimals import LongDecimal
 from fauna.sql.convert import Mode, conversion
+from fauna.sql.convert.operand import read_text
 from fauna.sql.parse.raw_text import as_text, is_text, kept, raw
 
 _BYTE_LITERALS = frozenset({ast.LiteralKind.HEX, ast.LiteralKind.BIT, ast.LiteralKind.BYTES})
@@ -53,6 +58,11 @@ def literal(binder: Binder, node: ast.Literal) -> Typed:
         return _temporal_literal(binder, node)
     scope, slots = binder.context.scope, binder.context.slots
     sql_type, value = literal_value(node, scope)
+    if kind is k.DECIMAL and len(str(node.value).partition(".")[2]) > sql_type.scale:
+        if node.index in slots.lists:
+            raise ListOutOfPlace
+        binder.pin(node)
+        return LongDecimal(sql_type, False, value, real=min(float(str(node.value)), sys.float_info.max))
     if slots.literals and node.index is not None:
         if node.index in slots.lists:
             raise ListOutOfPlace
@@ -85,6 +95,11 @@ def _temporal_literal(binder: Binder, node: ast.Literal) -> Typed:
         value = convert(_EXTRA_DIGITS.sub("", text)) if convert else text
     if value is None or conditions.warnings_count or not _has_parts_of(target.kind, text):
         raise error("WRONG_TEMPORAL_LITERAL", {Kind.DATE: "DATE", Kind.TIME: "TIME"}.get(target.kind, "DATETIME"), text)
+    modes = binder.context.scope.sql_mode
+    if isinstance(value, str) and "-00" in value:
+        if ("NO_ZERO_DATE" if value.startswith("0000-00-00") else "NO_ZERO_IN_DATE") in modes:
+            raise error("WRONG_TEMPORAL_LITERAL", "DATE" if target.kind is Kind.DATE else "DATETIME", text)
+        return Const(target, True, value)
     return Const(target, False, value)
 
 
@@ -137,7 +152,7 @@ def literal_value(node: ast.Literal, scope: SessionScope) -> tuple[SqlType, Stor
     if node.kind in _BYTE_LITERALS:
         assert isinstance(value, bytes)
         if node.charset and node.charset != "binary":
-            text = value.decode(_codec(node.charset), "replace")
+            text = _introduced(value, node.charset)
             return SqlType(Kind.VARCHAR, len(text), collation=_charset_collation(node.charset, scope.collation)), text
         return SqlType(Kind.VARBINARY, len(value), unsigned=_counts_as_number(node), collation="binary"), value
     sql_type = _string_type(node, str(value), scope)
@@ -172,8 +187,10 @@ def _same(text: str) -> str:
     return text
 
 
-def _codec(charset: str) -> str:
-    return must_charset(charset).codec
+def _introduced(data: bytes, name: str) -> str:
+    """Return the text of a hex or bit literal after an introducer; error 1300 if it is not valid UTF-8 where that is named."""
+    charset = must_charset(name)
+    return str(read_text(data, charset)) if charset.codec == "utf-8" else data.decode(charset.codec, "replace")
 
 
 def _charset_collation(charset: str, collation: str) -> str:
@@ -184,13 +201,14 @@ def _charset_collation(charset: str, collation: str) -> str:
 
 def decimal_literal_type(text: str) -> SqlType:
     whole, _, fraction = text.partition(".")
-    scale = len(fraction)
-    return decimal_type(max(len(whole.lstrip("0")), 1 if not scale else 0) + scale, scale)
+    digits = max(len(whole.lstrip("0")), 1 if whole else 0)
+    scale = min(len(fraction), DECIMAL_SCALE_MAX, max(DECIMAL_DIGITS_MAX - digits, 0))
+    return decimal_type(digits + scale, scale)
 
 
 def decimal_text_value(text: str, sql_type: SqlType) -> int | bytes:
     whole, _, fraction = text.partition(".")
-    scaled = int(whole + fraction[: sql_type.scale] or "0")
+    scaled = int(whole + fraction[: sql_type.scale] or "0") + (fraction[sql_type.scale :] >= "5")
     return _wide_literal(scaled) if sql_type.wide else scaled
 
 
@@ -219,6 +237,6 @@ def literal_convert(node: ast.Literal, sql_type: SqlType, scope: SessionScope) -
         convert = _string_value(node, sql_type, scope)
         return () if convert is _same else (lambda value: convert(str(value)),)
     if sql_type.kind is Kind.VARCHAR and node.kind in _BYTE_LITERALS:
-        codec = _codec(node.charset or "utf8mb4")
-        return (lambda value: value.decode(codec, "replace") if isinstance(value, bytes) else value,)
+        charset = node.charset or "utf8mb4"
+        return (lambda value: _introduced(value, charset) if isinstance(value, bytes) else value,)
     return ()

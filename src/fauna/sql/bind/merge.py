@@ -11,6 +11,8 @@ from typing import Final
 from fauna.answer import (
     BLOBS,
     BYTES,
+    BYTES_MAX,
+    CHARS,
     DATETIMES,
     FLOATS,
     INT_BYTES,
@@ -26,11 +28,13 @@ from fauna.answer import (
     decimal_type,
     time_type,
 )
+from fauna.catalog.charsets import charset_of
 from fauna.errors import SqlError, error
 from fauna.shard.operations import Ours
 from fauna.shard.typed import AggregateOp, ColumnRef, Const, Op, QueryOp, SessionValue, Slot, Typed, WindowOp
 
 _TEXT_ORDER = (Kind.VARCHAR, Kind.TINYTEXT, Kind.TEXT, Kind.MEDIUMTEXT, Kind.LONGTEXT)
+_BLOB_ORDER = (Kind.TINYBLOB, Kind.BLOB, Kind.MEDIUMBLOB)
 NOT_FIXED: Final = 31
 """The scale of a FLOAT or DOUBLE that has no fixed number of decimals."""
 
@@ -73,7 +77,7 @@ def value_type(node: Typed) -> SqlType:
     sql_type = node.type
     if sql_type.kind not in INTEGERS:
         return sql_type
-    needed = INT_WIDTHS[sql_type.kind][sql_type.unsigned]
+    needed = 8 if sql_type.kind is Kind.MEDIUMINT else INT_WIDTHS[sql_type.kind][sql_type.unsigned]
     return sql_type.with_(length=needed, zerofill=False) if 0 < sql_type.length < needed and _is_declared(node) else sql_type
 
 
@@ -206,8 +210,10 @@ def _merge_strings(a: SqlType, b: SqlType, collation: str) -> SqlType:
     length = max(display_length(a), display_length(b))
     if a.kind in BYTES or b.kind in BYTES or Kind.BIT in (a.kind, b.kind):
         if a.kind in BLOBS or b.kind in BLOBS or a.kind in TEXTS or b.kind in TEXTS:
-            return SqlType(Kind.LONGBLOB if length > 65535 else Kind.BLOB, length, collation="binary")
-        return SqlType(Kind.VARBINARY, length, collation="binary")
+            kind = next((k for k in _BLOB_ORDER if length <= BYTES_MAX[k]), Kind.LONGBLOB)
+            return SqlType(kind, length, collation="binary")
+        size = max(display_length(t) * (charset_of(t.collation).maxlen if t.kind in CHARS else 1) for t in (a, b))
+        return SqlType(Kind.VARBINARY, size, collation="binary")
     if a.kind is Kind.JSON or b.kind is Kind.JSON:
         return SqlType(Kind.LONGTEXT, length, collation=collation)
     texts = [t.kind for t in (a, b) if t.kind in TEXTS]

@@ -46,6 +46,7 @@ from fauna.shard.operations import (
     Is,
     Like,
     Logic,
+    Native,
     Numbers,
     Quotient,
     WideProduct,
@@ -59,6 +60,7 @@ from fauna.sql.bind.coerce import (
     exact_number,
     hex_number,
     is_hex,
+    is_never_negative,
     mapped,
     numeric_operand,
     rescaled,
@@ -86,6 +88,7 @@ from fauna.sql.bind.ordering import compared_by
 from fauna.sql.bind.years import with_years
 from fauna.sql.collation import sort_key
 from fauna.sql.convert import Mode, conversion
+from fauna.sql.convert.temporal import zero_datetime
 from fauna.sql.long_lists import LISTED_MIN
 
 SMALL_INTS = frozenset({Kind.TINYINT, Kind.SMALLINT, Kind.MEDIUMINT, Kind.INT, Kind.YEAR})
@@ -129,7 +132,9 @@ def _integer_arithmetic(op: str, left: Typed, right: Typed, nullable: bool) -> T
     small = left.type.kind in SMALL_INTS and right.type.kind in SMALL_INTS
     if unsigned:
         result = integer_of(min(precision, 21), True)
-        return Op(result, nullable, op, (left, right), Arithmetic(op, "FITTING" if small and op != "-" else "UNSIGNED"))
+        both_32_bits = all(n.type.kind is Kind.INT and n.type.unsigned for n in (left, right))
+        fits = small and (op == "+" or op == "*" and not both_32_bits) and is_never_negative(left) and is_never_negative(right)
+        return Op(result, nullable, op, (left, right), Arithmetic(op, "FITTING" if fits else "UNSIGNED"))
     result = integer_of(min(precision + 1, 21), False)
     return Op(result, nullable, op, (left, right), Arithmetic(op, "FITTING" if small else "INTEGER"))
 
@@ -369,8 +374,6 @@ def _temporal_operands(operands: list[Typed], kinds: Sequence[Kind]) -> list[Typ
     temporal = [k for k in kinds if k in TEMPORAL]
     others = [n for n in operands if n.type.kind not in TEMPORAL and n.type.kind is not Kind.NULL]
     numbers = [n for n in others if n.type.kind not in STRINGS]
-    if numbers and not all(isinstance(n, Constant) for n in numbers):
-        return None
     if all(k is Kind.TIME for k in temporal):
         if numbers:
             return None
@@ -400,7 +403,12 @@ def _compared_time(node: Typed) -> Typed:
 def _datetime_constant(node: Typed, scale: int) -> Typed:
     """A constant against a DATETIME column: with its own fraction when that has more digits, which sorts right as text."""
     if not isinstance(node, Constant):
-        return converted(node, datetime_type(scale), Mode.COMPARED) if node.type.kind in STRINGS else to_datetime(node, scale)
+        target = datetime_type(scale)
+        if node.type.kind in STRINGS:
+            return converted(node, target, Mode.COMPARED)
+        zero = Const(target, False, zero_datetime(scale))  # what a number that is no date counts as
+        date = Op(target, False, "COALESCE", (to_datetime(node, scale), zero), Native("COALESCE"))
+        return Op(target, node.nullable, "NVL2", (node, date, Const(target, True, None)), Native("NVL2"))
     convert = conversion(node.type, SqlType(Kind.DATETIME, 0, 6), Mode.COMPARED)
     assert convert is not None
     whole = 19 + (scale + 1 if scale else 0)

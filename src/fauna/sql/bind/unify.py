@@ -2,14 +2,30 @@
 
 from __future__ import annotations
 
-from fauna.answer import BYTES, CHARS, DATETIMES, DECIMAL_SCALE_MAX, FLOATS, INTEGERS, STRINGS, TEXTS, Kind, SqlType, decimal_type
+from fauna.answer import (
+    BYTES,
+    BYTES_MAX,
+    CHARS,
+    DATETIMES,
+    DECIMAL_SCALE_MAX,
+    FLOATS,
+    INTEGERS,
+    STRINGS,
+    TEXTS,
+    Kind,
+    SqlType,
+    decimal_type,
+)
+from fauna.catalog.charsets import charset_of
 from fauna.shard.typed import Typed, extra_scale, runtime_scale
 from fauna.sql.bind.coerce import coercible_as_text, converted, rescaled, retyped, shown, to_bytes, to_text
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.declared import as_declared, common_word
+from fauna.sql.bind.declared import as_declared, common_word, compared_word
 from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.merge import aggregate_collation, merge_types, value_type
 from fauna.sql.declared import DECLARED
+
+_LARGER_TEXT = {Kind.TINYTEXT: Kind.TEXT, Kind.TEXT: Kind.MEDIUMTEXT, Kind.MEDIUMTEXT: Kind.LONGTEXT}
 
 
 def unified(context: BindContext, values: list[Typed], operation: str) -> tuple[list[Typed], SqlType]:
@@ -31,9 +47,22 @@ def unified(context: BindContext, values: list[Typed], operation: str) -> tuple[
     return [unify(v, target) for v in values], target
 
 
+def chosen_type(sql_type: SqlType) -> SqlType:
+    """Return the type of an expression that chooses a value of `sql_type`: no CHAR, and a TEXT that holds its characters."""
+    if sql_type.kind is Kind.CHAR:
+        return sql_type.with_(kind=Kind.VARCHAR, scale=0)
+    larger = _LARGER_TEXT.get(sql_type.kind)
+    if larger is None or sql_type.length != BYTES_MAX[sql_type.kind] or charset_of(sql_type.collation).maxlen == 1:
+        return sql_type
+    return sql_type.with_(kind=larger)
+
+
 def unified_unrounded(context: BindContext, values: list[Typed], operation: str) -> tuple[list[Typed], SqlType, int]:
     """As `unified`, but a quotient keeps its hidden digits; the third result is their number in the common type."""
     rounded, target = unified(context, values, operation)
+    if target.kind in CHARS and not compared_word(values):
+        target = chosen_type(target)
+        rounded = [v if v.type.kind is Kind.NULL else retyped(v, target) for v in rounded]
     if target.kind is not Kind.DECIMAL or not any(map(extra_scale, values)):
         return rounded, target, 0
     scale = min(max(map(runtime_scale, values)), DECIMAL_SCALE_MAX)

@@ -505,7 +505,7 @@ def _find(at: Hit, steps: tuple[Step, ...], found: dict[tuple[int, ...], Hit], *
     elif isinstance(at.value, list) and not isinstance(at.value, Obj):
         for child in _chosen(children(at), kind, what):
             _find(child, rest, found, wrap=wrap)
-    elif wrap and _chosen([at], kind, what):
+    elif wrap and kind != "items" and _chosen([at], kind, what):
         _find(at, rest, found, wrap=wrap)
 
 

@@ -298,7 +298,7 @@ def _substring(text: Text, start: int, *rest: int) -> Text:
 
 def _cut_rule(args: Sequence[ArgInfo]) -> SqlType:
     chars = width(args[0].type)
-    count = constant_int(args[1])
+    count = _length_argument(args[1])
     return string_type(chars if count is None else max(0, min(chars, count)), collation_of(args[:1]))
 
 
@@ -314,11 +314,12 @@ def _substring_rule(args: Sequence[ArgInfo]) -> SqlType:
     return string_type(chars, collation)
 
 
-def _substring_index(text: Text, delimiter: Text, count: int) -> Text:
+def _substring_index(text: Text, delimiter: Text, count: int, single_byte: int = 0) -> Text:
+    """Where delimiters overlap, MariaDB counts from the right only in a character set of single bytes."""
     text, delimiter = _same(text, delimiter)
     if not delimiter or not count or not text:
         return text[:0]
-    parts: list[Any] = text.split(delimiter)  # type: ignore[arg-type]
+    parts: list[Any] = text.rsplit(delimiter) if single_byte and count < 0 else text.split(delimiter)  # type: ignore[arg-type]
     if abs(count) >= len(parts):
         return text
     result: Text = delimiter.join(parts[:count] if count > 0 else parts[count:])
@@ -438,11 +439,15 @@ def _replace_rule(args: Sequence[ArgInfo]) -> SqlType:
     return string_type(chars, collation_of(args))
 
 
+def _length_argument(info: ArgInfo) -> int | None:
+    return 0 if info.type.kind is Kind.NULL else constant_int(info)
+
+
 def _count_rule(name: str) -> TypeRule:
     """REPEAT, SPACE: as long as the text times the count, when that is a constant."""
 
     def rule(args: Sequence[ArgInfo]) -> SqlType:
-        count = constant_int(args[-1])
+        count = _length_argument(args[-1])
         unit = width(args[0].type) if name == "REPEAT" else 1
         collation = collation_of(args[:1]) if name == "REPEAT" else ""
         return string_type(BLOB_WIDTH if count is None else unit * max(count, 0), collation)
@@ -476,7 +481,7 @@ def _padder(name: str, *, left: bool) -> Callable[..., Text | None]:
 
 
 def _pad_rule(args: Sequence[ArgInfo]) -> SqlType:
-    count = constant_int(args[1])
+    count = _length_argument(args[1])
     return string_type(BLOB_WIDTH if count is None else max(count, 0), collation_of((args[0], *args[2:3])))
 
 
@@ -489,7 +494,8 @@ def _quote(text: Text | None) -> Text:
 
 
 def _quote_rule(args: Sequence[ArgInfo]) -> SqlType:
-    return string_type(max(width(args[0].type) * 2 + 2, len("NULL") * args[0].nullable), collation_of(args))
+    chars = width(args[0].type) or int(args[0].constant() is None)  # NULL gives the word
+    return string_type(chars * 2 + 2, collation_of(args))
 
 
 def _quote_bytes(data: bytes) -> bytes:
@@ -668,10 +674,13 @@ def _to_base64(text: Text) -> str | None:
 def _from_base64(text: Text) -> bytes | None:
     data = as_bytes(text)
     try:
-        return base64.b64decode(re.sub(rb"\s+", b"", data), validate=True)
+        encoded = re.sub(rb"\s+", b"", data)
+        if len(encoded) % 4:
+            raise ValueError(len(encoded))
+        return base64.b64decode(encoded, validate=True)
     except (binascii.Error, ValueError):
         bad = re.search(rb"[^A-Za-z0-9+/=\s]", data)
-        report("BAD_BASE64_DATA", bad.start() if bad else len(data))
+        report("BAD_BASE64_DATA", bad.start() if bad else len(data) - (len(data) % 4 == 1 and data.endswith(b"=")))
         return None
 
 

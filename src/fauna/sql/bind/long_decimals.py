@@ -1,0 +1,24 @@
+"""Literals with more decimals than a DECIMAL has.  They are rounded as a DECIMAL, but a DOUBLE gets their whole value."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from fauna.answer import DOUBLE_TYPE
+from fauna.shard.typed import Const, Op, Typed
+
+
+@dataclass(frozen=True, slots=True)
+class LongDecimal(Const):
+    """real: the double nearest to what was written."""
+
+    real: float = 0.0
+
+
+def with_all_decimals(node: Typed) -> Typed:
+    """Return such a literal, which may be negated, as a DOUBLE; any other expression as it is."""
+    negated = isinstance(node, Op) and node.name == "NEG"
+    literal = node.args[0] if isinstance(node, Op) and negated else node
+    if not isinstance(literal, LongDecimal):
+        return node
+    return Const(DOUBLE_TYPE, False, -literal.real if negated else literal.real)

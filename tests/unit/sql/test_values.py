@@ -1,0 +1,125 @@
+"""Values that no golden script can hold: MySQL's syntax, with the answers of MySQL 8.4, and results at max_allowed_packet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from fauna.errors import SqlError
+from fauna.session.node import Node
+from tests.unit.sql.bound import Bench
+
+PACKET = 64 << 20
+
+
+@pytest.fixture(scope="module")
+def bench(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bench]:
+    node = Node.open(tmp_path_factory.mktemp("values") / "data")
+    made = Bench(node)
+    made.run("CREATE TABLE doc (id INT PRIMARY KEY, j JSON)")
+    made.run(
+        """INSERT INTO doc VALUES (1, '{"n": 10, "tags": ["a", 1]}'), (2, '{"n": 9}'), (3, '{"n": -1.5}'), (4, '{"n": "x"}')"""
+    )
+    yield made
+    made.session.close()
+    node.close()
+
+
+@pytest.mark.parametrize(
+    ("expression", "text"),
+    [
+        ("1 MEMBER OF ('[1, 2]')", "1"),
+        ("1.0 MEMBER ('[1]')", "1"),
+        ("'1' MEMBER OF ('[1]')", "0"),
+        ("'A' MEMBER OF ('[\"a\"]')", "0"),
+        ("1 MEMBER OF ('[true]')", "0"),
+        ("1 MEMBER OF ('1')", "1"),
+        ("NULL MEMBER OF ('[null]')", None),
+        ("'[1]' MEMBER OF ('[[1]]')", "0"),
+        ("CAST('[1]' AS JSON) MEMBER OF ('[[1]]')", "1"),
+        ("JSON_VALUE('{\"a\": \"12.5\"}', '$.a' RETURNING DECIMAL(4,2))", "12.50"),
+        ("JSON_VALUE('{\"a\": 1000}', '$.a' RETURNING DECIMAL(4,2))", None),
+        ("JSON_VALUE('{\"a\": 12.7}', '$.a' RETURNING SIGNED)", "13"),
+        ("JSON_VALUE('{\"a\": \"x\"}', '$.a' RETURNING SIGNED DEFAULT 5 ON ERROR)", "5"),
+        ("JSON_VALUE('{\"a\": -1}', '$.a' RETURNING UNSIGNED)", None),
+        ("JSON_VALUE('{\"a\": \"abc\"}', '$.a' RETURNING CHAR(2))", None),
+        ("JSON_VALUE('{\"a\": true}', '$.a' RETURNING CHAR)", "true"),
+        ("JSON_VALUE('{\"a\": \"s\"}', '$.a' RETURNING JSON)", '"s"'),
+        ("JSON_VALUE('{\"a\": \"2024-01-02\"}', '$.a' RETURNING DATE)", "2024-01-02"),
+        ("JSON_VALUE('{}', '$.a' DEFAULT 'z' ON EMPTY)", "z"),
+        ("JSON_VALUE('{\"a\": null}', '$.a' DEFAULT 1 ON EMPTY DEFAULT 2 ON ERROR)", None),
+        ("JSON_ARRAY(CAST('[1]' AS JSON), CAST(TRUE AS JSON), CAST(DATE'2024-01-01' AS JSON))", '[[1], true, "2024-01-01"]'),
+        ("CAST('1.0' AS JSON) = CAST('1' AS JSON)", "1"),
+        ("CAST('10' AS JSON) > CAST('9' AS JSON)", "1"),
+        ("CAST('\"a\"' AS JSON) = 'a'", "1"),
+        ("REGEXP_REPLACE('ab cd', '(\\\\w+) (\\\\w+)', '$2 \\\\$1 $1')", "cd $1 ab"),
+        ("'a' = 'A' COLLATE utf8mb4_0900_as_cs", "0"),
+        ("'a' < 'A' COLLATE utf8mb4_0900_as_cs AND 'A' < 'b' COLLATE utf8mb4_0900_as_cs", "1"),
+        ("'a' = 'A' COLLATE utf8mb4_0900_as_ci AND 'a' <> 'á' COLLATE utf8mb4_0900_as_ci", "1"),
+        ("'a' = 'a ' COLLATE utf8mb4_0900_bin", "0"),
+        ("CAST(1000 AS DECIMAL(4,2))", "99.99"),
+    ],
+)
+def test_values(bench: Bench, expression: str, text: str | None) -> None:
+    assert bench.run(f"SELECT CAST(({expression}) AS CHAR)") == [(text,)]
+
+
+@pytest.mark.parametrize(
+    ("expression", "number"),
+    [
+        ("1 MEMBER OF ('x')", 3141),
+        ("CAST('x' AS JSON)", 3141),
+        ("JSON_VALUE('{}', '$.a' ERROR ON EMPTY)", 3966),
+        ("JSON_VALUE('[1, 2]', '$[*]' ERROR ON ERROR)", 3967),
+        ("JSON_VALUE('{\"a\": \"x\"}', '$.a' RETURNING SIGNED ERROR ON ERROR)", 1690),
+        ("DEGREES(1e307)", 1690),
+        ("COLUMN_CREATE('a', 1)", 1235),
+        ("ExtractValue('<a/>', '/a/following::b')", 1235),
+    ],
+)
+def test_errors(bench: Bench, expression: str, number: int) -> None:
+    with pytest.raises(SqlError) as caught:
+        bench.run(f"SELECT {expression}")
+    assert caught.value.errno == number
+
+
+def test_json_values_sort_and_compare_by_value(bench: Bench) -> None:
+    assert bench.run("SELECT id FROM doc ORDER BY j->'$.n'") == [(3,), (2,), (1,), (4,)]
+    assert bench.run("""SELECT id FROM doc WHERE j = CAST('{"tags":["a",1.0],"n":10}' AS JSON)""") == [(1,)]
+    assert bench.run("SELECT id FROM doc WHERE 'a' MEMBER OF (j->'$.tags')") == [(1,)]
+
+
+def test_a_view_keeps_the_clauses(bench: Bench) -> None:
+    bench.run(
+        "CREATE VIEW typed AS SELECT id, JSON_VALUE(j, '$.n' RETURNING SIGNED DEFAULT 0 ON ERROR) n, 9 MEMBER OF (j->'$.n') m FROM doc"
+    )
+    assert bench.run("SELECT n, m FROM typed WHERE id IN (2, 4) ORDER BY id") == [(9, 1), (0, 0)]
+
+
+@pytest.mark.parametrize(
+    "expression",
+    [
+        "CONCAT({half}, {half})",
+        "CONCAT_WS({half}, 'a', 'b', 'c')",
+        "HEX({half})",
+        "TO_BASE64(REPEAT('x', 60000000))",
+        "INSERT({half}, 1, 0, {half})",
+        "EXPORT_SET(1, 'a', {half})",
+        "MAKE_SET(3, {half}, {half})",
+        "JSON_ARRAY({half}, {half})",
+        "REGEXP_REPLACE('aaa', 'a', {half})",
+    ],
+)
+def test_a_result_beyond_max_allowed_packet_is_null(bench: Bench, expression: str) -> None:
+    half = f"REPEAT('x', {PACKET // 2 + 1})"
+    assert bench.run(f"SELECT {expression.format(half=half)} IS NULL") == [(1,)]
+    assert [row[1] for row in bench.run("SHOW WARNINGS")] == [1301]
+
+
+def test_rounding_of_times_sees_the_seventh_digit(bench: Bench) -> None:
+    bench.run("SET sql_mode = 'TIME_ROUND_FRACTIONAL'")
+    try:
+        assert bench.run("SELECT CAST('2024-01-01 00:00:00.9999995' AS DATETIME(6))") == [("2024-01-01 00:00:01.000000",)]
+    finally:
+        bench.run("SET sql_mode = DEFAULT")
