@@ -38,11 +38,16 @@ from fauna.sql.arithmetic import register_arithmetic
 from fauna.sql.collation import casefold_key
 from fauna.sql.collation_callbacks import offer_collations, register_collations
 from fauna.sql.convert import register_conversions
+from fauna.sql.frame_keys import register_frame_keys
 from fauna.sql.fulltext.callbacks import register_fulltext
 from fauna.sql.functions.sqlite import register_all
 from fauna.sql.hashed import register_hashed
 from fauna.sql.information_schema import virtual_tables
+from fauna.sql.json_table import register_json_table
 from fauna.sql.operator_callbacks import register_operator_callbacks
+from fauna.sql.packed_rows import register_packed_rows
+from fauna.sql.percentiles import register_percentiles
+from fauna.sql.saved_values import register_saved_values
 from fauna.sql.statement_callbacks import register_statement_callbacks
 
 COMPILER: Final = Compiler(SqliteDialect())
@@ -68,6 +73,11 @@ def configure(connection: apsw.Connection) -> None:
     register_all(connection)
     register_operator_callbacks(connection)
     register_statement_callbacks(connection)
+    register_saved_values(connection)
+    register_packed_rows(connection)
+    register_json_table(connection)
+    register_percentiles(connection)
+    register_frame_keys(connection)
     register_hashed(connection)
     register_fulltext(connection)
     virtual_tables.register(connection)

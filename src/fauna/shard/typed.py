@@ -7,13 +7,13 @@ This is what planning and emission read.  An expression that an engine can compu
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final, Literal
 
 from fauna.answer import CHARS, Kind, SqlType, Stored
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.slot_map import SlotMap
-from fauna.shard.operations import Operation
+from fauna.shard.operations import Operation, Ours
 
 Convert = Callable[[Stored], Stored]
 
@@ -230,12 +230,19 @@ class CteSource:
 @dataclass(frozen=True, slots=True)
 class DerivedSource:
     """materialized: its rows are made before the query around it begins, because they set user variables, or keep
-    the order in which that query is to read them.  view: the name that the statement has for the view that it is."""
+    the order in which that query is to read them.  view: the name that the statement has for the view that it is.
+    unpacked: the number of columns of a lateral source, whose query may name the sources before it and gives all rows as one
+    value (see `sql.packed_rows`); 0 for any other."""
 
     query: BoundQuery
     alias: str
     materialized: bool = False
     view: str = ""
+    unpacked: int = 0
+
+
+UNPACKED_WIDTHS: Final = (16, 128, 999)
+"""The numbers of columns for which there is a function that unpacks rows."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -339,6 +346,45 @@ def runtime_scale(node: Typed) -> int:
 def has_aggregate(node: Typed) -> bool:
     """Whether an aggregate is in `node`, outside windows and subqueries."""
     return isinstance(node, AggregateOp) or isinstance(node, Op) and any(has_aggregate(a) for a in node.args)
+
+
+_RANDOM: Final = frozenset({"RAND", "UUID", "UUID_SHORT", "SYS_GUID", "RANDOM_BYTES", "NEXTVAL", "SYSDATE"})
+_WITH_EFFECT: Final = frozenset({":=", "SETVAL", "SLEEP", "GET_LOCK", "RELEASE_LOCK"})
+
+
+def is_random_call(node: object) -> bool:
+    """Tell whether the node itself gives a new value each time it is evaluated."""
+    return isinstance(node, Op) and not node.deterministic and node.name in _RANDOM and _callback(node) != "recall_"
+
+
+def is_volatile_call(node: object) -> bool:
+    """Tell whether it matters how often the node itself is evaluated: it is random, has an effect, or is a stored function."""
+    if not isinstance(node, Op) or node.deterministic:
+        return False
+    return _callback(node) == "routine_" or node.name in _WITH_EFFECT or is_random_call(node)
+
+
+def _callback(node: Op) -> str:
+    return node.operation.name if isinstance(node.operation, Ours) else ""
+
+
+def same_value(one: Typed, other: Typed) -> bool:
+    """Tell whether two expressions differ at most in the type under which they are used."""
+    if isinstance(one, Const) or type(one) is not type(other):
+        return one == other
+    return replace(one, type=other.type, nullable=other.nullable) == other
+
+
+def has_lateral(source: Source | None) -> bool:
+    """Tell whether a lateral source is among the joined ones."""
+    if isinstance(source, JoinSource):
+        return has_lateral(source.left) or has_lateral(source.right)
+    return isinstance(source, DerivedSource) and source.unpacked > 0
+
+
+def is_associative(source: Source) -> bool:
+    """Tell whether `x JOIN (source)` means the same without the parentheses."""
+    return not isinstance(source, JoinSource) or source.kind != "RIGHT" and is_associative(source.left)
 
 
 def has_query(node: Typed | None) -> bool:

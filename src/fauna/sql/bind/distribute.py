@@ -8,10 +8,10 @@ else is run at the query node on the tables it reads, of which only the rows and
 from __future__ import annotations
 
 from collections.abc import Collection, Container, Iterator, Sequence
-from dataclasses import dataclass, fields, is_dataclass, replace
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from fauna.answer import BIGINT_TYPE, CHARS, INTEGERS, Kind, SqlType
+from fauna.answer import BIGINT_TYPE, CHARS, INTEGERS, Kind
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite_schema import collate_clause, column_class, column_collation
@@ -43,13 +43,13 @@ from fauna.shard.typed import (
     has_aggregate,
     has_window,
 )
+from fauna.sql.bind.bound_trees import everything, with_parts
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.place import is_spread
 from fauna.sql.bind.routes import equal_columns, everywhere, first, route_of_source, terms_of, together
 from fauna.sql.bind.terms import conjuncts
 
 _ROWID: Final = "_rowid_"
-_NOT_PARTS: Final = ("table", "column", "type", "convert", "past", "operation")  # fields of a bound query that no query is in
 _MOVED: Final = -1  # no version of a slot map
 
 
@@ -153,18 +153,6 @@ def _nodes(node: Any) -> Iterator[Typed]:
         return
     for child in children:
         yield from _nodes(child)
-
-
-def everything(tree: Any) -> Iterator[Any]:
-    """Every part of a bound query, however deep."""
-    yield tree
-    if isinstance(tree, tuple):
-        for item in tree:
-            yield from everything(item)
-    elif is_dataclass(tree) and not isinstance(tree, (Table, SqlType)):
-        for field in fields(tree):
-            if field.name not in _NOT_PARTS:
-                yield from everything(getattr(tree, field.name))
 
 
 # ── what can be done on each shard by itself ─────────────────────────────────────────────────────────────────────
@@ -450,18 +438,7 @@ class _Distributor:
                 tree = replace(tree, where=_untested(tree.where, tested))
             elif isinstance(tree, JoinSource) and tree.on is not None:
                 tree = replace(tree, on=_untested(tree.on, tested))
-            if isinstance(tree, tuple):
-                new = tuple([change(item) for item in tree])
-                return new if any(a is not b for a, b in zip(new, tree, strict=True)) else tree
-            if is_dataclass(tree) and not isinstance(tree, (Table, SqlType, type)):
-                changes = {
-                    field.name: new
-                    for field in fields(tree)
-                    if field.name not in _NOT_PARTS
-                    and (new := change(old := getattr(tree, field.name))) is not old
-                }
-                return replace(tree, **changes) if changes else tree
-            return tree
+            return with_parts(tree, change)
 
         return change(query)
 

@@ -17,12 +17,14 @@ from fauna.sql.bind.binder import Binder, BindQuery
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expression_text import told_apart
 from fauna.sql.bind.fulltext import match
+from fauna.sql.bind.grouping import grouping
 from fauna.sql.bind.hashed import check_call, hidden, must_not_have
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literals import known, literal, marker
 from fauna.sql.bind.names import inserted_value, name
 from fauna.sql.bind.operator_nodes import between_node, binary, case, is_node, like_node, unary
 from fauna.sql.bind.row_values import in_list_node
+from fauna.sql.bind.rownum import rownum
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.select_names import SelectNames
 from fauna.sql.bind.sequences import next_value, set_value
@@ -137,7 +139,17 @@ def _collate(binder: Binder, node: ast.Collate) -> Typed:
     return operand if hidden(operand) is not None else core.collate(binder.context, operand, node.collation)
 
 
+_OF_QUERY: Final = {"GROUPING": grouping, "ROWNUM": rownum}
+"""Functions whose value depends on the query that they are in.  A stored function of the same name comes first."""
+
+
+def _is_stored_function(context: BindContext, name: str) -> bool:
+    return context.catalog.routine("FUNCTION", context.scope.database or "", name) is not None
+
+
 def _call(binder: Binder, node: ast.Call) -> Typed:
+    if node.schema is None and node.name in _OF_QUERY and not _is_stored_function(binder.context, node.name):
+        return _OF_QUERY[node.name](binder, node)
     bound = check_call(node.name, core.bind_call(binder, node))
     return told_apart(bound, node, binder.scope, binder.context.slots)
 

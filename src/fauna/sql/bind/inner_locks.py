@@ -19,8 +19,9 @@ from fauna.shard.typed import (
 )
 from fauna.sql import ast
 from fauna.sql.bind.access import access_rules
+from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.distribute import distribute, everything, mentions_of
+from fauna.sql.bind.distribute import distribute, mentions_of
 from fauna.sql.bind.locked_rows import check_names, locked_rows, passing_over, row_numbers
 from fauna.sql.bind.locked_tables import has_untold_rows, locked_tables
 from fauna.sql.bind.operators import all_of

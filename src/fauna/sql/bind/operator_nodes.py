@@ -28,9 +28,11 @@ from fauna.sql.bind.operators import (
 )
 from fauna.sql.bind.row_values import row_comparison
 from fauna.sql.bind.unify import unified_unrounded
+from fauna.sql.bind.volatile import evaluated_once
 
 _ARITHMETIC = frozenset({"+", "-", "*", "/", "DIV", "%"})
 _COMPARISON = frozenset({"=", "<=>", "<>", "<", "<=", ">", ">="})
+_ROWS = (ast.RowExpr, ast.Subquery)
 _LOGIC = frozenset({"AND", "OR", "XOR"})
 _BITWISE = frozenset({"|", "&", "^", "<<", ">>"})
 
@@ -65,7 +67,7 @@ def binary(binder: Binder, node: ast.Binary) -> Typed:
     if op in ("AND", "OR"):
         return _chain(binder, node)
     if op in _COMPARISON:
-        if isinstance(node.left, ast.RowExpr) or isinstance(node.right, ast.RowExpr):
+        if isinstance(node.left, _ROWS) or isinstance(node.right, _ROWS):
             return row_comparison(binder, node)
         return compare(binder.context, op, binder.scalar(node.left), binder.scalar(node.right))
     left, right = binder.scalar(node.left), binder.scalar(node.right)
@@ -107,7 +109,8 @@ def is_node(binder: Binder, node: ast.IsTest) -> Typed:
 
 
 def between_node(binder: Binder, node: ast.Between) -> Typed:
-    return between(binder.context, binder.scalar(node.operand), binder.scalar(node.low), binder.scalar(node.high), node.negated)
+    operand, low, high = binder.scalar(node.operand), binder.scalar(node.low), binder.scalar(node.high)
+    return evaluated_once(binder.context, operand, lambda value: between(binder.context, value, low, high, node.negated))
 
 
 def like_node(binder: Binder, node: ast.Like) -> Typed:
@@ -118,18 +121,20 @@ def like_node(binder: Binder, node: ast.Like) -> Typed:
 def case(binder: Binder, node: ast.Case) -> Typed:
     binder.context.conditionals += 1
     try:
-        return _case(binder, node)
+        if node.operand is None:
+            return _case(binder, node, None)
+        return evaluated_once(binder.context, binder.scalar(node.operand), lambda operand: _case(binder, node, operand))
     finally:
         binder.context.conditionals -= 1
 
 
-def _case(binder: Binder, node: ast.Case) -> Typed:
+def _case(binder: Binder, node: ast.Case, operand: Typed | None) -> Typed:
     conditions: list[Typed] = []
     for when, _ in node.whens:
-        if node.operand is None:
+        if operand is None:
             conditions.append(to_boolean(binder.scalar(when)))
         else:
-            conditions.append(compare(binder.context, "=", binder.scalar(node.operand), binder.scalar(when)))
+            conditions.append(compare(binder.context, "=", operand, binder.scalar(when)))
     values = [binder.scalar(then) for _, then in node.whens]
     if node.default is not None:
         values.append(binder.scalar(node.default))

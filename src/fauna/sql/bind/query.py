@@ -33,30 +33,38 @@ from fauna.shard.typed import (
     Typed,
     WindowOp,
     has_aggregate,
+    has_lateral,
 )
 from fauna.sql import ast
 from fauna.sql.bind.asked_last import asked_last
 from fauna.sql.bind.barrier import allowed_or_none, among_allowed, behind, fenced, is_silent
+from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer, unrounded
 from fauna.sql.bind.context import BindContext, SessionScope, SlotTypes
 from fauna.sql.bind.declared import as_declared, common_word
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.forms import common_form, output_form
 from fauna.sql.bind.fulltext import most_relevant_first
+from fauna.sql.bind.grouping import check_grouping, with_shared_literals
 from fauna.sql.bind.hashed import kept, must_not_have
 from fauna.sql.bind.index_conditions import with_index_conditions
 from fauna.sql.bind.info_lookups import info_source, with_lookups
 from fauna.sql.bind.instants import column_in_session_zone, ordered_by_instants, with_instants
+from fauna.sql.bind.joins import expand_star, merge_columns
+from fauna.sql.bind.json_table import bind_json_table
+from fauna.sql.bind.lateral import by_position, check_reach, is_lateral, lateral_scope, lateral_source, packed_rows
 from fauna.sql.bind.merge import aggregate_collation
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.number_rows import number_rows
 from fauna.sql.bind.operators import all_of, compare
 from fauna.sql.bind.ordering import sorted_by
+from fauna.sql.bind.outer_references import selected_column, with_anchor
 from fauna.sql.bind.partitions import in_partitions
-from fauna.sql.bind.recursion import bind_recursive, is_recursive
+from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive
 from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, must_pass_by_all
-from fauna.sql.bind.scope import Allowed, Scope, ScopeSource
+from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
 from fauna.sql.bind.select_names import HavingNames, SelectNames
+from fauna.sql.bind.select_stages import in_stages
 from fauna.sql.bind.sequences import sequence_row
 from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.spatial import nearby
@@ -65,6 +73,8 @@ from fauna.sql.bind.ties import with_ties
 from fauna.sql.bind.times import Period
 from fauna.sql.bind.unify import unified
 from fauna.sql.bind.union_types import as_member, union_type
+from fauna.sql.bind.volatile import has_random_column
+from fauna.sql.bind.windows import has_window_call, named_windows
 from fauna.sql.declared import DECLARED, TEXTUAL
 from fauna.sql.information_schema.performance_schema import no_rows
 
@@ -117,9 +127,7 @@ class QueryBinder:
         """Bind a WITH clause.  Return a binder that sees its common table expressions, and their definitions."""
         inner = QueryBinder(self.context, dict(self.ctes))
         bound: list[BoundCte] = []
-        for position, cte in enumerate(with_.ctes):
-            if any(other.name.lower() == cte.name.lower() for other in with_.ctes[:position]):
-                raise error("DUP_QUERY_NAME", cte.name)
+        for cte in in_binding_order(with_):
             sql_name = f"w{self.context.new_alias()}"
             if with_.recursive and is_recursive(cte):
                 members, operators = _chain(cte.query)
@@ -132,7 +140,7 @@ class QueryBinder:
             else:
                 guards = self.context.guards
                 body = with_instants(self.context, kept(inner.bind(cte.query, parent)))
-                if self.context.guards > guards:
+                if self.context.guards > guards or has_random_column(body):
                     body = _finished(self.context, body)
                 outputs = _renamed(body.outputs, cte.columns)
                 in_sight = CteInSight(sql_name, outputs, cte, dict(inner.ctes))
@@ -152,15 +160,18 @@ class QueryBinder:
     # ── SELECT ──
 
     def _bind_select(self, select: ast.Select, parent: Scope | None) -> BoundQuery:
-        scope = Scope(parent=parent)
+        if select.rollup or select.group_by and "ONLY_FULL_GROUP_BY" in self.context.scope.sql_mode:
+            select = with_shared_literals(select, self.context.slots)
+        state = SelectState(select.items, select.rollup)
+        scope = Scope(parent=parent, clause="FROM", select=state)
+        scope.selected = partial(selected_column, self.context, scope)
         needed = self.context.needed
         before, needed.columns = needed.columns, {}
         if select.locking is not None:
             scope.commands = ("SELECT", "UPDATE")
         guards = self.context.guards
         source = self.source(select.source, scope) if select.source is not None else None
-        windows = {name.lower(): spec for name, spec in select.windows}
-        aggregates: list[Typed] = []
+        windows, aggregates = named_windows(select), state.aggregates
         where = None
         if select.where is not None:
             scope.clause = "WHERE"
@@ -171,6 +182,8 @@ class QueryBinder:
         where = among_allowed(scope, where)
         where = asked_last(self.context, where and with_index_conditions(self.context, where), source)
         where_needs, needed.columns = needed.columns, before  # the columns of the SELECT are refused first
+        if select.rollup:
+            _make_nullable(scope.sources)
         scope.clause = "SELECT"
         items = ExpressionBinder(self.context, scope, self.subquery, aggregates=aggregates, windows=windows)
         outputs = self._outputs(select.items, scope, items)
@@ -186,6 +199,8 @@ class QueryBinder:
             scope.narrowed, scope.grouped = known.find, bool(group_by)
             having = to_boolean(binder.scalar(select.having))
             scope.narrowed = None
+            if has_window_call(having):
+                raise error("WRONG_PLACEMENT_OF_WINDOW_FUNCTION")
         scope.clause = "ORDER"
         order = ExpressionBinder(self.context, scope, self.subquery, aliases=columns, aggregates=aggregates, windows=windows)
         order_by = tuple(self._order_key(item, order, outputs, columns) for item in select.order_by)
@@ -193,14 +208,9 @@ class QueryBinder:
             order_by = tuple([replace(key, position=_position(key.expr, outputs)) for key in group_by])  # GROUP BY a DESC
         limit, offset = self._limit(select.limit, scope)
         aggregate = bool(aggregates) or bool(group_by)
-        if having is not None and not aggregate:
-            having = behind([each.condition for each in scope.allowed] + scope.outer, having)
-            where = having if where is None else all_of([where, having])
-            having = None
         self._check_group_mode(select, outputs, group_by, aggregates)
-        if select.rollup:
-            if order_by:
-                raise error("WRONG_USAGE", "CUBE/ROLLUP", "ORDER BY")
+        if state.anchor:
+            source = with_anchor(source, state.anchor)
         bound = BoundSelect(
             tuple(outputs),
             source,
@@ -215,11 +225,28 @@ class QueryBinder:
             select.rollup,
             aggregate,
         )
+        if select.rollup:
+            check_grouping(bound)
+        staged = in_stages(self.context, bound, scope, partial(self._as_first_stage, select))
+        if staged is not None:
+            return sorted_first(self.context, staged) if self.context.users.assignments else staged
+        if having is not None and not aggregate:
+            having = behind([each.condition for each in scope.allowed] + scope.outer, having)
+            bound = replace(bound, where=having if where is None else all_of([where, having]), having=None)
         bound = nearby(most_relevant_first(bound))
         if select.locking is not None and not self.context.view_depth:
             ties = select.limit is not None and select.limit.ties
             bound = self.context.locking.met(bound, select.locking, ties=ties, assigns=bool(self.context.users.assignments))
         return sorted_first(self.context, bound) if self.context.users.assignments else bound
+
+    def _as_first_stage(self, select: ast.Select, first: BoundSelect) -> BoundSelect:
+        """Finish the stage of a SELECT that reads its FROM, and so locks its rows."""
+        by_instants = ordered_by_instants(self.context, first)
+        assert isinstance(by_instants, BoundSelect)
+        first = nearby(most_relevant_first(by_instants))
+        if select.locking is None or self.context.view_depth:
+            return first
+        return self.context.locking.met(first, select.locking, ties=False, assigns=True)
 
     def _check_group_mode(
         self, select: ast.Select, outputs: list[OutputColumn], group_by: tuple[OrderKey, ...], aggregates: list[Typed]
@@ -239,7 +266,7 @@ class QueryBinder:
         return self.bind(query, scope)
 
     def _outputs(self, items: tuple[ast.SelectItem, ...], scope: Scope, binder: ExpressionBinder) -> list[OutputColumn]:
-        outputs: list[OutputColumn] = []
+        outputs: list[OutputColumn] = [] if scope.select is None else scope.select.outputs
         for item in items:
             if isinstance(item.expr, ast.Star):
                 found = expand_star(item.expr, scope)
@@ -284,7 +311,10 @@ class QueryBinder:
                 if columns.hides(item.expr.parts[0], expr):
                     self._note_hidden("GROUP BY", item.expr.parts[0])
         must_not_have("GROUP BY", [expr])
-        if has_aggregate(expr):
+        if has_window_call(expr):
+            raise error("WRONG_PLACEMENT_OF_WINDOW_FUNCTION")
+        groups = scope.select.groups if scope.select is not None else None
+        if has_aggregate(expr) or groups is not None and groups.alias in sources_read(expr):
             raise error("WRONG_GROUP_FIELD", next((o.name for o in outputs if o.expr == expr), "expression"))
         return OrderKey(expr, 0, item.descending, expr.type.collation if expr.type.kind in CHARS else "")
 
@@ -344,9 +374,10 @@ class QueryBinder:
         outputs = []
         for i, (_, sql_type) in enumerate(columns):
             first = query.rows[0][i]
-            if isinstance(first, ast.Literal):
+            name = f"column_{i}" if query.row_keyword else f"col{i + 1}"
+            if isinstance(first, ast.Literal) and not query.row_keyword:
                 binder.pin(first)
-            name = str(first.value) if isinstance(first, ast.Literal) else f"col{i + 1}"
+                name = str(first.value)
             nullable = any(row[i].nullable for row in typed_rows)
             outputs.append(OutputColumn(name, f"k{i + 1}", Op(sql_type, nullable, "VALUE", (), Named(f"k{i + 1}"))))
         order_by = tuple(self._output_order(item, outputs, binder) for item in query.order_by)
@@ -431,6 +462,10 @@ class QueryBinder:
             return self._named(ref, scope, *privileges or ("SELECT",))
         if isinstance(ref, ast.DerivedTable):
             return self._derived(ref, scope)
+        if isinstance(ref, ast.JsonTable):
+            binder = ExpressionBinder(self.context, lateral_scope(scope, "JSON_TABLE"), self.subquery)
+            packed, outputs = bind_json_table(binder, ref)
+            return self._add_columns(scope, ref.alias, "", outputs, partial(lateral_source, scope, packed, len(outputs)))
         if isinstance(ref, ast.Join):
             return self._join(ref, scope, *privileges)
         raise unsupported(type(ref).__name__)
@@ -537,7 +572,7 @@ class QueryBinder:
         inner = replace(
             context, scope=_scope_of(view, context.scope), slots=SlotTypes(), view_depth=context.view_depth + 1,
             times=times, notes=[], needed=context.needed.inside(view),
-            policies=policies,
+            policies=policies, catalog=context.catalog.without_temporaries(),
         )  # fmt: skip
         try:
             query = with_instants(context, kept(QueryBinder(inner).bind(context.parse_view(view.text))))
@@ -556,7 +591,7 @@ class QueryBinder:
 
         def read(alias: str) -> Source:
             context.needed.sources[alias] = view
-            return DerivedSource(query, alias, view=ref.alias or view.name)
+            return DerivedSource(query, alias, has_random_column(query), view=ref.alias or view.name)
 
         return self._add_columns(scope, ref.alias or view.name, view.schema, outputs, read, keep_origin=True)
 
@@ -574,15 +609,20 @@ class QueryBinder:
             if output.name.lower() in seen:
                 raise error("DUP_FIELDNAME", output.name)
             seen.add(output.name.lower())
+        if ref.lateral and not scope.aliases().isdisjoint(sources_read(query)):
+            read = partial(lateral_source, scope, packed_rows(self.context, query), len(outputs))
+            return self._add_columns(scope, ref.alias, "", by_position(outputs), read)
         query = self.context.searched.with_row_numbers(query)
-        return self._add_columns(scope, ref.alias, "", outputs, lambda alias: DerivedSource(query, alias, assigns))
+        materialized = assigns or has_random_column(query)
+        return self._add_columns(scope, ref.alias, "", outputs, lambda alias: DerivedSource(query, alias, materialized))
 
     def _derived_query(self, ref: ast.DerivedTable, scope: Scope) -> BoundQuery:
         times = self.context.times
         period, uses = times.period, times.uses
         times.period = self._period(ref.system_time)
         try:
-            query = with_instants(self.context, kept(self.bind(ref.query, scope if ref.lateral else scope.parent)))
+            around = lateral_scope(scope, "FROM") if ref.lateral else scope.parent
+            query = with_instants(self.context, kept(self.bind(ref.query, around)))
         finally:
             times.period = period
         if ref.system_time is not None and times.uses == uses:
@@ -618,53 +658,51 @@ class QueryBinder:
         return make(alias)
 
     def _join(self, join: ast.Join, scope: Scope, *privileges: str) -> Source:
-        around, scope.allowed, guards = scope.allowed, [], self.context.guards
-        left_start = len(scope.sources)
-        left = self.source(join.left, scope, *privileges)
-        of_left, scope.allowed = scope.allowed, []
-        right_start = len(scope.sources)
-        right = self.source(join.right, scope, *privileges)
-        of_right, scope.allowed = scope.allowed, around
-        lefts, rights = scope.sources[left_start:right_start], scope.sources[right_start:]
+        around, pending, guards = scope.allowed, scope.pending, self.context.guards
+        # The inner side of an outer join may name the outer side, so a RIGHT JOIN with a lateral source is bound from the right.
+        is_mirrored = join.kind == "RIGHT" and is_lateral(join)
+        start = len(scope.sources)
+        scope.allowed, scope.pending = [], (*pending, *around)
+        left = self.source(join.right if is_mirrored else join.left, scope, *privileges)
+        of_left, scope.allowed, scope.pending = scope.allowed, [], (*scope.pending, *scope.allowed)
+        middle = len(scope.sources)
+        right = self.source(join.left if is_mirrored else join.right, scope, *privileges)
+        of_right, scope.allowed, scope.pending = scope.allowed, around, pending
+        lefts, rights = scope.sources[start:middle], scope.sources[middle:]
+        if is_mirrored:
+            left, right, lefts, rights, of_left, of_right = right, left, rights, lefts, of_right, of_left
+            scope.sources[start:] = [*lefts, *rights]
         if join.kind == "LEFT":
             _make_nullable(rights)
         elif join.kind == "RIGHT":
             _make_nullable(lefts)
         on = None
-        using = join.using or (_common_columns(lefts, rights) if join.natural else ())
-        if using:
-            on = self._using(using, scope, lefts, rights, join.kind)
+        if join.using or join.natural:
+            scope.merged = True
+            tests = [self._joined_by(*pair) for pair in merge_columns(join, lefts, rights)]
+            on = all_of(tests) if tests else None
         elif join.on is not None:
-            inner = Scope([*lefts, *rights], scope.parent, dict(scope.merged), "ON")
+            inner = Scope([*lefts, *rights], scope.parent, clause="ON")
             on = to_boolean(ExpressionBinder(self.context, inner, self.subquery).scalar(join.on))
         # Rows that are not allowed are none: an outer join has NULLs in their place.
         if on is not None and self.context.guards > guards:
             on = behind([each.condition for each in (*of_left, *of_right)] + scope.outer, on)
             left, right = (left, right) if is_silent(on) else (fenced(left), fenced(right))
+        if self.context.guards > guards and (has_lateral(left) or has_lateral(right)):
+            left, right = fenced(left), fenced(right)
         asked = of_right if join.kind == "LEFT" else of_left if join.kind == "RIGHT" else []
         scope.allowed += [*(of_left if join.kind != "RIGHT" else []), *(of_right if join.kind != "LEFT" else [])]
         scope.outer += [allowed_or_none(each) for each in asked]
         if asked:
             on = all_of([*[each.condition for each in asked], *([on] if on is not None else [])])
         on = on and with_index_conditions(self.context, on, of_outer_join=join.kind != "INNER")
-        return JoinSource(left, right, join.kind, on)
+        joined = JoinSource(right, left, "LEFT", on) if is_mirrored else JoinSource(left, right, join.kind, on)
+        check_reach(joined, {source.alias for source in (*scope.sources[:start], *(rights if is_mirrored else lefts))})
+        return joined
 
-    def _using(
-        self, names: tuple[str, ...], scope: Scope, lefts: list[ScopeSource], rights: list[ScopeSource], kind: str
-    ) -> Typed:
-        tests = []
-        for name in names:
-            a, b = _only(lefts, name, scope.merged), _only(rights, name, {})
-            tests.append(compare(self.context, "=", *[column_in_session_zone(self.context, each) for each in (a, b)]))
-            for source in (*lefts, *rights):
-                if source.find(name) is not None:
-                    source.hidden.add(name.lower())
-            scope.merged[name.lower()] = b if kind == "RIGHT" else a
-        if kind == "RIGHT":
-            # A RIGHT JOIN is the LEFT JOIN with its sides changed, which `*` shows.
-            first = scope.sources.index(lefts[0])
-            scope.sources[first:] = [*rights, *lefts]
-        return all_of(tests)
+    def _joined_by(self, left: Typed, right: Typed) -> Typed:
+        """Compare two columns that USING or NATURAL makes one."""
+        return compare(self.context, "=", column_in_session_zone(self.context, left), column_in_session_zone(self.context, right))
 
 
 def subqueries(context: BindContext) -> Callable[[ast.Query, Scope | None], BoundQuery]:
@@ -735,27 +773,6 @@ def find_relation(catalog: Catalog, schema: str, name: str) -> Table | View | Se
     return relation
 
 
-def _only(sources: list[ScopeSource], name: str, merged: dict[str, Typed]) -> Typed:
-    if name.lower() in merged and any(s.find(name) is not None for s in sources):
-        return merged[name.lower()]
-    found = [node for s in sources if (node := s.find(name)) is not None]
-    if not found:
-        raise error("BAD_FIELD", name, "FROM")
-    if len(found) > 1:
-        raise error("NON_UNIQ", name, "FROM")
-    return found[0]
-
-
-def _common_columns(lefts: list[ScopeSource], rights: list[ScopeSource]) -> tuple[str, ...]:
-    right_names = {n.lower() for s in rights for n, _ in s.columns}
-    seen: list[str] = []
-    for source in lefts:
-        for name, _ in source.columns:
-            if name.lower() in right_names and name.lower() not in [s.lower() for s in seen]:
-                seen.append(name)
-    return tuple(seen)
-
-
 def _make_nullable(sources: list[ScopeSource]) -> None:
     for source in sources:
         source.columns[:] = [(name, _nullable(node)) for name, node in source.columns]
@@ -797,22 +814,6 @@ def _with_outputs(context: BindContext, query: BoundQuery, conversions: list[Cal
     columns = [ColumnRef(o.expr.type, o.expr.nullable, alias, o.alias, o.name) for o in query.outputs]
     rebuilt = [replace(o, expr=convert(c)) for convert, o, c in zip(conversions, query.outputs, columns, strict=True)]
     return BoundSelect(tuple(rebuilt), DerivedSource(query, alias))
-
-
-def expand_star(star: ast.Star, scope: Scope) -> list[tuple[str, Typed]]:
-    """Columns of `*` or `t.*`, USING columns first and once."""
-    if star.parts:
-        for source in scope.sources:
-            if source.name == star.parts[-1] and (len(star.parts) == 1 or source.schema == star.parts[0]):
-                return [(n, c) for n, c in source.columns if n.lower() not in source.invisible]
-        raise error("BAD_TABLE", star.parts[-1])
-    found: list[tuple[str, Typed]] = []
-    for name, node in scope.merged.items():
-        shown_name = next((n for s in scope.sources for n, _ in s.columns if n.lower() == name), name)
-        found.append((shown_name, node))
-    for source in scope.sources:
-        found.extend((n, c) for n, c in source.columns if n.lower() not in source.hidden and n.lower() not in source.invisible)
-    return found
 
 
 def _headed(scope: Scope, expr: Typed) -> str:

@@ -8,14 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from graphlib import CycleError, TopologicalSorter
 from typing import Final, Protocol
 
 from fauna.answer import BIGINT_TYPE, BOOL_TYPE, INTEGERS, Kind, integer_range, varchar
 from fauna.errors import error, unsupported
-from fauna.shard.operations import OR, PLAIN, Arithmetic, Cast, Named, Ours
+from fauna.shard.operations import OR, PLAIN, Arithmetic, Cast, Converted, Named, Ours
 from fauna.shard.typed import (
     ANY_DEPTH,
     RECURSIVE,
+    BoundCte,
     BoundQuery,
     BoundSelect,
     BoundSetOperation,
@@ -32,9 +34,12 @@ from fauna.shard.typed import (
     has_window,
 )
 from fauna.sql import ast
+from fauna.sql.bind.bound_trees import rewritten
+from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.unify import unify
+from fauna.sql.convert import Mode, StoreLabel, spec
 from fauna.sql.parse.trees import walk
 
 DEPTH: Final = "depth"
@@ -52,31 +57,90 @@ def is_recursive(cte: ast.Cte) -> bool:
     return any(_mentions(cte.query, cte.name))
 
 
+def in_binding_order(with_: ast.With) -> list[ast.Cte]:
+    """Return the expressions of a WITH so that each follows those it reads: under RECURSIVE it may read later ones."""
+    names: dict[str, ast.Cte] = {}
+    for cte in with_.ctes:
+        if names.setdefault(cte.name.lower(), cte) is not cte:
+            raise error("DUP_QUERY_NAME", cte.name)
+    if not with_.recursive or len(names) == 1:
+        return list(with_.ctes)
+    reads = {name: [each for each in names if each != name and any(_mentions(names[name].query, each))] for name in names}
+    try:
+        return [names[name] for name in TopologicalSorter(reads).static_order()]
+    except CycleError:
+        raise unsupported("common table expressions that read each other") from None
+
+
 def bind_recursive(
     binder: Binder, cte: ast.Cte, members: list[ast.Query], operators: list[str], sql_name: str, parent: Scope | None
 ) -> tuple[BoundQuery, tuple[OutputColumn, ...]]:
     """The body of `cte`, whose query is a chain of `members` with `operators` between them, and the columns it gives; the body
     has one more, `DEPTH`."""
     recursive = [any(_mentions(member, cte.name)) for member in members]
-    anchors = recursive.index(True)
+    anchors = recursive.count(False)
     if not anchors:
         raise error("RECURSIVE_WITHOUT_ANCHORS", cte.name)
-    if not all(recursive[anchors:]):
-        raise unsupported("a member of a recursive WITH that does not read it, behind one that does")
+    if not all(recursive[anchors:]):  # the members that do not read it come first
+        operators = [_one_operator(operators)] * len(operators)
+        members = [member for _, member in sorted(zip(recursive, members, strict=True), key=lambda pair: pair[0])]
     seed = binder.bind(_chained(members[:anchors], operators), parent)
     outputs = binder.see_recursive(cte, sql_name, seed.outputs)
     rows = tuple(replace(o, expr=Op(o.expr.type, o.expr.nullable, "UNION", (), Named(o.alias))) for o in outputs)
     operator = _one_operator(operators[anchors - 1 :])
+    boxed = _beside_cycle(cte, outputs)
+    operator = "UNION" if cte.cycle else operator
+    rows = tuple(replace(o, expr=replace(o.expr, type=_DEPTH_TYPE)) if i in boxed else o for i, o in enumerate(rows))
     rows = (*rows, _depth(Op(_DEPTH_TYPE, False, "UNION", (), Named(DEPTH))))
-    body: BoundQuery = _counted(seed, sql_name)
+    body: BoundQuery = _with_boxes(_counted(seed, sql_name), boxed, sql_name, outputs)
     for member in members[anchors:]:
         _check_place(member, cte.name)
         step = _checked(binder.bind(member, parent), cte.name, operator)
         if len(step.outputs) != len(outputs):
             raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
         converted = tuple(replace(o, expr=_of_seed(o.expr, s)) for o, s in zip(step.outputs, outputs, strict=True))
-        body = BoundSetOperation(f"{RECURSIVE} {operator}", body, _one_deeper(replace(step, outputs=converted), sql_name), rows)
+        step = _with_boxes(_one_deeper(replace(step, outputs=converted), sql_name), boxed, sql_name, outputs)
+        body = BoundSetOperation(f"{RECURSIVE} {operator}", body, step, rows)
+    if boxed:
+        alias = f"{sql_name}c"
+        columns = [ColumnRef(o.expr.type, True, alias, o.alias, o.name, form=output_form(o)) for o in outputs]
+        shown = [replace(outputs[i], expr=_unboxed(each) if i in boxed else each) for i, each in enumerate(columns)]
+        recursion = BoundCte(sql_name, tuple([o.alias for o in rows]), body)
+        body = BoundSelect(tuple(shown), CteSource(sql_name, alias), ctes=(recursion,))
     return body, outputs
+
+
+def _beside_cycle(cte: ast.Cte, outputs: tuple[OutputColumn, ...]) -> set[int]:
+    """Return the positions of the columns that CYCLE does not name.
+
+    CYCLE is a UNION that compares only its columns.  The others are boxed: texts under the collation by which all are equal."""
+    names, named = [output.name.lower() for output in outputs], [name.lower() for name in cte.cycle]
+    for place, name in enumerate(named):
+        if name not in names:
+            raise error("BAD_FIELD", cte.cycle[place], "CYCLE")
+        if name in named[:place]:
+            raise error("DUP_FIELDNAME", cte.cycle[place])
+    return {place for place, name in enumerate(names) if named and name not in named}
+
+
+def _unboxed(column: ColumnRef) -> Typed:
+    return Op(column.type, True, "UNBOXED", (column,), Ours("unboxed_"))
+
+
+def _with_boxes(member: BoundSelect, boxed: set[int], sql_name: str, outputs: tuple[OutputColumn, ...]) -> BoundSelect:
+    """Make a member unbox the columns that it reads, and box those that it gives."""
+    if not boxed:
+        return member
+    aliases = [source.alias for source in _sources(member.source) if isinstance(source, CteSource) and source.cte == sql_name]
+    columns = {(alias, outputs[place].alias) for alias in aliases for place in boxed}
+    member = rewritten(
+        member, lambda node: _unboxed(node) if isinstance(node, ColumnRef) and (node.source, node.physical) in columns else None
+    )
+    given = [
+        replace(each, expr=Op(_DEPTH_TYPE, False, "BOXED", (each.expr,), Ours("boxed_"))) if place in boxed else each
+        for place, each in enumerate(member.outputs)
+    ]
+    return replace(member, outputs=tuple(given))
 
 
 _DEPTH_TYPE: Final = varchar(20).with_(collation=ANY_DEPTH)
@@ -148,6 +212,8 @@ def _checked(step: BoundQuery, name: str, operator: str) -> BoundSelect:
     assert isinstance(step, BoundSelect)
     if step.aggregate and not step.group_by or has_window(step):
         raise error("NOT_STANDARD_COMPLIANT_RECURSIVE", name)
+    if not any(isinstance(source, CteSource) for source in _sources(step.source)):  # it is computed in stages
+        raise unsupported("ROWNUM(), an outer aggregate or a reused random value in a recursive WITH")
     if step.group_by:
         raise unsupported("GROUP BY in a recursive WITH")
     return replace(step, distinct=False) if operator == "UNION" else step
@@ -170,7 +236,11 @@ def _mentions(node: object, name: str) -> Iterator[ast.NamedTable]:
 
 def _of_seed(node: Typed, seed: OutputColumn) -> Typed:
     """What a recursion computes, in the type that its seed gave; strings may grow."""
-    return node if seed.expr.type.kind is Kind.NULL else _in_range(unify(node, seed.expr.type), seed.name)
+    target = seed.expr.type
+    if target.kind is Kind.DECIMAL and node.type.kind is not Kind.NULL and node.type != target:  # rounded, and checked
+        rule = spec(node.type, target, Mode.STORE, StoreLabel("", "", seed.name))
+        return Op(target, node.nullable, "STORE", (node,), Converted(rule))
+    return node if target.kind is Kind.NULL else _in_range(unify(node, target), seed.name)
 
 
 def _in_range(node: Typed, name: str) -> Typed:

@@ -113,7 +113,7 @@ def _bound(context: BindContext, table: Table, columns: Columns, policy: Policy,
     """A condition in the table's own database, whatever the session has chosen and set."""
     settings = replace(context.scope, database=table.schema, collation=DEFAULT_COLLATION, sql_mode=frozenset())
     inner = replace(
-        context, scope=settings, slots=SlotTypes(), notes=[],
+        context, scope=settings, slots=SlotTypes(), notes=[], catalog=context.catalog.without_temporaries(),
         policies=replace(context.policies, applying=(*context.policies.applying, table.id)),
         needed=context.needed.apart(), times=replace(context.times, period=None, of_session=False),
     )  # fmt: skip

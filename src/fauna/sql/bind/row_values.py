@@ -2,63 +2,134 @@
 
 from __future__ import annotations
 
-from fauna.answer import BIGINT_TYPE, INTEGERS
-from fauna.errors import error, unsupported
-from fauna.shard.typed import Slot, Typed
+from functools import partial
+from typing import Final, TypeAlias
+
+from fauna.answer import BIGINT_TYPE, INTEGERS, NULL_TYPE
+from fauna.errors import error
+from fauna.shard.operations import Native
+from fauna.shard.typed import BoundQuery, BoundSelect, BoundSetOperation, BoundValues, Const, Op, Slot, Typed, is_volatile_call
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.bound_trees import everything
+from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.literal_widths import widest_type
 from fauna.sql.bind.literals import literal_convert, literal_value
 from fauna.sql.bind.operators import all_of, any_of, compare, in_lifted_list, in_list, not_, rows_in_list
-from fauna.sql.bind.subqueries import in_query
+from fauna.sql.bind.outer_references import as_subquery_operand
+from fauna.sql.bind.subqueries import columns_of, row_of, value_over
+from fauna.sql.bind.volatile import all_evaluated_once, evaluated_once
 from fauna.sql.long_lists import LISTED_MIN
+
+_QUERIES: Final = (BoundSelect, BoundSetOperation, BoundValues)
+Row: TypeAlias = "Typed | list[Row]"
+"""A bound operand: one value, or a row of operands."""
 
 
 def row_comparison(binder: Binder, node: ast.Binary) -> Typed:
-    left, right = node.left, node.right
-    if isinstance(right, ast.Subquery) and isinstance(left, ast.RowExpr):
-        if node.op == "=":
-            return in_query(binder, ast.InQuery(left, right.query))
-        raise unsupported("a row compared with a subquery other than by =")
-    if not (isinstance(left, ast.RowExpr) and isinstance(right, ast.RowExpr)) or len(left.items) != len(right.items):
-        raise error("OPERAND_COLUMNS", len(left.items) if isinstance(left, ast.RowExpr) else 1)
-    pairs = [
-        compare(
-            binder.context, "=" if node.op in ("=", "<>", "<", "<=", ">", ">=") else node.op, binder.scalar(a), binder.scalar(b)
-        )
-        for a, b in zip(left.items, right.items, strict=True)
-    ]
-    if node.op in ("=", "<=>"):
-        return all_of(pairs)
-    if node.op == "<>":
-        return not_(all_of(pairs))
-    return _row_order(binder, node.op, left.items, right.items)
+    """Bind a comparison of which either side may be a row, or a subquery that gives one."""
+    context, sides = binder.context, [_side(binder, node.left), _side(binder, node.right)]
+    for place, side in enumerate(sides):
+        if isinstance(side, _QUERIES) and len(side.outputs) > 1 and any(map(is_volatile_call, everything(side))):
+            return _with_one_run(binder, node.op, side, _as_row(binder, sides[1 - place]), is_left=not place)
+    return _compared(context, node.op, _as_row(binder, sides[0]), _as_row(binder, sides[1]))
 
 
-def _row_order(binder: Binder, op: str, left: tuple[ast.Expr, ...], right: tuple[ast.Expr, ...]) -> Typed:
-    if len(left) == 1:
-        return compare(binder.context, op, binder.scalar(left[0]), binder.scalar(right[0]))
-    first = compare(binder.context, op[0], binder.scalar(left[0]), binder.scalar(right[0]))
-    same = compare(binder.context, "=", binder.scalar(left[0]), binder.scalar(right[0]))
-    return any_of([first, all_of([same, _row_order(binder, op, left[1:], right[1:])])])
+def _side(binder: Binder, node: ast.Expr) -> Row | BoundQuery:
+    if isinstance(node, ast.Subquery):
+        return binder.bind_query(node.query, binder.scope)
+    if isinstance(node, ast.RowExpr):
+        return [_as_row(binder, _side(binder, item)) for item in node.items]
+    return binder.scalar(node)
+
+
+def _as_row(binder: Binder, side: Row | BoundQuery) -> Row:
+    if not isinstance(side, _QUERIES):
+        return side
+    values = row_of(binder, side)
+    return values[0] if len(values) == 1 else list(values)
+
+
+def _with_one_run(binder: Binder, op: str, query: BoundQuery, other: Row, *, is_left: bool) -> Typed:
+    """Compare inside the subquery, which might give another row if it ran once for each column."""
+    context, alias = binder.context, binder.context.new_alias()
+
+    def compared(row: Row) -> Typed:
+        return _compared(context, op, row, other) if is_left else _compared(context, op, other, row)
+
+    for value, _ in _pairs(other, other):
+        as_subquery_operand(context, binder.scope, value)
+    result = value_over(query, alias, compared(list(columns_of(query, alias))))
+    if op != "<=>":
+        return result
+    without_row = compared([Const(NULL_TYPE, True, None) for _ in query.outputs])
+    return Op(result.type, False, "COALESCE", (result, without_row), Native("COALESCE"))
+
+
+def _pairs(left: Row, right: Row) -> list[tuple[Typed, Typed]]:
+    """Pair the values of two operands of the same structure, from left to right."""
+    if not isinstance(left, list) and not isinstance(right, list):
+        return [(left, right)]
+    if not isinstance(left, list) or not isinstance(right, list) or len(left) != len(right):
+        raise error("OPERAND_COLUMNS", len(left) if isinstance(left, list) else 1)
+    return [pair for one, other in zip(left, right, strict=True) for pair in _pairs(one, other)]
+
+
+def _compared(context: BindContext, op: str, left: Row, right: Row) -> Typed:
+    pairs = _pairs(left, right)
+    if len(pairs) == 1:
+        return compare(context, op, *pairs[0])
+    if op in ("=", "<=>", "<>"):
+        same = all_of([compare(context, "=" if op == "<>" else op, *pair) for pair in pairs])
+        return not_(same) if op == "<>" else same
+    return _ordered(context, op, pairs)
+
+
+def _ordered(context: BindContext, op: str, pairs: list[tuple[Typed, Typed]]) -> Typed:
+    (left, right), *rest = pairs
+    if not rest:
+        return compare(context, op, left, right)
+
+    def decide(one: Typed, other: Typed) -> Typed:
+        tie = all_of([compare(context, "=", one, other), _ordered(context, op, rest)])
+        return any_of([compare(context, op[0], one, other), tie])
+
+    return evaluated_once(context, left, lambda one: evaluated_once(context, right, partial(decide, one)))
+
+
+def _row_in_list(context: BindContext, operand: Row, items: list[Row], negated: bool) -> Typed:
+    rows = [[value for _, value in _pairs(operand, item)] for item in items]
+
+    def among(values: list[Typed]) -> Typed:
+        result = any_of([_compared(context, "=", list(values), list(row)) for row in rows])
+        return not_(result) if negated else result
+
+    return all_evaluated_once(context, [value for value, _ in _pairs(operand, operand)], among)
 
 
 def in_list_node(binder: Binder, node: ast.InList) -> Typed:
-    if isinstance(node.operand, ast.RowExpr):
-        for item in node.items:
-            if not isinstance(item, ast.RowExpr) or len(item.items) != len(node.operand.items):
-                raise error("OPERAND_COLUMNS", len(node.operand.items))
-        listed = _rows_in_list(binder, node, node.operand) if len(node.items) >= LISTED_MIN else None
-        if listed is not None:
-            return listed
-        tests: list[Typed] = []
-        for item in node.items:
-            tests.append(row_comparison(binder, ast.Binary("=", node.operand, item)))
-        result = any_of(tests)
-        return not_(result) if node.negated else result
+    if isinstance(node.operand, ast.RowExpr) and len(node.items) >= LISTED_MIN:
+        width = len(node.operand.items)
+        if all(isinstance(item, ast.RowExpr) and len(item.items) == width for item in node.items):
+            listed = _rows_in_list(binder, node, node.operand)
+            if listed is not None:
+                return listed
+    if isinstance(node.operand, ast.RowExpr) or isinstance(node.operand, ast.Subquery) and _has_row(node.items):
+        operand, *rows = [_as_row(binder, _side(binder, each)) for each in (node.operand, *node.items)]
+        if not isinstance(operand, list) and all(isinstance(row, Typed) for row in rows):
+            return _in_list(binder.context, operand, [row for row in rows if isinstance(row, Typed)], node.negated)
+        return _row_in_list(binder.context, operand, rows, node.negated)
     if len(node.items) == 1 and isinstance(node.items[0], ast.Literal) and node.items[0].index in binder.context.slots.lists:
         return _in_lifted_list(binder, node, node.items[0])
-    return in_list(binder.context, binder.scalar(node.operand), [binder.scalar(i) for i in node.items], node.negated)
+    return _in_list(binder.context, binder.scalar(node.operand), [binder.scalar(i) for i in node.items], node.negated)
+
+
+def _has_row(items: tuple[ast.Expr, ...]) -> bool:
+    return any(isinstance(item, (ast.RowExpr, ast.Subquery)) for item in items)
+
+
+def _in_list(context: BindContext, operand: Typed, items: list[Typed], negated: bool) -> Typed:
+    return evaluated_once(context, operand, lambda value: in_list(context, value, items, negated))
 
 
 def _in_lifted_list(binder: Binder, node: ast.InList, first: ast.Literal) -> Typed:

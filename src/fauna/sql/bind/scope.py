@@ -7,7 +7,10 @@ from dataclasses import dataclass, field, replace
 from typing import Final, Literal, NamedTuple
 
 from fauna.errors import error
-from fauna.shard.typed import ColumnRef, Typed, has_aggregate
+from fauna.shard.typed import ColumnRef, OutputColumn, Typed, has_aggregate
+from fauna.sql import ast
+from fauna.sql.bind.bound_trees import with_outer
+from fauna.sql.bind.stages import Stage
 
 STORED_CLAUSE: Final = "GENERATED ALWAYS AS"  # of generated columns and CHECKs
 
@@ -22,6 +25,8 @@ class ScopeSource:
     columns: list[tuple[str, Typed]]
     hidden: set[str] = field(default_factory=set)  # lower-case names shown by a USING/NATURAL partner instead
     invisible: set[str] = field(default_factory=set)
+    # The columns of the outermost USING or NATURAL join that it takes part in, in the order of `*`; shared by all its sources.
+    joined: list[Place] | None = field(default=None, compare=False, repr=False)
 
     def find(self, column: str) -> Typed | None:
         wanted = column.lower()
@@ -29,6 +34,51 @@ class ScopeSource:
             if name.lower() == wanted:
                 return node
         return None
+
+
+Place = tuple[ScopeSource, int]
+"""A column: its source, and its index there."""
+
+
+def visible_columns(sources: Sequence[ScopeSource]) -> list[Place]:
+    """Return the columns that an unqualified name can mean, in the order of `*`."""
+    places: list[Place] = []
+    last = None
+    for source in sources:
+        if source.joined is None:
+            places += [(source, index) for index in range(len(source.columns))]
+        elif source.joined is not last:
+            places += source.joined
+        last = source.joined
+    return places
+
+
+@dataclass(slots=True)
+class SelectState:
+    """What the expressions of a SELECT, and those of its subqueries, need to know of it and report to it.
+
+    items            its select list
+    outputs          the items that are bound so far
+    aggregates       its own, wherever they are written
+    in_aggregate     the arguments of one of them are being bound
+    groups           the stage that finishes its groups, if a subquery needs their values
+    anchor           the SQL alias of a one-row source that ties aggregates over outer columns to this SELECT; "": not needed
+    rownum           the SQL alias of the placeholders for ROWNUM(); "": it is not called"""
+
+    items: tuple[ast.SelectItem, ...]
+    rollup: bool = False
+    outputs: list[OutputColumn] = field(default_factory=list)
+    aggregates: list[Typed] = field(default_factory=list)
+    in_aggregate: bool = False
+    groups: Stage | None = None
+    anchor: str = ""
+    rownum: str = ""
+
+    def stage(self, new_alias: Callable[[], str]) -> Stage:
+        """Return `groups`, which is needed from now on."""
+        if self.groups is None:
+            self.groups = Stage(new_alias())
+        return self.groups
 
 
 class Allowed(NamedTuple):
@@ -40,22 +90,32 @@ class Allowed(NamedTuple):
 
 @dataclass(slots=True)
 class Scope:
-    """parent: the scope of the statement around a subquery.  merged: columns that USING or NATURAL made one.
+    """parent: the scope of the statement around a subquery.  merged: USING or NATURAL has made two columns one.
     narrowed: finds names while not all columns of `sources` may be named, given what looks one up among them
     grouped: subqueries are narrowed, too
     commands: what its tables' rows are for, as row policies tell it
     allowed: what row policies ask of its rows
-    outer: the same of rows that an outer join may not have, where it is asked by ON"""
+    outer: the same of rows that an outer join may not have, where it is asked by ON
+    pending: the same of the tables before the item of FROM that is being bound, until their join is finished
+    select: of a SELECT's own scope
+    selected: finds a column of the select list for a subquery, given the name and the clause of the subquery"""
 
     sources: list[ScopeSource] = field(default_factory=list)
     parent: Scope | None = None
-    merged: dict[str, Typed] = field(default_factory=dict)
+    merged: bool = False
     clause: str = "SELECT"
     narrowed: Callable[[Sequence[str], Callable[[], Typed | None]], Typed | None] | None = None
     grouped: bool = False
     commands: tuple[Literal["SELECT", "INSERT", "UPDATE", "DELETE"], ...] = ("SELECT",)
     allowed: list[Allowed] = field(default_factory=list)
     outer: list[Typed] = field(default_factory=list)
+    pending: tuple[Allowed, ...] = ()
+    select: SelectState | None = None
+    selected: Callable[[str, str], Typed | None] | None = None
+
+    def aliases(self) -> set[str]:
+        """Return the SQL aliases of its sources."""
+        return {source.alias for source in self.sources}
 
     def add(self, source: ScopeSource) -> None:
         for other in self.sources:
@@ -74,10 +134,6 @@ class Scope:
         return self._among_sources(parts)
 
     def _among_sources(self, parts: tuple[str, ...]) -> Typed | None:
-        if len(parts) == 1:
-            merged = self.merged.get(parts[0].lower())
-            if merged is not None:
-                return merged
         found: list[Typed] = []
         for source in self.sources:
             if len(parts) >= 2 and source.name != parts[-2]:
@@ -95,15 +151,20 @@ class Scope:
 
     def resolve(self, parts: tuple[str, ...]) -> Typed:
         """The column in this scope or the nearest one around it; error 1054 when there is none."""
-        scope: Scope | None = self
+        node = self.lookup_here(parts)
+        if node is not None:
+            return node
+        scope = self.parent
         while scope is not None:
             node = scope.lookup_here(parts)
-            if node is None and scope is not self and not scope.grouped:
+            if node is None and not scope.grouped:
                 node = scope._among_sources(parts)
+            if isinstance(node, ColumnRef):
+                return replace(node, outer=True)
+            if len(parts) == 1 and scope.selected is not None and (node is None or has_aggregate(node)):
+                node = scope.selected(parts[0], self.clause) or node
             if node is not None:
-                if scope is not self and has_aggregate(node):
-                    raise error("ILLEGAL_REFERENCE", ".".join(parts), "reference to group function")
-                return node if scope is self else _as_outer(node)
+                return with_outer(node, scope.aliases(), True)  # type: ignore[no-any-return]
             scope = scope.parent
         raise error("BAD_FIELD", ".".join(parts), clause_name(self.clause))
 
@@ -111,9 +172,5 @@ class Scope:
 def clause_name(clause: str) -> str:
     """The clause in the words of MariaDB's errors."""
     return {
-        "GROUP": "GROUP BY", "ORDER": "ORDER BY", "VALUES": "VALUES",
+        "GROUP": "GROUP BY", "ORDER": "ORDER BY", "VALUES": "VALUES", "WINDOW": "ORDER BY",
     }.get(clause, clause)
-
-
-def _as_outer(node: Typed) -> Typed:
-    return replace(node, outer=True) if isinstance(node, ColumnRef) else node

@@ -77,6 +77,9 @@ def _add(source: Source, rows: _Rows) -> None:
     if isinstance(source, JoinSource):
         _add(source.left, rows)
         _add(source.right, rows)
+    elif isinstance(source, DerivedSource) and source.unpacked:
+        (packed,) = secrets_of(source.query, rows)
+        rows.columns[source.alias] = {f"k{number}": packed for number in range(1, source.unpacked + 1)}
     elif isinstance(source, DerivedSource):
         found = secrets_of(source.query, rows)
         rows.columns[source.alias] = dict(zip([each.alias for each in source.query.outputs], found, strict=False))

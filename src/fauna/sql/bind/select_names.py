@@ -59,7 +59,10 @@ class HavingNames:
             return column if column in self._known else None
         (name,) = parts
         shown = self._columns.find(name, "HAVING")
-        grouped = next((column for column in self._grouped if column.name.lower() == name.lower()), None)
+        named = [column for column in self._grouped if column.name.lower() == name.lower()]
+        if any(column != named[0] for column in named):
+            raise error("NON_UNIQ", name, "HAVING")
+        grouped = named[0] if named else None
         if shown is None or grouped is None or column_of(shown) == grouped:
             return shown or grouped
         self._note(name)

@@ -5,19 +5,37 @@ from __future__ import annotations
 from fauna.answer import BOOL_TYPE
 from fauna.errors import error
 from fauna.shard.operations import Among, AmongRows, AnyRow, Comparison, Exists, OneValue, OnlyValue
-from fauna.shard.typed import BoundQuery, BoundSelect, BoundValues, ColumnRef, Const, Op, QueryOp, TableSource, Typed
+from fauna.shard.typed import (
+    BoundQuery,
+    BoundSelect,
+    BoundValues,
+    ColumnRef,
+    Const,
+    DerivedSource,
+    Op,
+    OutputColumn,
+    QueryOp,
+    TableSource,
+    Typed,
+)
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
 from fauna.sql.bind.operators import compare, not_
+from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.terms import conjuncts, mentions
 
 _SWAPPED = {"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 
 
 def subquery(binder: Binder, node: ast.Subquery) -> Typed:
-    query = binder.bind_query(node.query, binder.scope)
+    return only_value(binder.bind_query(node.query, binder.scope))
+
+
+def only_value(query: BoundQuery) -> Typed:
+    """Return the value of a query of one column: NULL without a row, error 1242 with several."""
     if len(query.outputs) != 1:
         raise error("OPERAND_COLUMNS", 1)
     output = query.outputs[0]
@@ -26,13 +44,39 @@ def subquery(binder: Binder, node: ast.Subquery) -> Typed:
     return QueryOp(output.expr.type, True, "SUBQUERY", (), OnlyValue(output.alias), query)
 
 
+def columns_of(query: BoundQuery, alias: str) -> list[Typed]:
+    """Return the columns of the query as those of a derived table."""
+    return [ColumnRef(o.expr.type, True, alias, o.alias, o.name, form=output_form(o)) for o in query.outputs]
+
+
+def value_over(query: BoundQuery, alias: str, value: Typed) -> Typed:
+    """Return an expression over the `columns_of` the only row of the query."""
+    return only_value(BoundSelect((OutputColumn("", "k1", value),), DerivedSource(query, alias)))
+
+
+def row_of(binder: Binder, query: BoundQuery) -> list[Typed]:
+    """Return each value of a subquery that stands for a row."""
+    if len(query.outputs) == 1:
+        return [only_value(query)]
+    alias = binder.context.new_alias()
+    return [value_over(query, alias, column) for column in columns_of(query, alias)]
+
+
+def _operands(binder: Binder, node: ast.Expr) -> list[Typed]:
+    """Bind the left side of IN, which may be a row."""
+    if isinstance(node, ast.Subquery):
+        return row_of(binder, binder.bind_query(node.query, binder.scope))
+    items = node.items if isinstance(node, ast.RowExpr) else (node,)
+    return [as_subquery_operand(binder.context, binder.scope, binder.scalar(item)) for item in items]
+
+
 def exists(binder: Binder, node: ast.Exists) -> Typed:
     query = binder.bind_query(node.query, binder.scope)
     return QueryOp(BOOL_TYPE, False, "EXISTS", (), Exists(), query)
 
 
 def in_query(binder: Binder, node: ast.InQuery) -> Typed:
-    operands = list(node.operand.items) if isinstance(node.operand, ast.RowExpr) else [node.operand]
+    operands = _operands(binder, node.operand)
     query = with_instants(binder.context, binder.bind_query(node.query, binder.scope))
     if len(query.outputs) != len(operands):
         raise error("OPERAND_COLUMNS", len(operands))
@@ -41,10 +85,9 @@ def in_query(binder: Binder, node: ast.InQuery) -> Typed:
     right: list[Typed] = []
     collations: list[str] = []
     plain = True
-    for operand, output in zip(operands, query.outputs, strict=True):
+    for given, output in zip(operands, query.outputs, strict=True):
         column = ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name)
         value = in_session_zone(binder.context, column) if output.form == INSTANT else column
-        given = binder.scalar(operand)
         must_not_have("IN (SELECT …)", [given, output.expr])
         test = compare(binder.context, "=", given, value)
         assert isinstance(test, Op) and isinstance(test.operation, Comparison)
@@ -70,7 +113,7 @@ def quantified(binder: Binder, node: ast.Quantified) -> Typed:
     alias = binder.context.new_alias()
     output = query.outputs[0]
     column = ColumnRef(output.expr.type, True, alias, output.alias, output.name)
-    given = binder.scalar(node.left)
+    given = as_subquery_operand(binder.context, binder.scope, binder.scalar(node.left))
     must_not_have(node.quantifier, [given, output.expr])
     value = in_session_zone(binder.context, column) if output.form == INSTANT else column
     test = compare(binder.context, node.op, given, value)

@@ -2,38 +2,77 @@
 
 from __future__ import annotations
 
-from decimal import Decimal
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Final
 
-from fauna.answer import CHARS, INTEGERS, Kind, SqlType
+from fauna.answer import CHARS, NUMERIC, Kind, SqlType
 from fauna.errors import error, unsupported
-from fauna.shard.typed import OrderKey, Typed, WindowOp
+from fauna.shard.operations import Case, LibraryAggregate
+from fauna.shard.typed import AggregateOp, Op, OrderKey, Typed, WindowOp
 from fauna.sql import ast
 from fauna.sql.bind import functions as core
 from fauna.sql.bind.aggregates import bind_aggregate
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.coerce import shown, to_real
+from fauna.sql.bind.frames import bind_frame
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.ordering import sorted_by
+from fauna.sql.bind.outer_references import anchored, as_outer_aggregate, in_aggregate
+from fauna.sql.bind.select_names import SelectNames
+from fauna.sql.parse.trees import walk
+
+_PERCENTILES: Final = frozenset({"PERCENTILE_CONT", "PERCENTILE_DISC"})
+_WHOLE_PARTITION: Final = "ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING"
+_PERCENTILE_TYPE: Final = SqlType(Kind.DOUBLE, 18, 10)
 
 
 def aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
-    if binder.aggregates is None:
+    if binder.aggregates is None and binder.scope.parent is None:
         raise error("INVALID_GROUP_FUNC_USE")
     bound = _bind_aggregate(binder, node)
+    outer = as_outer_aggregate(binder.context, binder.scope, bound)
+    if outer is not None:
+        return outer
+    if binder.aggregates is None:
+        raise error("INVALID_GROUP_FUNC_USE")
+    bound = anchored(binder.context, binder.scope, bound)
     binder.aggregates.append(bound)
     return bound
 
 
 def _bind_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
     outer, binder.aggregates = binder.aggregates, None
-    narrowed, binder.scope.narrowed = binder.scope.narrowed, None
     try:
-        args = [binder.scalar(a) for a in node.args]
-        order = tuple(order_key(binder, item) for item in node.order_by)
+        with in_aggregate(binder.scope):
+            args = [binder.scalar(a) for a in node.args]
+            order = tuple(order_key(binder, _by_argument(binder, item, node)) for item in node.order_by)
     finally:
-        binder.aggregates, binder.scope.narrowed = outer, narrowed
+        binder.aggregates = outer
+    _must_not_nest(args)
     if node.name != "COUNT" or node.distinct:
         must_not_have(node.name, [*args, *[key.expr for key in order if key.expr is not None]])
     return bind_aggregate(binder.context, node, args, order)
+
+
+def _by_argument(binder: Binder, item: ast.OrderItem, node: ast.AggregateCall) -> ast.OrderItem:
+    """Resolve a position in the ORDER BY of GROUP_CONCAT, which means one of its arguments."""
+    if not isinstance(item.expr, ast.Literal) or item.expr.kind is not ast.LiteralKind.INTEGER:
+        return item
+    position = binder.constant(item.expr)
+    if not isinstance(position, int) or not 1 <= position <= len(node.args):
+        raise error("BAD_FIELD", position, "ORDER BY")
+    return replace(item, expr=node.args[position - 1])
+
+
+def has_window_call(node: Typed) -> bool:
+    """Tell whether a window function is in the expression, outside subqueries."""
+    return isinstance(node, WindowOp) or isinstance(node, Op) and any(map(has_window_call, node.args))
+
+
+def _must_not_nest(args: Iterable[Typed]) -> None:
+    if any(map(has_window_call, args)):
+        raise error("WINDOW_FUNCTION_AS_ARGUMENT")
 
 
 def order_key(binder: Binder, item: ast.OrderItem) -> OrderKey:
@@ -43,64 +82,110 @@ def order_key(binder: Binder, item: ast.OrderItem) -> OrderKey:
 
 
 def window(binder: Binder, node: ast.WindowCall) -> Typed:
+    if binder.scope.clause == "WINDOW":
+        raise error("WINDOW_FUNCTION_IN_WINDOW_SPEC")
     if binder.scope.clause not in ("SELECT", "ORDER"):
         raise error("WRONG_PLACEMENT_OF_WINDOW_FUNCTION")
-    spec_ = _window_spec(binder, node.window)
+    spec = _window_spec(binder, node.window)
+    partition, order = _keys(binder, spec)
     if isinstance(node.function, ast.AggregateCall):
         function = _window_aggregate(binder, node.function)
+    elif node.function.name in _PERCENTILES:
+        function = _percentile(binder, node.function, order)
+        return WindowOp(function.type, True, function, partition, order, _WHOLE_PARTITION)
     else:
         function = core.window_function(binder, node.function)
-    partition = tuple(binder.scalar(p) for p in spec_.partition_by)
-    order = tuple(order_key(binder, item) for item in spec_.order_by)
-    extra = getattr(function, "extra_scale", 0)
-    return WindowOp(function.type, True, function, partition, order, _frame(binder, spec_.frame, order), extra)
+    assert isinstance(function, (Op, AggregateOp))
+    _must_not_nest(function.args)
+    extra = function.extra_scale
+    order, frames = bind_frame(binder, spec.frame, order)
+    results = [WindowOp(function.type, True, function, partition, order, frame.text, extra) for frame in frames]
+    if len(results) == 1:
+        return results[0]
+    return Op(function.type, True, "CASE", (*[frame.condition() for frame in frames[:-1]], *results), Case(), extra)
+
+
+class _SelectItems(SelectNames):
+    """The aliases of a select list that is still being bound, for the window specifications in it."""
+
+    def __init__(self, binder: Binder, items: Iterable[ast.SelectItem]) -> None:
+        super().__init__()
+        self._binder = binder
+        self._items = {item.alias.lower(): item.expr for item in reversed(list(items)) if item.alias is not None}
+
+    def key(self, node: ast.Expr) -> ast.Expr:
+        """Resolve a key that is just a name: as in ORDER BY, an alias comes before a column of FROM."""
+        expr = self._items.get(node.parts[0].lower()) if isinstance(node, ast.Name) and len(node.parts) == 1 else None
+        return node if expr is None or any(isinstance(part, ast.WindowCall) for part in walk(expr)) else expr
+
+    def find(self, name: str, clause: str) -> Typed | None:
+        expr = self._items.get(name.lower())
+        if expr is None:
+            return None
+        self._binder.aliases = SelectNames()  # an item cannot name another one
+        try:
+            return self._binder.scalar(expr)
+        finally:
+            self._binder.aliases = self
+
+
+def _keys(binder: Binder, spec: ast.WindowSpec) -> tuple[tuple[Typed, ...], tuple[OrderKey, ...]]:
+    """Bind PARTITION BY and ORDER BY, in which a name that FROM lacks is an alias of the select list."""
+    scope = binder.scope
+    clause, aliases = scope.clause, binder.aliases
+    scope.clause = "WINDOW"
+    binder.aliases = items = _SelectItems(binder, scope.select.items if scope.select is not None else ())
+    try:
+        partition = tuple([binder.scalar(key) for key in spec.partition_by])
+        return partition, tuple([order_key(binder, replace(item, expr=items.key(item.expr))) for item in spec.order_by])
+    finally:
+        scope.clause, binder.aliases = clause, aliases
 
 
 def _window_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
-    if node.distinct:
+    if node.distinct and node.name not in ("MIN", "MAX"):
         raise unsupported("DISTINCT in a window function")
     args = [binder.scalar(a) for a in node.args]
     return bind_aggregate(binder.context, node, args, ())
 
 
-def _window_spec(binder: Binder, window: ast.WindowSpec) -> ast.WindowSpec:
+def _percentile(binder: Binder, node: ast.Call, order: tuple[OrderKey, ...]) -> Typed:
+    name = node.name.lower()
+    if len(node.args) != 1 or len(order) != 1 or order[0].expr is None:
+        raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", name)
+    key, fraction = order[0].expr, binder.scalar(node.args[0])
+    must_not_have(node.name, [key, fraction])
+    _must_not_nest([fraction])
+    if node.name == "PERCENTILE_CONT" and key.type.kind not in NUMERIC and key.type.kind is not Kind.YEAR:
+        raise error("PERCENTILE_KEY_TYPE", name)
+    if fraction.type.kind not in NUMERIC:
+        raise error("PERCENTILE_ARGUMENT_TYPE", name)
+    value, result = (to_real(key), _PERCENTILE_TYPE) if node.name == "PERCENTILE_CONT" else (shown(key), key.type)
+    return AggregateOp(result, True, node.name, (value, to_real(fraction)), LibraryAggregate(node.name))
+
+
+def named_windows(select: ast.Select) -> dict[str, ast.WindowSpec]:
+    """Return the windows of the WINDOW clause by their lower-case names."""
+    windows: dict[str, ast.WindowSpec] = {}
+    for name, spec in select.windows:
+        if name.lower() in windows:
+            raise error("DUP_WINDOW_NAME", name)
+        windows[name.lower()] = spec
+    return windows
+
+
+def _window_spec(binder: Binder, window: ast.WindowSpec, within: tuple[str, ...] = ()) -> ast.WindowSpec:
+    """Return the window with what it inherits.  within: the named windows that are being resolved."""
     if window.name is None:
         return window
     base = binder.windows.get(window.name.lower())
-    if base is None:
+    if base is None or window.name.lower() in within:
         raise error("WRONG_WINDOW_SPEC_NAME", window.name)
-    base = _window_spec(binder, base)
-    return ast.WindowSpec(
-        None, window.partition_by or base.partition_by, window.order_by or base.order_by, window.frame or base.frame
-    )
-
-
-def _frame(binder: Binder, frame: ast.Frame | None, order: tuple[OrderKey, ...]) -> str:
-    if frame is None:
-        return ""
-    first = order[0].expr if order and frame.unit == "RANGE" else None
-    key = first.type if first is not None else None
-    start = _bound(binder, frame.start, key)
-    if frame.end is None:
-        return f"{frame.unit} {start}"
-    return f"{frame.unit} BETWEEN {start} AND {_bound(binder, frame.end, key)}"
-
-
-def _bound(binder: Binder, bound: ast.FrameBound, key: SqlType | None) -> str:
-    """key: of RANGE the type of what rows are sorted by, from whose value the bound is so far; a DECIMAL is stored scaled."""
-    if bound.offset is None:
-        return bound.kind
-    value = binder.constant(bound.offset)
-    if isinstance(bound.offset, ast.Literal) and bound.offset.kind is ast.LiteralKind.DECIMAL and key is not None:
-        distance = Decimal(str(value))
-        if key.kind in INTEGERS and distance % 1:
-            raise unsupported("RANGE with a distance from a whole number that is none")  # MariaDB rounds where it ends
-    elif isinstance(value, (int, float)):
-        distance = Decimal(repr(value))
-    else:
-        raise unsupported("a frame bound that is not a literal")
-    if key is not None and key.kind is Kind.DECIMAL:
-        if key.wide:
-            raise unsupported("RANGE with a distance from a DECIMAL of more than 18 digits")
-        distance = distance.scaleb(key.scale)
-    return f"{distance:f} {bound.kind}"
+    base = _window_spec(binder, base, (*within, window.name.lower()))
+    if window.partition_by:
+        raise error("WINDOW_REDEFINES_PARTITION", window.name)
+    if window.order_by and base.order_by:
+        raise error("WINDOW_REDEFINES_ORDER", window.name)
+    if base.frame is not None and (window.order_by or window.frame is not None):
+        raise error("WINDOW_INHERITS_FRAME", window.name)
+    return ast.WindowSpec(None, base.partition_by, window.order_by or base.order_by, window.frame or base.frame)

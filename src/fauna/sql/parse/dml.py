@@ -55,7 +55,7 @@ def insert(p: Stream) -> Insert:
     elif p.token.key in ("VALUES", "VALUE"):
         p.advance()
         rows = _rows(p)
-    elif p.at("SELECT") or p.at("WITH") or p.at("("):
+    elif p.token.key in ("SELECT", "WITH", "TABLE", "("):
         source = query(p)
     else:
         p.fail()

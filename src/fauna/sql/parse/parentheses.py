@@ -9,7 +9,7 @@ from fauna.sql.parse.core import Stream
 _QUERY_GOES_ON: Final = frozenset(
     {"UNION", "EXCEPT", "INTERSECT", "MINUS", "ORDER", "LIMIT", "OFFSET", "FETCH", "FOR", "LOCK", "INTO"}
 )
-_OPENERS: Final = frozenset({"SELECT", "WITH", "VALUES"})
+_OPENERS: Final = frozenset({"SELECT", "WITH", "VALUES", "TABLE"})
 
 
 def at_query(p: Stream) -> bool:
@@ -31,9 +31,7 @@ def at_query(p: Stream) -> bool:
         if end is None:
             return True  # never closed: an error wherever it is reported
         following = p.tokens[end + 1].key
-        if following in _QUERY_GOES_ON:
-            return True
-        if following != ")":
+        if following != ")" and following not in _QUERY_GOES_ON:
             return False
     return True
 

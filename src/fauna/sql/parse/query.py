@@ -13,6 +13,7 @@ from fauna.sql.ast import (
     DerivedTable,
     Expr,
     Join,
+    JsonTable,
     Limit,
     Literal,
     LiteralKind,
@@ -37,6 +38,7 @@ from fauna.sql.parse.clauses import limit_clause, order_by, order_items
 from fauna.sql.parse.core import BIT_OR, CHAIN_MAX, OR, QUERIES_MAX, Stream
 from fauna.sql.parse.expressions import operation
 from fauna.sql.parse.functions import window_spec
+from fauna.sql.parse.json_table import json_table_arguments
 from fauna.sql.parse.keywords import NOT_BARE_ALIAS, NOT_TABLE_ALIAS
 from fauna.sql.parse.lexer import QUOTED, STRING, VARIABLE, WORD, without_executable_marks
 from fauna.sql.parse.names import identifier, identifier_after_dot, identifier_or_string, identifiers, table_name
@@ -62,7 +64,17 @@ def query(p: Stream) -> Query:
 
 def nested_query(p: Stream) -> Query:
     """A query within another one."""
-    return _without_count(query(p))
+    start = p.position
+    found = _without_count(query(p))
+    return _without_target(p, found, start)
+
+
+def _without_target(p: Stream, found: Query, start: int) -> Query:
+    """Refuse INTO in a part of a statement, which began at the token `start`."""
+    if isinstance(found, Select) and found.into_variables:
+        p.position = next(place for place in range(start, p.position) if p.tokens[place].key == "INTO")
+        p.fail()
+    return found
 
 
 def counts_found_rows(found: Query) -> bool:
@@ -83,19 +95,22 @@ def with_clause(p: Stream) -> With | None:
     if not p.accept("WITH"):
         return None
     recursive = p.accept("RECURSIVE")
-    return With(p.list_of(lambda: _cte(p)), recursive)
+    ctes = p.list_of(lambda: _cte(p, recursive))
+    return With(ctes, recursive)
 
 
-def _cte(p: Stream) -> Cte:
+def _cte(p: Stream, recursive: bool) -> Cte:
     name = identifier(p)
     columns = identifiers(p) if p.at("(") else ()
     p.expect("AS")
     p.expect("(")
     body = nested_query(p)
     p.expect(")")
-    if p.at("CYCLE"):
-        raise unsupported("CYCLE in a common table expression")
-    return Cte(name, columns, body)
+    cycle: tuple[str, ...] = ()
+    if recursive and p.accept("CYCLE"):
+        cycle = p.list_of(lambda: identifier(p))
+        p.expect("RESTRICT")
+    return Cte(name, columns, body, cycle)
 
 
 # ── set operations ──
@@ -122,6 +137,8 @@ def _set_chain(p: Stream, left: Query, intersect: bool) -> Query:
             op = "EXCEPT"
         else:
             return left
+        if isinstance(left, Select) and left.into_variables:  # INTO stands in the last operand
+            p.fail()
         keep_duplicates = p.accept_any("ALL", "DISTINCT") == "ALL"
         right = _without_count(_operand(p, False) if intersect else _intersection(p, False))
         left = SetOperation(op, keep_duplicates, left, right)
@@ -136,8 +153,10 @@ def _operand(p: Stream, alone: bool) -> Query:
         return select(p, alone)
     if p.at("VALUES"):
         return _values(p)
+    if p.accept("TABLE"):
+        return Select((SelectItem(Star(), None, "*"),), NamedTable(table_name(p)))
     p.expect("(")
-    if p.token.key not in ("SELECT", "WITH", "VALUES", "("):
+    if p.token.key not in ("SELECT", "WITH", "VALUES", "TABLE", "("):
         p.fail()
     inner = query(p)
     p.expect(")")
@@ -146,7 +165,8 @@ def _operand(p: Stream, alone: bool) -> Query:
 
 def _values(p: Stream) -> ValuesQuery:
     p.advance()
-    return ValuesQuery(p.list_of(lambda: _values_row(p)))
+    row_keyword = p.at("ROW")
+    return ValuesQuery(p.list_of(lambda: _values_row(p)), row_keyword=row_keyword)
 
 
 def _values_row(p: Stream) -> tuple[Expr, ...]:
@@ -184,8 +204,8 @@ def _tail(p: Stream, body: Query) -> Query:
         body = _with_locking(body, locking)
     if not ordering and limit is None:
         return body
-    if isinstance(body, (Select, SetOperation, ValuesQuery)) and not body.order_by and body.limit is None:
-        return replace(body, order_by=ordering, limit=limit)
+    if isinstance(body, (Select, SetOperation, ValuesQuery)) and body.limit is None and not (body.order_by and ordering):
+        return replace(body, order_by=ordering or body.order_by, limit=limit)
     items = (SelectItem(Star(), None, "*"),)
     return Select(items, DerivedTable(body, "__inner"), order_by=ordering, limit=limit)
 
@@ -237,6 +257,8 @@ def select(p: Stream, alone: bool) -> Select:
     rollup = False
     if p.accept_by("GROUP"):
         group_by = order_items(p)
+        if p.at_words("WITH", "CUBE"):
+            raise unsupported("CUBE")
         rollup = p.accept_words("WITH", "ROLLUP")
     having = operation(p, OR) if p.accept("HAVING") else None
     windows = p.list_of(lambda: _named_window(p)) if p.at("WINDOW") and p.accept("WINDOW") else ()
@@ -402,20 +424,19 @@ def joined_table(p: Stream) -> TableRef:
     An ON belongs to the last join that has none yet: in `a LEFT JOIN b JOIN c ON x ON y` b and c are joined first.
     """
     operands = [table_factor(p)]
-    grown = [False]  # whether the operand was joined here, rather than being a table or in parentheses
+    factors = {id(operands[0])}  # tables and parentheses, as opposed to what is joined here
     pending: list[_Pending] = []
     count = 0
     while True:
         if p.token.key in _JOIN_WORDS:
             natural, join = _join_words(p)
             right = table_factor(p)
+            factors.add(id(right))
             if natural:
                 operands[-1] = Join(operands[-1], right, join.kind, natural=True)
-                grown[-1] = True
             else:
                 pending.append(join)
                 operands.append(right)
-                grown.append(False)
             count += 1
             if count > CHAIN_MAX:
                 raise error("STACK_OVERRUN_NEED_MORE", CHAIN_MAX)
@@ -423,9 +444,7 @@ def joined_table(p: Stream) -> TableRef:
             on, using = _condition(p)
             join = pending.pop()
             right = operands.pop()
-            grown.pop()
             operands[-1] = Join(operands[-1], right, join.kind, on, using, straight=join.straight)
-            grown[-1] = True
         else:
             break
     while pending:
@@ -433,17 +452,17 @@ def joined_table(p: Stream) -> TableRef:
         if join.kind != "INNER":
             p.fail()
         right = operands.pop()
-        operands[-1] = _cross(operands[-1], right, grown.pop(), join.straight)
+        operands[-1] = _cross(operands[-1], right, factors, join.straight)
     return operands[0]
 
 
-def _cross(left: TableRef, right: TableRef, grown: bool, straight: bool) -> TableRef:
+def _cross(left: TableRef, right: TableRef, factors: set[int], straight: bool) -> TableRef:
     """left JOIN right without a condition.
 
     `a JOIN b JOIN c ON x` was read as a JOIN (b JOIN c ON x), but x may name a: it is (a JOIN b) JOIN c ON x.
     """
-    if grown and isinstance(right, Join) and right.kind != "RIGHT":
-        return replace(right, left=_cross(left, right.left, isinstance(right.left, Join), straight))
+    if isinstance(right, Join) and id(right) not in factors:
+        return replace(right, left=_cross(left, right.left, factors, straight))
     return Join(left, right, straight=straight)
 
 
@@ -455,8 +474,8 @@ def _join_words(p: Stream) -> tuple[bool, _Pending]:
         kind = "LEFT" if p.advance().key == "LEFT" else "RIGHT"
         p.accept("OUTER")
         p.expect("JOIN")
-    elif not natural and p.accept("STRAIGHT_JOIN"):
-        return False, _Pending(kind, True)
+    elif p.accept("STRAIGHT_JOIN"):
+        return natural, _Pending(kind, True)
     else:
         if not p.accept("INNER"):
             p.accept("CROSS")
@@ -489,7 +508,12 @@ def table_factor(p: Stream) -> TableRef:
         p.expect(")")
         return _derived(p, derived, lateral=True)
     if p.token.kind == WORD and p.peek().key == "(" and p.token.key == "JSON_TABLE":
-        raise unsupported("JSON_TABLE")
+        p.advance()
+        document, path, columns = json_table_arguments(p)
+        alias = table_alias(p)
+        if alias is None:
+            raise error("JSON_TABLE_ALIAS_REQUIRED")
+        return JsonTable(document, path, columns, alias)
     return named_table(p)
 
 

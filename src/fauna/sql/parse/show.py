@@ -261,7 +261,7 @@ _FORMS: Final[dict[str, Callable[[Stream], Show]]] = {
 
 # ── DESCRIBE and EXPLAIN ──
 
-_EXPLAINABLE: Final = frozenset({"SELECT", "INSERT", "REPLACE", "UPDATE", "DELETE", "WITH", "(", "VALUES"})
+_EXPLAINABLE: Final = frozenset({"SELECT", "INSERT", "REPLACE", "UPDATE", "DELETE", "WITH", "(", "VALUES", "TABLE"})
 
 
 def describe(p: Stream, statement: Callable[[Stream], Statement]) -> Statement:

@@ -87,6 +87,7 @@ _STATEMENTS: Final[dict[str, Callable[[Stream], Statement]]] = {
     "SELECT": _query,
     "(": _query,
     "VALUES": _query,
+    "TABLE": _query,
     "WITH": _with,
     "INSERT": dml.insert,
     "REPLACE": dml.insert,

@@ -94,7 +94,7 @@ def create_table(p: Stream, or_replace: bool, temporary: bool) -> CreateTable:
     elif p.accept("REPLACE"):
         duplicates = "REPLACE"
     p.accept("AS")
-    source: Query | None = query(p) if p.at("SELECT") or p.at("WITH") or p.at("(") or p.at("VALUES") else None
+    source: Query | None = query(p) if p.token.key in ("SELECT", "WITH", "VALUES", "TABLE", "(") else None
     if not elements and source is None:
         raise error("TABLE_MUST_HAVE_COLUMNS")
     return CreateTable(table, elements, options, if_not_exists, or_replace, temporary, None, source, duplicates)

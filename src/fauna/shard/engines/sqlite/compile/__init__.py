@@ -12,6 +12,8 @@ For      putting the texts of operations together, and saying what SQLite has no
     DISTINCT, UNION over text    GROUP BY of the sort keys, in the order of each group's first row, which is the one shown
     EXCEPT, INTERSECT, ALL too   both sides in one, numbered and grouped by the keys
     WITH ROLLUP                  one SELECT for each level, UNION ALL
+    LATERAL, JSON_TABLE          unpack_N((…)), a table-valued function, whose argument may name the tables before it
+    a volatile operand           save_(n, x) once, then recall_(n) wherever the operation's text needs it
     a member's ORDER BY, LIMIT   SELECT * FROM (…)
     ORDER BY a constant          (…)+0, for SQLite would read the number of a column
     a key beside MIN or MAX      first_(x), for SQLite takes it from the row of the extreme

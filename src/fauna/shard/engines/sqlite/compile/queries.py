@@ -15,14 +15,16 @@ from fauna.catalog.sqlite_secrets import looked_for, revealed
 from fauna.shard.engines.sqlite.compile.deciding import as_value
 from fauna.shard.engines.sqlite.compile.distinct import counts_texts, few_doubles
 from fauna.shard.engines.sqlite.compile.past_rows import past_rows
+from fauna.shard.engines.sqlite.compile.rollup import at_level
 from fauna.shard.engines.sqlite.compile.secrets import by_column, known, referring, searched
 from fauna.shard.engines.sqlite.compile.set_operations import COMPOUND_MAX, compared, in_turn, united, without_doubles
 from fauna.shard.engines.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
 from fauna.shard.engines.sqlite.compile.text import sql_literal
-from fauna.shard.operations import SAME, Arithmetic, Count, Is, Named, Native, OnlyValue, Ours
+from fauna.shard.operations import SAME, Arithmetic, Count, Is, Named, Native, OnlyValue, Operation, Ours
 from fauna.shard.typed import (
     DIRECT_MAX,
     RECURSIVE,
+    UNPACKED_WIDTHS,
     AggregateOp,
     BoundCte,
     BoundQuery,
@@ -49,8 +51,11 @@ from fauna.shard.typed import (
     ValueList,
     WindowOp,
     has_aggregate,
+    has_lateral,
     has_window,
     indexed,
+    is_associative,
+    is_volatile_call,
     place_of,
 )
 
@@ -66,6 +71,10 @@ def _is_integer(node: Typed) -> bool:
     if node.name == "AND" or isinstance(node.operation, Is) and node.operation.what == "NULL":
         return True
     return len(node.args) == 1 and node.operation in _AS_IT_IS and _is_integer(node.args[0])
+
+
+def _has_volatile_call(node: Typed) -> bool:
+    return isinstance(node, Op) and (is_volatile_call(node) or any(map(_has_volatile_call, node.args)))
 
 
 def _no_position(text: str, node: Typed) -> str:
@@ -86,6 +95,7 @@ class Emitter:
         self.params: list[ParamSource] = []
         self.given = 0
         self._numbers: dict[ParamSource, int] = {}
+        self._volatile = 0  # how many volatile calls have been written
 
     def place(self, source: ParamSource) -> str:
         """The `?N` under which `source` will be bound."""
@@ -109,9 +119,18 @@ class Emitter:
             if pair is not None:
                 return pair
             column = searched(operation, node.args)
+            before = self._volatile
             args = [self.expr(a) for a in node.args] if column is None else self._looked_for(column, node.args)
             operation = operation if column is None else by_column(operation)
-            return over_rows(operation, args, over, "") if over else EXPRESSIONS[type(operation)](operation, args)
+            if over:
+                return over_rows(operation, args, over, "")
+            if self._volatile == before:
+                text = EXPRESSIONS[type(operation)](operation, args)
+            else:
+                text = self._once(node, operation, args)
+            if not node.deterministic and is_volatile_call(node):
+                self._volatile += 1
+            return text
         if isinstance(node, Const):
             text = sql_literal(node.value)
             return text if text is not None else self.place(node)
@@ -127,6 +146,20 @@ class Emitter:
         if isinstance(node, QueryOp):
             return self._query_op(node)
         raise AssertionError(type(node).__name__)
+
+    def _once(self, node: Op, operation: Operation, args: list[str]) -> str:
+        """Write an operation over volatile operands.  One that the operation's text repeats is evaluated once, before it."""
+        write = EXPRESSIONS[type(operation)]
+        saved = []
+        for place, arg in enumerate(node.args):
+            if _has_volatile_call(arg):
+                self._volatile += 1
+                recalled = f"recall_({self._volatile})"
+                if write(operation, [*args[:place], recalled, *args[place + 1 :]]).count(recalled) > 1:
+                    saved.append(f"save_({self._volatile}, {args[place]})")
+                    args[place] = recalled
+        text = write(operation, args)
+        return f"CASE WHEN {' AND '.join(saved)} THEN {text} END" if saved else text
 
     def value(self, node: Typed) -> str:
         """Of what is shown or stored, and is no condition."""
@@ -224,6 +257,9 @@ class Emitter:
             return f"{source.cte} AS {source.alias}"
         if isinstance(source, GatheredSource):
             return f"{source.table} AS {source.alias}"
+        if isinstance(source, DerivedSource) and source.unpacked:
+            width = next(width for width in UNPACKED_WIDTHS if width >= source.unpacked)
+            return f"unpack_{width}(({self.query(source.query)})) AS {source.alias}"
         if isinstance(source, DerivedSource):
             return f"({self._derived(source)}) AS {source.alias}"
         return self._join(source)
@@ -234,6 +270,10 @@ class Emitter:
 
     def _join(self, join: JoinSource) -> str:
         right = self.source(join.right)
+        if isinstance(join.right, JoinSource) and join.kind == "INNER" and has_lateral(join.right):
+            if is_associative(join.right):  # parentheses would hide the left side from the lateral source
+                on = f" JOIN (SELECT 1) ON {self.expr(join.on)}" if join.on is not None else ""
+                return f"{self.source(join.left)} JOIN {right}{on}"
         if isinstance(join.right, JoinSource):
             right = f"({right})"
         left = self.source(join.left)
@@ -421,18 +461,16 @@ class Emitter:
     def _rollup(self, select: BoundSelect) -> str:
         """GROUP BY … WITH ROLLUP: one SELECT per level, groups before their totals."""
         levels = []
-        keys = [k.expr for k in select.group_by]
+        keys = [k.expr for k in select.group_by if k.expr is not None]
         count = len(keys)
         for level in range(count, -1, -1):
-            gone = keys[level:]
-            outputs = [replace(o, expr=without(o.expr, gone)) for o in select.outputs]
+            outputs = [replace(o, expr=at_level(o.expr, keys, level)) for o in select.outputs]
             for i, key in enumerate(keys):
-                assert key is not None
                 rolled = i >= level
                 outputs.append(OutputColumn("", f"r{i}", Const(SqlType(Kind.INT), False, int(rolled))))
                 value: Typed = Const(key.type, True, None) if rolled else key
                 outputs.append(OutputColumn("", f"v{i}", value))
-            having = without(select.having, gone) if select.having is not None else None
+            having = at_level(select.having, keys, level) if select.having is not None else None
             part = replace(
                 select,
                 outputs=tuple(outputs),
@@ -462,12 +500,3 @@ def has_extreme(node: Typed) -> bool:
     if isinstance(node, AggregateOp):
         return node.name in ("MIN", "MAX")
     return isinstance(node, Op) and any(has_extreme(a) for a in node.args)
-
-
-def without(node: Typed, gone: list[Typed | None]) -> Typed:
-    """`node` with the group keys in `gone` as NULL, outside aggregates."""
-    if node in gone:
-        return Const(node.type, True, None)
-    if isinstance(node, Op):
-        return replace(node, args=tuple(without(a, gone) for a in node.args))
-    return node

@@ -1,0 +1,27 @@
+"""The expressions of one level of WITH ROLLUP, in which the last group keys are NULL."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from fauna.shard.typed import Const, Op, Typed, same_value
+
+
+def at_level(node: Typed, keys: Sequence[Typed], level: int) -> Typed:
+    """Return `node` for the rows that are grouped by the first `level` keys.  Aggregates still see every key."""
+    place = _place(node, keys)
+    if place is not None:
+        return node if place < level else Const(node.type, True, None)
+    if not isinstance(node, Op):
+        return node
+    if node.name == "GROUPING":
+        bits = 0
+        for arg in node.args:
+            bits = bits * 2 + ((_place(arg, keys) or 0) >= level)
+        return Const(node.type, False, bits)
+    return replace(node, args=tuple([at_level(arg, keys, level) for arg in node.args]))
+
+
+def _place(node: Typed, keys: Sequence[Typed]) -> int | None:
+    return next((place for place, key in enumerate(keys) if same_value(node, key)), None)

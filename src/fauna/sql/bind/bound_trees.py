@@ -1,0 +1,74 @@
+"""Traversal and rewriting of bound queries."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterator
+from dataclasses import fields, is_dataclass, replace
+from typing import Any, Final
+
+from fauna.answer import SqlType
+from fauna.catalog.schema import Table
+from fauna.shard.typed import AggregateOp, ColumnRef, Op, QueryOp, Typed, WindowOp
+
+NOT_PARTS: Final = ("table", "column", "type", "convert", "past", "operation")
+"""The fields of a bound query that contain neither expressions nor queries."""
+
+
+def everything(tree: Any) -> Iterator[Any]:
+    """Yield every part of a bound query, however deep."""
+    yield tree
+    if isinstance(tree, tuple):
+        for item in tree:
+            yield from everything(item)
+    elif is_dataclass(tree) and not isinstance(tree, (Table, SqlType)):
+        for field in fields(tree):
+            if field.name not in NOT_PARTS:
+                yield from everything(getattr(tree, field.name))
+
+
+def rewritten(tree: Any, change: Callable[[Any], Any]) -> Any:
+    """Return the tree with `change(part)` in the place of each part, from the top down.  None: descend."""
+    found = change(tree)
+    return found if found is not None else with_parts(tree, lambda part: rewritten(part, change))
+
+
+def with_parts(tree: Any, change: Callable[[Any], Any]) -> Any:
+    """Return the node with `change` applied to its direct parts; the same object if none changes."""
+    if isinstance(tree, tuple):
+        items = tuple([change(item) for item in tree])
+        return items if any(new is not old for new, old in zip(items, tree, strict=True)) else tree
+    if not is_dataclass(tree) or isinstance(tree, (Table, SqlType, type)):
+        return tree
+    changes = {
+        field.name: new
+        for field in fields(tree)
+        if field.name not in NOT_PARTS and (new := change(old := getattr(tree, field.name))) is not old
+    }
+    return replace(tree, **changes) if changes else tree
+
+
+def contains(node: Typed | None, test: Callable[[Any], bool]) -> bool:
+    """Tell whether `test` holds for the expression or for any part of it, subqueries included."""
+    if isinstance(node, Op):
+        return test(node) or any(contains(arg, test) for arg in node.args)
+    if isinstance(node, (AggregateOp, WindowOp, QueryOp)):
+        return any(map(test, everything(node)))
+    return node is not None and test(node)
+
+
+def sources_read(tree: Any) -> set[str]:
+    """Return the SQL aliases of the row sources whose columns are named anywhere in the tree."""
+    return {part.source for part in everything(tree) if isinstance(part, ColumnRef)}
+
+
+def with_outer(tree: Any, sources: Container[str], outer: bool) -> Any:
+    """Return the tree with the columns of these row sources marked, or no longer marked, as those of an enclosing query."""
+
+    def change(part: Any) -> Any:
+        if isinstance(part, ColumnRef) and part.source in sources:
+            return replace(part, outer=outer)
+        if isinstance(part, QueryOp) and not outer:
+            return replace(part, args=rewritten(part.args, change))
+        return None
+
+    return rewritten(tree, change)

@@ -1,0 +1,41 @@
+"""Dates as numbers, for window frames with RANGE INTERVAL (see `bind.frames`)."""
+
+from __future__ import annotations
+
+from calendar import monthrange
+from datetime import date
+from typing import Any, Final
+
+import apsw
+
+DAY: Final = 86_400_000_000
+MONTH: Final = 32 * DAY
+"""On the scale for intervals of months, every month has this length."""
+
+
+def _frame_key(*arguments: Any) -> int | None:
+    """Return a stored DATE or DATETIME in microseconds, on the calendar's scale or on that for months."""
+    text, by_month = arguments
+    if text is None:
+        return None
+    year, month, day = int(text[:4]), int(text[5:7]), int(text[8:10])
+    seconds = (int(text[11:13] or 0) * 60 + int(text[14:16] or 0)) * 60 + int(text[17:19] or 0)
+    time = seconds * 1_000_000 + int(text[20:].ljust(6, "0"))
+    if by_month:
+        return (year * 12 + month) * MONTH + day * DAY + time
+    return (date(year, month or 1, 1).toordinal() + day if year else 0) * DAY + time
+
+
+def _days_cut(*arguments: Any) -> int:
+    """Return by how many days the day of a stored date exceeds the length of the month that is so many months away."""
+    text, months = arguments
+    if text is None:
+        return 0
+    year, month = divmod(int(text[:4]) * 12 + int(text[5:7]) - 1 + months, 12)
+    return max(int(text[8:10]) - monthrange(2000 + year % 400, month + 1)[1], 0)
+
+
+def register_frame_keys(connection: apsw.Connection) -> None:
+    """Make `frame_key_` and `days_cut_` known to the connection."""
+    connection.create_scalar_function("frame_key_", _frame_key, 2, deterministic=True)
+    connection.create_scalar_function("days_cut_", _days_cut, 2, deterministic=True)

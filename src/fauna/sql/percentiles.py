@@ -1,0 +1,63 @@
+"""PERCENTILE_CONT and PERCENTILE_DISC as window aggregates, which are given the rows of a whole partition in sorted order."""
+
+from __future__ import annotations
+
+import math
+from typing import Any
+
+import apsw
+
+from fauna.errors import error
+
+
+class _Discrete:
+    """The first value whose cumulative distribution reaches the fraction.  NULLs do not count."""
+
+    name = "percentile_disc"
+
+    def __init__(self) -> None:
+        self.values: list[Any] = []
+        self.fraction: float | None = None
+
+    def step(self, value: Any, fraction: float | None) -> None:
+        if fraction is None or not 0 <= fraction <= 1:
+            raise error("PERCENTILE_OUT_OF_RANGE", self.name)
+        if self.fraction not in (None, fraction):
+            raise error("PERCENTILE_NOT_CONSTANT", self.name)
+        self.fraction = fraction
+        if value is not None:
+            self.values.append(value)
+
+    def inverse(self, value: Any, fraction: float | None) -> None:
+        raise AssertionError("no row leaves a frame that is the whole partition")
+
+    def value(self) -> Any:
+        return self.pick(self.fraction) if self.values and self.fraction is not None else None
+
+    def final(self) -> Any:
+        return self.value()
+
+    def pick(self, fraction: float) -> Any:
+        count = len(self.values)
+        rank = max(int(fraction * count), 1)  # the product may be rounded either way, so the quotient decides
+        return self.values[rank - 1 if rank / count >= fraction else rank]
+
+
+class _Continuous(_Discrete):
+    """Linear interpolation between the two nearest values."""
+
+    name = "percentile_cont"
+
+    def pick(self, fraction: float) -> Any:
+        position = 1 + fraction * (len(self.values) - 1)
+        below, above = math.floor(position), math.ceil(position)
+        if below == above:
+            return self.values[below - 1]
+        return (above - position) * self.values[below - 1] + (position - below) * self.values[above - 1]
+
+
+def register_percentiles(connection: apsw.Connection) -> None:
+    """Make `a_percentile_cont` and `a_percentile_disc` known to the connection."""
+    factories: tuple[Any, ...] = (_Discrete, _Continuous)  # apsw's protocol knows window functions of one argument only
+    for factory in factories:
+        connection.create_window_function(f"a_{factory.name}", factory, 2)
