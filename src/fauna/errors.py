@@ -192,6 +192,11 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "UNRESOLVED_TABLE_LOCK": (3568, "HY000", "Unresolved table name `{}` in locking clause."),
     "STMT_HAS_NO_OPEN_CURSOR": (1421, "HY000", "The statement ({}) has no open cursor"),
     "WRONG_ARGUMENTS": (1210, "HY000", "Incorrect arguments to {}"),
+    "SNAPSHOT_CONFLICT": (
+        1213, "40001",
+        "Deadlock found when trying to get lock; try restarting transaction. A row has changed since this transaction's "
+        "snapshot; with innodb_snapshot_isolation=OFF its latest version is used instead",
+    ),
     "LOCK_DEADLOCK": (1213, "40001", "Deadlock found when trying to get lock; try restarting transaction"),
     "FUNCTION_NOT_DEFINED": (1128, "HY000", "Function '{}' is not defined"),
     "FT_MATCHING_KEY_NOT_FOUND": (1191, "HY000", "Can't find FULLTEXT index matching the column list"),
@@ -757,7 +762,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "TOO_MANY_PARTITION_FIELDS": (1655, "HY000", "Too many fields in '{}'"),
 }
 
-_RETRYABLE: Final = frozenset({"LOCK_WAIT_TIMEOUT", "LOCK_DEADLOCK", "TRANSACTION_LOST", "CHECKREAD"})
+_RETRYABLE: Final = frozenset({"LOCK_WAIT_TIMEOUT", "LOCK_DEADLOCK", "SNAPSHOT_CONFLICT", "TRANSACTION_LOST", "CHECKREAD"})
 _FATAL: Final = frozenset(
     {
         "CON_COUNT",

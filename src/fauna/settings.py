@@ -141,6 +141,10 @@ class Settings:
         50, "seconds", "how long a statement waits for a row or write lock before error 1205",
         low=1, high=DAY_S, variable="innodb_lock_wait_timeout",
     )  # fmt: skip
+    innodb_snapshot_isolation: bool = _setting(
+        True, "on/off", "at REPEATABLE READ, writing or locking a row that has changed since the snapshot is error 1213; off: "
+        "its latest version is used, as in MySQL", variable="innodb_snapshot_isolation",
+    )  # fmt: skip
     max_statement_time: float = _setting(
         0.0, "seconds", "how long a statement may run before error 1969; 0 means no limit",
         low=0, high=31_536_000, variable="max_statement_time",

@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from fauna.answer import Stored
-from fauna.execute.executor import Locking
+from fauna.execute.executor import LOCKED, Locking
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.steps import to_read
-from fauna.shard.shard import Rows, TableAccess, Transaction
+from fauna.shard.shard import LATEST, Isolation, MatchCheck, Rows, TableAccess, Transaction
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -35,3 +35,17 @@ def lock_and_read(
     """The same, locked and at the latest state."""
     step = to_read(distribution, args, session.supply, session.scope.slots.shards, in_transaction=True)
     return session.executor.lock_and_read(transaction, step, statement, args, reads, locking)
+
+
+def read_for_write(
+    session: State, transaction: Transaction, statement: ShardStatement, distribution: Distribution | None, args: Args,
+    reads: Sequence[TableAccess], lock: bool | MatchCheck,
+) -> Rows:  # fmt: skip
+    """Read the rows that a write needs.  lock: True locks all that is read, a MatchCheck the matching rows."""
+    transactions = session.transactions
+    if not lock and transactions.opened.isolation is Isolation.REPEATABLE_READ:
+        # The values of a new row must not open the snapshot.  Without conflict checks, copied rows must be current and stay so.
+        lock = transactions.overwrites() if reads else LATEST
+    if not lock:
+        return read(session, transaction, statement, distribution, args, reads)
+    return lock_and_read(session, transaction, statement, distribution, args, reads, LOCKED if lock is True else Locking(lock))

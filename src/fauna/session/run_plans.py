@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
@@ -16,7 +17,6 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.violations import explain_violation
 from fauna.errors import SqlError, error
 from fauna.execute import short_sort
-from fauna.execute.executor import LOCKED, Locking
 from fauna.execute.run import Counts, Run
 from fauna.plan.context import StatementContext, this_thread
 from fauna.plan.parameters import ShardStatement
@@ -82,6 +82,8 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
         return _past_query(session, plan, statement, args, sort)
     transactions = session.transactions
     transaction = transactions.for_locking() if plan.locking else transactions.for_reading(tables=bool(plan.tables))
+    if not plan.tables and not plan.locking:
+        transaction = None  # it must not open the snapshot
     if plan.distribution is None:
         step: ReadStep = ON_FIRST
     else:
@@ -418,13 +420,7 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
         transaction,
         session.scope.slots.shards,
         session.node.numbers.row_ids,
-        lambda statement, distribution, args, reads, lock: (
-            reading.lock_and_read(
-                session, transaction, statement, distribution, args, reads, LOCKED if lock is True else Locking(lock)
-            )
-            if lock
-            else reading.read(session, transaction, statement, distribution, args, reads)
-        ),
+        partial(reading.read_for_write, session, transaction),
         session.supply,
         context,
         session.node.numbers.auto_increments,

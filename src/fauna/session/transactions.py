@@ -158,10 +158,15 @@ class Transactions:
             two_phase=self._two_phase,
             user=self._user,
             gated=not alone,
+            overwrites=self.overwrites if isolation is Isolation.REPEATABLE_READ else None,
         )
         if consistent_snapshot and isolation >= Isolation.REPEATABLE_READ:
             transaction.open_snapshot()
         return transaction
+
+    def overwrites(self) -> bool:
+        """Tell whether writes and locking reads use the latest version of a row that has changed since the snapshot."""
+        return not self._variables.values["innodb_snapshot_isolation"] and self.opened.isolation is Isolation.REPEATABLE_READ
 
     @property
     def autocommit(self) -> bool:

@@ -128,6 +128,7 @@ class Terms(NamedTuple):
     alone      it is one statement, which the caller commits at once
     user       in whose name it is sealed
     gated      it is of those that wait while the `StartGate` is closed
+    overwrites tells whether it may now write and lock rows that others have changed since its snapshot
     """
 
     isolation: Isolation
@@ -138,6 +139,7 @@ class Terms(NamedTuple):
     alone: bool = False
     user: str = ""
     gated: bool = False
+    overwrites: Callable[[], bool] | None = None
 
 
 class Rows(Protocol):

@@ -191,8 +191,6 @@ class SpreadTransaction:
     def pause(self) -> None:
         if any(branch.waiting.for_lock for branch in self._branches.values()):
             return  # the statement is not over: it waits for one more lock, and would never have all if it let the others go
-        if self._isolation is Isolation.REPEATABLE_READ and not self._has_snapshot and self.holds_lock:
-            self.open_snapshot()  # a branch that has found rows would take one by itself
         for branch in self._branches.values():
             branch.pause()
 

@@ -137,10 +137,11 @@ class Storage:
 
     def begin(
         self, isolation: Isolation, *, read_only: bool, lock_wait_timeout_s: float, watch: Watch | None, alone: bool = False,
-        two_phase: bool = False, user: str = "", gated: bool = False,
+        two_phase: bool = False, user: str = "", gated: bool = False, overwrites: Callable[[], bool] | None = None,
     ) -> Transaction:  # fmt: skip
         """A transaction on this database; see `Terms`."""
-        terms = Terms(isolation, read_only or self.read_only, lock_wait_timeout_s, watch, two_phase, alone, user, gated)
+        read_only = read_only or self.read_only
+        terms = Terms(isolation, read_only, lock_wait_timeout_s, watch, two_phase, alone, user, gated, overwrites)
         return self.shards[0].begin(terms) if self._parts is None else SpreadTransaction(self._parts, terms)
 
     def coordinator(self) -> LocalCoordinator:

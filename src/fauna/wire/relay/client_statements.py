@@ -43,7 +43,7 @@ from fauna.wire.relay.user_variables import values_there
 
 log = logging.getLogger("fauna")
 # With which a session begins, whatever the server's own are.
-_FIRST: Final = (NAMES, "sql_mode", "time_zone")
+_FIRST: Final = (NAMES, "sql_mode", "time_zone", "innodb_snapshot_isolation")
 _ALL_READS: Final = Route(Way.DOOR)
 _OF_TRANSACTIONS: Final = IN_TRANSACTION | AUTOCOMMIT
 

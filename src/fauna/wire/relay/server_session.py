@@ -303,7 +303,7 @@ class ServerSession:
         """The reply with the error that the client is to have."""
         if door.end.error == _RECORD_HAS_CHANGED:
             door.end.status &= ~IN_TRANSACTION
-            return with_last(reply, reply.rindex(b"\xff\xfc\x03#"), error("LOCK_DEADLOCK"))
+            return with_last(reply, reply.rindex(b"\xff\xfc\x03#"), error("SNAPSHOT_CONFLICT"))
         return self.telling(reply, door.end.error) if door.end.error in _NAMING else reply
 
     def _run_elsewhere(self, door: Door) -> None:

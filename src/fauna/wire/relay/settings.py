@@ -19,7 +19,7 @@ from fauna.sql.parse.trees import walk
 # What steers replication and the binlog, or says what a table is made of: on a cluster that is the agents' affair.
 STEERING: Final = frozenset({
     "sql_log_bin", "server_id", "binlog_format", "gtid_mode", "gtid_domain_id", "gtid_seq_no", "pseudo_thread_id",
-    "wsrep_on", "default_storage_engine", "default_tmp_storage_engine", "read_only", "innodb_snapshot_isolation",
+    "wsrep_on", "default_storage_engine", "default_tmp_storage_engine", "read_only",
     "system_versioning_asof", "system_versioning_alter_history",
 })  # fmt: skip
 # Of which MariaDB 10.11 does not know, or has another name for.

@@ -3,7 +3,7 @@
     READ COMMITTED            each statement reads the latest state, with the transaction's own writes over it
     REPEATABLE READ           a reader connection holds the snapshot of the first read; writes go to the latest state, and a row
                               that others have changed since the snapshot is moved past (when nothing that was read has
-                              changed) or is error 1213: first committer wins
+                              changed) or is error 1213: first committer wins, unless `Terms.overwrites` says otherwise
     SERIALIZABLE              as REPEATABLE READ, but the first write keeps the write lock to the end, and asks `shard.conflict`
                               whether all that was read is still so, or the transaction must end with error 1213
 
@@ -94,7 +94,7 @@ class SqliteBranch:
         self.published: Callable[[], None] | None = None
         self.results = OpenResults(shard.settings, terms.watch)
         self.waiting = Waiting(terms.watch)
-        self.snapshot = Snapshot(shard, self.results, siblings, self.deadlock, shard.starts if terms.gated else None)
+        self.snapshot = Snapshot(shard, self.results, siblings, self.abort, shard.starts if terms.gated else None, terms)
         self.work = Work(shard.writer, shard.queue, shard.settings, pausable=pausable, two_phase=terms.two_phase)
         owner = siblings if siblings is not None else self.waiting
         self.rows = TransactionRowLocks(shard.row_locks, owner, shard.writer, self.give_way, pausable=pausable, alone=terms.alone)
@@ -304,9 +304,13 @@ class SqliteBranch:
         raise MustWait(ticket)
 
     def deadlock(self) -> NoReturn:
-        self._not_in_a_function(self.deadlock)
+        self.abort("LOCK_DEADLOCK")
+
+    def abort(self, condition: str) -> NoReturn:
+        """Roll back, and raise that error."""
+        self._not_in_a_function(partial(self.abort, condition))
         self.rollback()
-        raise error("LOCK_DEADLOCK")
+        raise error(condition)
 
     # -- savepoints
 

@@ -65,7 +65,7 @@ class ManyInserts:
             branch.work.savepoints.written()
             branch.snapshot.found_rows = True
             branch.rows.lock_relied_on()
-            if branch.snapshot.reader is not None and branch.pausable:
+            if branch.pausable and branch.snapshot.checks_writes:
                 branch.snapshot.check_written(mark)
             self.last_rowid = found[-1][2]
         return count, ended

@@ -101,6 +101,8 @@ class MixedMode:
         rows_max = self._shard.settings.mixed_read_rows_max
         if any(rowids is None or len(rowids) > rows_max for rowids in (self._changed[table] for table in tables)):
             return None
+        if not writer.noted.whole.isdisjoint(tables):
+            return None  # its own rows are too many to tell from those of others
         connection = writer.handle.connection
         self._reader.guard.start(None, inline=False)
         writer.savepoint(_PRETEND)
@@ -134,9 +136,11 @@ class MixedMode:
         return handle.connection.execute(sql, params)
 
     def _put_back(self, table: str) -> None:
-        rowids = self._changed[table]
-        assert rowids is not None
-        connection = self._shard.writer.handle.connection
+        """Restore the rows that others have changed, except those that this transaction has overwritten since."""
+        changed, writer = self._changed[table], self._shard.writer
+        assert changed is not None
+        rowids = changed - {rowid for change in writer.noted.changes if change[0] == table for rowid in change[2:4]}
+        connection = writer.handle.connection
         columns = _columns(self._reader.connection, table)
         names = ", ".join(f'"{column}"' for column in columns)
         marks = ", ".join("?" * len(columns))

@@ -2,6 +2,9 @@
 
 A snapshot *moves* to the state of now when nothing that the transaction has read is different there.  A row that others have
 changed since may be written only after such a move; else the transaction ends with error 1213.  The rules are `shard.conflict`.
+
+As in InnoDB, the first plain read opens the snapshot; writes and locking reads do not.  A transaction that *overwrites*
+(innodb_snapshot_isolation=OFF) checks nothing: it writes the latest rows, and reads its snapshot with its own rows over it.
 """
 
 from __future__ import annotations
@@ -19,7 +22,7 @@ from fauna.shard.engines.sqlite.errors import translate
 from fauna.shard.engines.sqlite.mixed import MixedMode
 from fauna.shard.engines.sqlite.open_results import OpenResults
 from fauna.shard.engines.sqlite.recent_commits import RecentCommits
-from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess
+from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess, Terms
 from fauna.shard.start_gate import StartGate
 
 if TYPE_CHECKING:
@@ -28,6 +31,7 @@ if TYPE_CHECKING:
 # How often opening a snapshot is tried again when a commit falls into it.
 _TRIES: Final = 4
 _LATER_MAX: Final = 256
+_RESTORED_ROWS_MAX: Final = 1000
 _NO_TABLES: Final[frozenset[str]] = frozenset()
 
 
@@ -40,20 +44,21 @@ class Snapshot:
     """
 
     __slots__ = (
-        "_changed", "_changed_to", "_pinned", "_position", "_results", "_rollback", "_shard", "_siblings", "found_rows", "mixed",
-        "queues", "reader", "_reads", "_read_later", "_starts",
+        "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
+        "_overwrites", "queues", "reader", "_reads", "_read_later", "_starts",
     )  # fmt: skip
 
     def __init__(
-        self, shard: ShardParts, results: OpenResults, siblings: Siblings | None, rollback: Callable[[], None],
-        starts: StartGate | None,
+        self, shard: ShardParts, results: OpenResults, siblings: Siblings | None, abort: Callable[[str], object],
+        starts: StartGate | None, terms: Terms,
     ) -> None:  # fmt: skip
-        """results: of the transaction.  siblings: those that it moves with.  rollback: ends the transaction for a deadlock.
+        """results: of the transaction.  siblings: those that it moves with.  abort: ends the transaction with an error.
         starts: through which the transaction has come, if it has."""
         self._shard = shard
         self._results = results
         self._siblings = siblings
-        self._rollback = rollback
+        self._abort = abort
+        self._overwrites = terms.overwrites
         self._starts = starts
         self.reader: Handle | None = None
         self._reads: ReadSet | None = None
@@ -111,14 +116,21 @@ class Snapshot:
         """The transaction is over: it is freed when nobody asks for it any more, if what it is made of lets go of it."""
         if self.reader is not None:
             self.close()
-        self._rollback = _is_over
+        self._abort = _is_over
         self._read_later = []
 
     def pin(self) -> None:
-        """What has been found is to stay so while others write: the snapshot is that of now at the latest, and moves no more."""
-        if self._siblings is None and self.reader is None:
-            self.open()
-        self._pinned = self.reader is not None  # with siblings it opens with theirs, unless the statement is undone
+        """Keep an open snapshot from moving: rows that a write has found by a condition must not gain phantoms."""
+        self._pinned = self.reader is not None
+
+    @property
+    def overwrites(self) -> bool:
+        return self._overwrites is not None and self._overwrites()
+
+    @property
+    def checks_writes(self) -> bool:
+        """Whether a row that others have changed since the snapshot is a conflict."""
+        return self.reader is not None and not self.overwrites
 
     @property
     def reads(self) -> ReadSet | None:
@@ -144,15 +156,26 @@ class Snapshot:
 
     def changed_by_others(self) -> dict[str, set[int] | None]:
         """What others have committed since.  Error 1213 when that is no longer known."""
+        if not self._catch_up():
+            self._deadlock()
+        return self._changed
+
+    def has_changed_row(self, table: str, rowid: int) -> bool:
+        """Tell whether others are known to have changed this very row since the snapshot."""
+        rowids = self._changed.get(table) if self.reader is not None and self._catch_up() else None
+        return rowids is not None and rowid in rowids
+
+    def _catch_up(self) -> bool:
+        """Add the latest commits to `_changed`; False if they are no longer known."""
         recent_commits = self._shard.recent_commits
         if self._changed_to != recent_commits.position:
             commits = recent_commits.since(self._changed_to)
             if commits is None:
-                self._deadlock()
+                return False
             for commit in commits:
                 commit.add_to(self._changed)
                 self._changed_to = commit.position
-        return self._changed
+        return True
 
     def may_move(self) -> bool:
         """Whether nothing that it has read is different now."""
@@ -176,11 +199,11 @@ class Snapshot:
     def must_move(self) -> None:
         """Error 1213 when it cannot."""
         if not self._moved():
-            self._deadlock()
+            self._deadlock("SNAPSHOT_CONFLICT")
 
-    def _deadlock(self) -> NoReturn:
-        self._rollback()
-        raise error("LOCK_DEADLOCK")
+    def _deadlock(self, condition: str = "LOCK_DEADLOCK") -> NoReturn:
+        self._abort(condition)
+        raise error(condition)
 
     def settle(self, isolation: Isolation) -> None:
         """The write lock is held to the end, so nobody else can commit: does it move, stay behind, or end the transaction?"""
@@ -203,8 +226,12 @@ class Snapshot:
             return None
         writer = self._shard.writer
         written = {change[0] for change in writer.noted.changes} | writer.noted.whole
-        if place_of([access.table for access in reads], written, changed) is Place.BOTH and self._moved():
-            return None
+        tables = [access.table for access in reads]
+        if place_of(tables, written, changed) is Place.BOTH:
+            # Moving is cheaper than restoring rows, but InnoDB never moves, and OFF asks for its behaviour.
+            stays = self.overwrites and all(_are_few(changed.get(table, set())) for table in tables)
+            if not stays and self._moved():
+                return None
         assert self.reader is not None
         return MixedMode(self._shard, self.reader, changed, written)
 
@@ -255,7 +282,11 @@ class Snapshot:
             self.must_move()
 
 
-def _is_over() -> None: ...
+def _are_few(rowids: set[int] | None) -> bool:
+    return rowids is not None and len(rowids) <= _RESTORED_ROWS_MAX
+
+
+def _is_over(condition: str) -> None: ...
 
 
 def _begin_read(reader: Handle, recent_commits: RecentCommits) -> int:

@@ -68,7 +68,7 @@ class SqliteStatements:
             return branch.results.query(work.writer.handle, sql, params, inline=inline)
         if not work.locked and work.has_written(reads):
             branch.lock()
-        if branch.reads_latest:
+        if branch.reads_latest or work.locked and not reads:  # a write's own lookups do not open the snapshot
             if work.locked:
                 return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
             return self._shard.autocommit_query(sql, params, inline=inline, watch=branch.terms.watch)
@@ -183,7 +183,7 @@ class SqliteStatements:
             branch.rows.keeps_lock = True
             branch.rows.have_whole({access.table for access in reads})
         for each in matches:
-            if snapshot.reader is not None and branch.pausable:
+            if branch.pausable and snapshot.checks_writes:
                 snapshot.check_meant(each, inline=inline)
             self._lock_matching(each, shared=shared, inline=inline)
         return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
@@ -204,7 +204,7 @@ class SqliteStatements:
         held.lock([(match.table, rowid) for rowid in rowids], shared=shared)
         if not shared and len(rowids) > 1:
             branch.work.make_room(held.locks.count(held.owner) - had, worker=False)
-        if snapshot.reader is not None and pausable:
+        if pausable and snapshot.checks_writes:
             snapshot.check_rows(match.table, rowids)
 
     def _lock_free(self, sql: str, params: Params, match: MatchCheck, *, shared: bool, inline: bool) -> AnyRows:
@@ -223,7 +223,7 @@ class SqliteStatements:
             return branch.results.query(writer.handle, sql, params, inline=inline)
         if branch.pausable:
             branch.work.make_room(sum(map(len, taken.values())), worker=True)
-            if branch.snapshot.reader is not None:
+            if branch.snapshot.checks_writes:
                 for table, rowids in taken.items():
                     branch.snapshot.take_over(table, rowids)
         with writer.free.only(taken.__getitem__):
@@ -273,7 +273,7 @@ class SqliteStatements:
         if done:
             return () if done == "DELETE" else None
         snapshot = branch.snapshot
-        if snapshot.reader is not None and is_changed(table, rowid, snapshot.changed_by_others()):
+        if snapshot.checks_writes and is_changed(table, rowid, snapshot.changed_by_others()):
             snapshot.must_move()
         return shard.read_latest(sql, params, inline=inline, watch=branch.terms.watch)
 
@@ -341,7 +341,7 @@ class SqliteStatements:
             if snapshot.mixed is not None:
                 if not snapshot.mixed.may_write(branch.results, match, inline=inline):
                     branch.deadlock()
-            elif snapshot.reader is not None and branch.pausable:
+            elif branch.pausable and snapshot.checks_writes:
                 snapshot.check_meant(match, inline=inline)
         return self._write(sql, params, branch.terms.watch, inline=inline)
 
@@ -377,8 +377,8 @@ class SqliteStatements:
         if mixed is not None and not mixed.are_mine(writer.noted.changes, mark, writer.noted.whole):
             branch.deadlock()
         snapshot.found_rows = True
-        rows.lock_written(mark)
-        if snapshot.reader is not None and branch.pausable:
+        rows.lock_written(mark, snapshot.has_changed_row)
+        if branch.pausable and snapshot.checks_writes:
             snapshot.check_written(mark)
         return written
 

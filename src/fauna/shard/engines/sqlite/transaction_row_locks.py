@@ -7,7 +7,7 @@ statement undone.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence, Set
+from collections.abc import Callable, Iterable, Sequence, Set
 from typing import Final, NoReturn, Protocol
 
 from fauna.shard.deadlocks import Owner
@@ -118,14 +118,16 @@ class TransactionRowLocks:
 
     # -- what a statement has written
 
-    def lock_written(self, mark: int) -> None:
-        """Lock what the statement has changed from `mark` on, and what it relies on; or undo it and wait for who has that."""
+    def lock_written(self, mark: int, was_used: Callable[[str, int], bool]) -> None:
+        """Lock what the statement has changed from `mark` on, and what it relies on; or undo it and wait for who has that.
+
+        was_used: whether a rowid belonged to a row that others have deleted since the snapshot."""
         writer = self._writer
         if writer.noted.whole:  # first: of these no row has to be locked by itself
             self.have_whole(writer.noted.whole)
         tables = {change[0] for change in writer.noted.changes[mark:]}
         if self._must_lock(tables):
-            self.lock(self._keys_written(mark))
+            self.lock(self._keys_written(mark, was_used))
         if writer.left_alone:
             self._lock_met(writer.left_alone, shared=False)
         self.lock_relied_on()
@@ -161,7 +163,7 @@ class TransactionRowLocks:
         self.keep_whole(tables)
         return False
 
-    def _keys_written(self, mark: int) -> list[Key]:
+    def _keys_written(self, mark: int, was_used: Callable[[str, int], bool]) -> list[Key]:
         """The rows that have changed from `mark` on, and what they have in unique keys."""
         locks, writer = self.locks, self._writer
         changes = writer.noted.changes
@@ -171,7 +173,7 @@ class TransactionRowLocks:
             if change[0] == STATEMENT:
                 continue
             if change[1] == "INSERT":
-                self._find_free_rowid(index)
+                self._find_free_rowid(index, was_used)
                 change = changes[index]
             keys.append((change[0], change[2]))
             if change[2] != change[3]:
@@ -192,12 +194,14 @@ class TransactionRowLocks:
         else:
             keys += values
 
-    def _find_free_rowid(self, index: int) -> None:
-        """Two transactions that insert at the same time get the same next rowid: one of them another, where nobody sees it."""
+    def _find_free_rowid(self, index: int, was_used: Callable[[str, int], bool]) -> None:
+        """Renumber a new row whose hidden rowid identifies another row: an uncommitted one, or one in the snapshot."""
         locks, writer = self.locks, self._writer
-        table, _, rowid = writer.noted.changes[index][:3]
-        if locks.blocked(self.owner, [(table, rowid)]) is None or not writer.shapes.of(table).hidden:
+        table, _, given = writer.noted.changes[index][:3]
+        if not writer.shapes.of(table).hidden:
             return
-        while locks.blocked(self.owner, [(table, rowid)]) is not None:
+        rowid = given
+        while locks.blocked(self.owner, [(table, rowid)]) is not None or was_used(table, rowid):
             rowid += 1
-        writer.give_new_rowid(table, index, rowid)
+        if rowid != given:
+            writer.give_new_rowid(table, index, rowid)

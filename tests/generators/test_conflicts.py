@@ -1,0 +1,61 @@
+"""Write conflicts beside MariaDB, with innodb_snapshot_isolation ON and OFF."""
+
+from __future__ import annotations
+
+import random
+
+import pymysql
+import pytest
+
+from tests.generators import conflicts
+from tests.servers import faunadb
+
+
+@pytest.fixture(scope="module", params=["1", "4"])
+def tested(request):
+    with faunadb.start("--shards", request.param) as server:
+        yield server
+
+
+@pytest.mark.parametrize("snapshot_isolation", [True, False])
+def test_conflicts_are_mariadbs(mariadb_server, tested, snapshot_isolation):
+    report = conflicts.check(mariadb_server, tested, 1, 100, snapshot_isolation=snapshot_isolation)
+    assert report is None, report
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("snapshot_isolation", [True, False])
+def test_conflicts_are_mariadbs_with_new_seeds(mariadb_server, tested, snapshot_isolation):
+    report = conflicts.check(mariadb_server, tested, random.randrange(1 << 32), 5000, snapshot_isolation=snapshot_isolation)
+    assert report is None, report
+
+
+def update_after_another_commit(server):
+    """Read a row, let another client change it, then change it too; return the row as the transaction sees it."""
+    with server.database("stale"), server.connect(database="stale") as client, client.cursor() as cursor:
+        for sql in (
+            "CREATE TABLE job (id INT PRIMARY KEY, n INT)",
+            "INSERT INTO job VALUES (1, 0)",
+            "BEGIN",
+            "SELECT * FROM job",
+        ):
+            cursor.execute(sql)
+        server.query("UPDATE stale.job SET n = n + 10")
+        cursor.execute("UPDATE job SET n = n + 1 WHERE id = 1")
+        cursor.execute("SELECT n FROM job")
+        return cursor.fetchall()
+
+
+def test_the_error_names_the_switch_and_the_global_value_holds_for_new_sessions(tested):
+    with pytest.raises(pymysql.OperationalError, match=r"1213.*innodb_snapshot_isolation=OFF"):
+        update_after_another_commit(tested)
+    tested.query("SET GLOBAL innodb_snapshot_isolation = OFF")
+    try:
+        assert update_after_another_commit(tested) == ((11,),)
+    finally:
+        tested.query("SET GLOBAL innodb_snapshot_isolation = ON")
+
+
+def test_the_switch_is_a_server_setting():
+    with faunadb.start("--innodb-snapshot-isolation", "off") as server:
+        assert update_after_another_commit(server) == ((11,),)
