@@ -201,7 +201,14 @@ def _float_text(sql_type: SqlType) -> Text:
     scale = sql_type.scale
     if scale < SCALE_NOT_FIXED:
         # -0.0 is printed without its sign, as rounding leaves it.
-        return lambda value: f"{value:.{scale}f}" if value else f"{0:.{scale}f}"
+        exact_below = 10.0 ** (DOUBLE_POINT_MAX - scale)
+
+        def text(value: float) -> str:
+            if abs(value) >= exact_below and math.isfinite(value):  # digits beyond those of a double are zeros
+                return f"{Decimal(repr(value)):.{scale}f}"
+            return f"{value or 0:.{scale}f}"
+
+        return text
     return format_float if sql_type.kind is Kind.FLOAT else format_double
 
 

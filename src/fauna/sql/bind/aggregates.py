@@ -8,7 +8,7 @@ from fauna.shard.operations import Average, Count, Extreme, GroupConcat, Library
 from fauna.shard.typed import AggregateOp, OrderKey, Typed, extra_scale, runtime_scale
 from fauna.sql import ast
 from fauna.sql.bind.arguments import argument, info_of, json_operand
-from fauna.sql.bind.coerce import numeric_operand, shown, to_real, to_text, wide_of
+from fauna.sql.bind.coerce import numeric_operand, shown, to_bytes, to_real, to_text, wide_of
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import declared_word
 from fauna.sql.bind.fixed_floats import real_type
@@ -43,7 +43,8 @@ def _count(context: BindContext, node: ast.AggregateCall, args: list[Typed]) -> 
         if len(args) > 1:
             raise error("PARSE", ",", 1)
         return AggregateOp(COUNT_TYPE, False, "COUNT", (args[0],), Count())
-    return AggregateOp(COUNT_TYPE, False, "COUNT", tuple(args), Count(True, tuple([_collation(a) for a in args])), True)
+    values = tuple(map(shown, args))
+    return AggregateOp(COUNT_TYPE, False, "COUNT", values, Count(True, tuple(map(_collation, values))), True)
 
 
 def _collation(node: Typed) -> str:
@@ -141,7 +142,7 @@ def _limit(context: BindContext, node: ast.AggregateCall) -> tuple[int, int] | N
 
 def _group_concat(context: BindContext, node: ast.AggregateCall, args: list[Typed], order: tuple[OrderKey, ...]) -> Typed:
     collation = aggregate_collation(args, "group_concat", context.scope.collation)
-    texts = [to_text(shown(a), collation) for a in args]
+    texts = [to_bytes(a) if a.type.kind is Kind.BIT else to_text(shown(a), collation) for a in args]
     binary = any(t.type.kind in BYTES for t in texts)
     rows = _limit(context, node)
     separator = node.separator if node.separator is not None else ","

@@ -193,7 +193,16 @@ def shown(node: Typed) -> Typed:
     extra = extra_scale(node)
     if not extra:
         return node
-    return rescaled(node, node.type.scale, node.type)
+    result = rescaled(node, node.type.scale, node.type)
+    return replace(result, name=_SHOWN) if isinstance(result, Op) else result
+
+
+_SHOWN: Final = "SHOWN"
+
+
+def before_rounding(node: Typed) -> Typed | None:
+    """Return the quotient that `shown` made `node` of; None if it did not."""
+    return node.args[0] if isinstance(node, Op) and node.name == _SHOWN else None
 
 
 def unrounded(node: Typed) -> Typed:

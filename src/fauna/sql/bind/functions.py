@@ -265,6 +265,8 @@ def _prepared(entry: Function, node: Typed, form: Arg) -> Typed:
     """Return an argument before its conversion to `form`: a quotient keeps its hidden digits only as a number."""
     if node.type.kind is Kind.BIT and form is Arg.STRING:
         return to_bytes(node)
+    if node.type.kind in TEMPORAL and entry.name in ("HEX", "JSON_QUOTE"):
+        return to_text(node, "utf8mb4_bin")
     if form is Arg.ANY and entry.name.startswith("JSON_") and entry.name != "JSON_QUOTE":
         return json_operand(node)
     return node if form in _ALL_DIGITS or form is Arg.ANY and entry.name in ("FORMAT", "FIELD") else shown(node)
@@ -420,7 +422,8 @@ def _greatest(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
         return Const(sql_type, True, None)
     outermost = Outermost(greatest, collation_beside(values[0 if greatest else -1], collation), sql_type.kind is Kind.DATE)
     result = Op(sql_type, any(v.nullable for v in values), node.name, tuple(values), outermost, extra)
-    return without_zero_dates(binder.context, result, args)
+    is_date = kinds & TEMPORAL == {Kind.DATE}  # a text's time of day is compared, but not returned
+    return without_zero_dates(binder.context, converted(result, DATE_TYPE) if is_date else result, args)
 
 
 def _with_all_fractions(binder: Binder, args: list[Typed], node: ast.Call, compared: list[Typed]) -> list[Typed]:

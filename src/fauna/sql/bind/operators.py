@@ -221,7 +221,8 @@ def _divide_whole(left: Typed, right: Typed) -> Typed:
     result = integer_of(min(whole, 20), unsigned)
     if left.type.kind in FLOATS or right.type.kind in FLOATS:
         return Op(result, True, "DIV", (to_real(left), to_real(right)), Arithmetic("DIV", "REAL"))
-    big = left.type.is_big_unsigned or right.type.is_big_unsigned
+    # A negative quotient of an unsigned operand is an error, which the unsigned operations raise.
+    big = left.type.is_big_unsigned or right.type.is_big_unsigned or unsigned and not all(map(is_never_negative, (left, right)))
     if left.type.kind is Kind.DECIMAL or right.type.kind is Kind.DECIMAL:
         run = max(runtime_scale(left), runtime_scale(right))
         wide = left.type.wide or right.type.wide or big

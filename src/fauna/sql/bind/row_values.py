@@ -32,7 +32,11 @@ def row_comparison(binder: Binder, node: ast.Binary) -> Typed:
     for place, side in enumerate(sides):
         if isinstance(side, _QUERIES) and len(side.outputs) > 1 and any(map(is_volatile_call, everything(side))):
             return _with_one_run(binder, node.op, side, _as_row(binder, sides[1 - place]), is_left=not place)
-    return _compared(context, node.op, _as_row(binder, sides[0]), _as_row(binder, sides[1]))
+    rows = [_as_row(binder, side) for side in sides]
+    if isinstance(rows[0], list) != isinstance(rows[1], list):
+        names = ["row" if isinstance(row, list) else row.type.kind.name.lower() for row in rows]
+        raise error("ILLEGAL_PARAMETER_DATA_TYPES", names[0], names[1], node.op)
+    return _compared(context, node.op, rows[0], rows[1])
 
 
 def _side(binder: Binder, node: ast.Expr) -> Row | BoundQuery:

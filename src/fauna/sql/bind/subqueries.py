@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fauna.answer import BOOL_TYPE
 from fauna.errors import error
-from fauna.shard.operations import Among, AmongRows, AnyRow, Comparison, Exists, OneValue, OnlyValue
+from fauna.shard.operations import SAME, Among, AmongRows, AnyRow, Comparison, Exists, OneValue, OnlyValue
 from fauna.shard.typed import (
     BoundQuery,
     BoundSelect,
@@ -20,6 +22,7 @@ from fauna.shard.typed import (
 )
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.coerce import before_rounding, unrounded
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
@@ -39,6 +42,12 @@ def only_value(query: BoundQuery) -> Typed:
     if len(query.outputs) != 1:
         raise error("OPERAND_COLUMNS", 1)
     output = query.outputs[0]
+    quotient = before_rounding(output.expr)
+    if quotient is not None and isinstance(query, BoundSelect) and not (query.group_by or query.distinct or query.order_by):
+        exact = unrounded(quotient)
+        value = only_value(replace(query, outputs=(replace(output, expr=exact),)))
+        shown_as = quotient.type.with_(wide=exact.type.wide)
+        return Op(shown_as, True, "QUOTIENT", (value,), SAME, exact.type.scale - shown_as.scale)
     if at_most_one_row(query):
         return QueryOp(output.expr.type, True, "SUBQUERY", (), OneValue(), query)
     return QueryOp(output.expr.type, True, "SUBQUERY", (), OnlyValue(output.alias), query)

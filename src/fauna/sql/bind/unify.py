@@ -33,7 +33,9 @@ def unified(context: BindContext, values: list[Typed], operation: str) -> tuple[
     word = common_word(values, [form_of(v) for v in values], operation)
     if word:
         return [as_declared(v, word) for v in values], DECLARED[word.upper()]
-    values = coercible_as_text([shown(v) for v in values])
+    if not any(v.type.kind in FLOATS for v in values):
+        values = [shown(v) for v in values]
+    values = coercible_as_text(values)
     collation = aggregate_collation(values, operation, context.scope.collation)
     target = merge_types([value_type(v) for v in values], collation)
     if (

@@ -80,8 +80,8 @@ def integer_of(value: Any, letter: str) -> int:
 
 
 def rounded(value: float | str | Decimal) -> int:
-    """A number (a DECIMAL as its text) as an integer, half away from zero, within 64 bits."""
-    whole = int(Decimal(str(value)).to_integral_value(ROUND_HALF_UP))
+    """A number (a DECIMAL as its text) as an integer, within 64 bits; a half rounds away from zero, that of a DOUBLE to even."""
+    whole = round(value) if isinstance(value, float) else int(Decimal(str(value)).to_integral_value(ROUND_HALF_UP))
     return min(max(whole, INT64_MIN), INT64_MAX)
 
 

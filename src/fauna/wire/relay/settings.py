@@ -30,7 +30,12 @@ _HERE_ONLY: Final = frozenset({
     "session_track_state_change", "session_track_transaction_info", "net_buffer_size", "explicit_defaults_for_timestamp",
     "max_allowed_packet", "net_buffer_length", "note_verbosity", "standard_compliant_cte",
 })  # fmt: skip
-COLLATIONS_THERE: Final = {"utf8mb4_0900_ai_ci": "utf8mb4_unicode_520_nopad_ci"}
+COLLATIONS_THERE: Final = {
+    "utf8mb4_0900_ai_ci": "utf8mb4_unicode_520_nopad_ci",
+    "utf8mb4_0900_as_ci": "utf8mb4_uca1400_nopad_as_ci",
+    "utf8mb4_0900_as_cs": "utf8mb4_uca1400_nopad_as_cs",
+    "utf8mb4_0900_bin": "utf8mb4_nopad_bin",
+}
 """Which MariaDB 10.11 does not know, and what compares as they do."""
 _CHARSETS: Final = ("character_set_client", "character_set_results", "collation_connection")
 NAMES: Final = "names"
