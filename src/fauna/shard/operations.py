@@ -432,13 +432,13 @@ class GroupConcat(Operation):
     """GROUP_CONCAT of the operands one after another.
 
     collation    by which DISTINCT tells texts apart; None: it tells bytes apart
-    rows         how many and from which on
+    limited      the last two operands say how many rows are joined, and from which on
     """
 
     separator: str
     distinct: bool = False
     collation: str | None = None
-    rows: tuple[object, object] | None = None
+    limited: bool = False
 
 
 @dataclass(frozen=True, slots=True)

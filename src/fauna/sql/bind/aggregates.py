@@ -2,18 +2,31 @@
 
 from __future__ import annotations
 
-from fauna.answer import BYTES, CHARS, FLOATS, INT64_MAX, Kind, SqlType, decimal_type
+from fauna.answer import BIGINT_TYPE, BYTES, CHARS, FLOATS, INT64_MAX, UBIGINT_TYPE, Kind, SqlType, Stored, decimal_type
 from fauna.errors import error, unsupported
-from fauna.shard.operations import Average, Count, Extreme, GroupConcat, LibraryAggregate, Sum
+from fauna.shard.operations import SAME, Average, Count, Extreme, GroupConcat, LibraryAggregate, Sum
 from fauna.shard.typed import AggregateOp, OrderKey, Typed, extra_scale, runtime_scale
 from fauna.sql import ast
 from fauna.sql.bind.arguments import argument, info_of, json_operand
-from fauna.sql.bind.coerce import numeric_operand, shown, to_bytes, to_real, to_text, wide_of
+from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.coerce import (
+    Constant,
+    converted,
+    mapped,
+    numeric_operand,
+    shown,
+    to_bytes,
+    to_integer,
+    to_real,
+    to_text,
+    wide_of,
+)
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import declared_word
 from fauna.sql.bind.fixed_floats import real_type
-from fauna.sql.bind.merge import aggregate_collation, precision_of
+from fauna.sql.bind.merge import NOT_FIXED, aggregate_collation, precision_of
 from fauna.sql.bind.operators import division
+from fauna.sql.bind.ordering import sorted_by
 from fauna.sql.functions import load
 from fauna.sql.functions.letters import letters_of
 from fauna.sql.functions.registry import AGGREGATES
@@ -22,9 +35,9 @@ load()
 COUNT_TYPE = SqlType(Kind.BIGINT, 21)
 
 
-def bind_aggregate(context: BindContext, node: ast.AggregateCall, args: list[Typed], order: tuple[OrderKey, ...]) -> Typed:
+def bind_aggregate(binder: Binder, node: ast.AggregateCall, args: list[Typed], order: tuple[OrderKey, ...]) -> Typed:
     """The typed form of an aggregate over bound arguments."""
-    name = node.name
+    context, name = binder.context, node.name
     if name == "COUNT":
         return _count(context, node, args)
     if len(args) < 1:
@@ -33,6 +46,8 @@ def bind_aggregate(context: BindContext, node: ast.AggregateCall, args: list[Typ
         return _sum(context, node, args[0]) if name == "SUM" else _average(context, node, args[0])
     if name in ("MIN", "MAX", "ANY_VALUE"):
         return _extreme(name, args[0])
+    if name == "GROUP_CONCAT":
+        return _group_concat(binder, node, args, order)
     return _library(context, node, args, order)
 
 
@@ -96,8 +111,6 @@ def _extreme(name: str, arg: Typed) -> Typed:
 
 def _library(context: BindContext, node: ast.AggregateCall, args: list[Typed], order: tuple[OrderKey, ...]) -> Typed:
     name = node.name
-    if name == "GROUP_CONCAT":
-        return _group_concat(context, node, args, order)
     entry = AGGREGATES.get(name)
     if entry is None:
         raise error("SP_DOES_NOT_EXIST", "FUNCTION", name)
@@ -110,6 +123,8 @@ def _library(context: BindContext, node: ast.AggregateCall, args: list[Typed], o
     forms = [entry.args[min(i, len(entry.args) - 1)] for i in range(len(args))]
     collation = aggregate_collation(args, name, context.scope.collation)
     result = entry.result([info_of(a) for a in args])
+    if result.kind is Kind.DOUBLE and result.scale < NOT_FIXED:  # a variance, typed with the default increment
+        result = result.with_(scale=min(result.scale - 4 + context.scope.div_precision_increment, NOT_FIXED))
     bound = [argument(context, a, form, collation, False) for a, form in zip(args, forms, strict=True)]
     constants: list[str | int] = []
     if entry.pass_scale:
@@ -140,14 +155,32 @@ def _limit(context: BindContext, node: ast.AggregateCall) -> tuple[int, int] | N
     return values[0], values[1]
 
 
-def _group_concat(context: BindContext, node: ast.AggregateCall, args: list[Typed], order: tuple[OrderKey, ...]) -> Typed:
-    collation = aggregate_collation(args, "group_concat", context.scope.collation)
+def _row_count(node: Typed) -> Typed:
+    """Return a number of LIMIT as a BIGINT; error 1210 when it is negative or NULL."""
+
+    def checked(value: Stored) -> Stored:
+        if value is None or isinstance(value, int) and value < 0:
+            raise error("WRONG_ARGUMENTS", "LIMIT")
+        return value if isinstance(value, int) else INT64_MAX
+
+    return mapped(to_integer(node), BIGINT_TYPE, checked, "LIMIT", SAME)
+
+
+def _group_concat(binder: Binder, node: ast.AggregateCall, args: list[Typed], order: tuple[OrderKey, ...]) -> Typed:
+    collation = aggregate_collation(args, "group_concat", binder.context.scope.collation)
+    if node.distinct and not order:  # MariaDB finds equal values by sorting them
+        order = tuple(sorted_by(OrderKey(a, collation=_collation(a))) for a in args if not isinstance(a, Constant))
+    if order:  # and a BIT that is sorted becomes its digits
+        args = [converted(a, UBIGINT_TYPE) if a.type.kind is Kind.BIT else a for a in args]
     texts = [to_bytes(a) if a.type.kind is Kind.BIT else to_text(shown(a), collation) for a in args]
     binary = any(t.type.kind in BYTES for t in texts)
-    rows = _limit(context, node)
+    rows: list[Typed] = []
+    if node.limit is not None:
+        parts = (node.limit.count, node.limit.offset or ast.Literal(ast.LiteralKind.INTEGER, 0))
+        rows = [_row_count(binder.scalar(part)) for part in parts]
     separator = node.separator if node.separator is not None else ","
     kind = Kind.BLOB if binary else Kind.TEXT
     # group_concat_max_len, in the bytes of the longest characters twice over: what MariaDB says
     result = SqlType(kind, 1_048_576 if binary else 4_194_304, collation="binary" if binary else collation)
-    joined = GroupConcat(separator, node.distinct, None if binary else collation, rows)
-    return AggregateOp(result, True, "GROUP_CONCAT", tuple(texts), joined, node.distinct, order)
+    joined = GroupConcat(separator, node.distinct, None if binary else collation, bool(rows))
+    return AggregateOp(result, True, "GROUP_CONCAT", (*texts, *rows), joined, node.distinct, order)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from decimal import Decimal
 from typing import Any
 
 from fauna.answer import BYTES, FLOATS, INTEGERS, Kind, from_unsigned, scaled_of, varchar
+from fauna.errors import error
 from fauna.shard.operations import Ours
 from fauna.shard.typed import Const, Op, Typed, runtime_scale
 from fauna.sql import ast
@@ -42,6 +44,14 @@ def info_of(node: Typed, syntax: ast.Expr | None = None, binder: Binder | None =
         return None
 
     return ArgInfo(node.type if keeps_type else value_type(node), node.nullable, constant)
+
+
+def must_not_be_rows(binder: Binder, operation: str, operands: Sequence[ast.Expr]) -> None:
+    """Raise error 4078 if an operand of an operation over values of one type is a row."""
+    if any(isinstance(node, ast.RowExpr) for node in operands):
+        names = ["row" if isinstance(node, ast.RowExpr) else binder.scalar(node).type.kind.name.lower() for node in operands]
+        other = max(names.index("row"), 1)
+        raise error("ILLEGAL_PARAMETER_DATA_TYPES", names[0], names[other], operation)
 
 
 def plain_value(node: Const) -> Any:

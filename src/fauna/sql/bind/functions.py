@@ -40,6 +40,7 @@ from fauna.catalog.charsets import must_charset as charset_named
 from fauna.catalog.charsets import must_collation as collation_named
 from fauna.catalog.literals import quote_name
 from fauna.errors import error, unsupported
+from fauna.plan.context import current
 from fauna.shard.operations import (
     SAME,
     Arithmetic,
@@ -57,7 +58,7 @@ from fauna.shard.operations import (
 )
 from fauna.shard.typed import Const, Op, SessionValue, Slot, Typed, extra_scale, runtime_scale
 from fauna.sql import ast
-from fauna.sql.bind.arguments import argument, info_of, json_operand
+from fauna.sql.bind.arguments import argument, info_of, json_operand, must_not_be_rows
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import (
     coercible_as_text,
@@ -129,6 +130,8 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         low, high, function = core
         if not low <= len(node.args) <= high:
             raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", node.written or node.name)
+        if node.name in ("GREATEST", "LEAST"):
+            must_not_be_rows(binder, node.name.lower(), node.args)
         args = binder.conditional(node.args) if node.name in _CONDITIONAL else [binder.scalar(a) for a in node.args]
         return function(binder, args, node)
     entry = FUNCTIONS.get(node.name) if node.schema is None else None
@@ -377,8 +380,9 @@ def _coalesce(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 def _nullif(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     value = args[0]
     compared = list(args)
-    if isinstance(binder.context.statement, ast.Insert) and sum(each.type.kind in DATETIMES for each in args) == 1:
-        # A constant that is no date is an error only if there is a row to store.
+    stores = current().storing or not isinstance(binder.context.statement, ast.QueryStatement)
+    if stores and sum(each.type.kind in DATETIMES for each in args) == 1:
+        # A constant that is no date is reported only if there is a row.
         compared = [Op(a.type, a.nullable, "VALUE", (a,), SAME) if isinstance(a, (Const, Slot)) else a for a in args]
     test = compare(binder.context, "=", compared[0], compared[1])
     if value.type.kind in (Kind.ENUM, Kind.SET):

@@ -275,7 +275,7 @@ def coercibility(node: Typed) -> int:
 def aggregate_collation(nodes: Sequence[Typed], operation: str, default: str) -> str:
     """The one collation under which `nodes` are compared or concatenated; error 1267 when there is none."""
     best: tuple[int, str] | None = None
-    for node in nodes:
+    for node in sorted(nodes, key=lambda each: coercibility(each) != EXPLICIT) if len(nodes) > 2 else nodes:
         if node.type.kind not in STRINGS:
             continue
         strength, collation = coercibility(node), node.type.collation or default

@@ -8,6 +8,7 @@ from fauna.shard.operations import Case
 from fauna.shard.typed import Const, Op, Typed
 from fauna.sql import ast
 from fauna.sql.bind import functions as core
+from fauna.sql.bind.arguments import must_not_be_rows
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import shown, to_boolean, to_bytes
 from fauna.sql.bind.expression_text import told_apart
@@ -70,6 +71,8 @@ def binary(binder: Binder, node: ast.Binary) -> Typed:
         if isinstance(node.left, _ROWS) or isinstance(node.right, _ROWS):
             return row_comparison(binder, node)
         return compare(binder.context, op, binder.scalar(node.left), binder.scalar(node.right))
+    if op in _ARITHMETIC and op != "DIV":
+        must_not_be_rows(binder, "MOD" if op == "%" else op, (node.left, node.right))
     left, right = binder.scalar(node.left), binder.scalar(node.right)
     must_not_have(op, [left, right])
     if op in _ARITHMETIC:

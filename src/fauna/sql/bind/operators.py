@@ -578,6 +578,7 @@ def _one_class(operand: Typed, items: list[Typed]) -> bool:
         _family(operand) in ("temporal", "number")
         and all(isinstance(i, Constant) for i in items)
         and operand.type.kind is not Kind.BIT
+        and not (operand.type.kind is Kind.TIME and any(i.type.kind in NUMERIC for i in items))
     )
 
 

@@ -52,7 +52,7 @@ def _bind_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
     _must_not_nest(args)
     if node.name != "COUNT" or node.distinct:
         must_not_have(node.name, [*args, *[key.expr for key in order if key.expr is not None]])
-    return bind_aggregate(binder.context, node, args, order)
+    return bind_aggregate(binder, node, args, order)
 
 
 def _by_argument(binder: Binder, item: ast.OrderItem, node: ast.AggregateCall) -> ast.OrderItem:
@@ -146,7 +146,7 @@ def _window_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
     if node.distinct and node.name not in ("MIN", "MAX"):
         raise unsupported("DISTINCT in a window function")
     args = [binder.scalar(a) for a in node.args]
-    return bind_aggregate(binder.context, node, args, ())
+    return bind_aggregate(binder, node, args, ())
 
 
 def _percentile(binder: Binder, node: ast.Call, order: tuple[OrderKey, ...]) -> Typed:

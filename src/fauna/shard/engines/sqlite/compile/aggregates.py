@@ -51,11 +51,11 @@ def library_aggregate(operation: LibraryAggregate, operands: Sequence[str], over
 
 
 def group_concat(operation: GroupConcat, operands: Sequence[str], over: str, order: str) -> str:
+    operands, rows = (operands[:-2], ", ".join(operands[-2:])) if operation.limited else (operands, "NULL, 0")
     text = operands[0] if len(operands) == 1 else f"({' || '.join(operands)})"
     key = "NULL"
     if operation.distinct:
         key = text if operation.collation is None else f"sk({sqlite_literal(operation.collation)}, {text})"
-    rows = f"{operation.rows[0]}, {operation.rows[1]}" if operation.rows is not None else "NULL, 0"
     return f"group_concat_({text}, {sqlite_literal(operation.separator)}, {key}, {rows}{order}){over}"
 
 
