@@ -23,6 +23,8 @@ from fauna.catalog.policies import RowSecurity
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.catalog.triggers import Trigger, Triggers
 
+FUNCTIONAL_PREFIX: Final = "!hidden!"
+"""How the names of the columns behind functional key parts begin."""
 MASK: Final = "<secret>"
 """What is shown in the place of a secret."""
 # How a column keeps what it is given; '' as it is.
@@ -60,6 +62,11 @@ class Column:
     @property
     def physical(self) -> str:
         return f"c{self.number}"
+
+    @property
+    def is_functional(self) -> bool:
+        """Whether it is the hidden column of a functional key part."""
+        return self.invisible and bool(self.generated) and self.name.startswith(FUNCTIONAL_PREFIX)
 
     @property
     def is_hashed(self) -> bool:
@@ -170,6 +177,16 @@ class Table:
 
     def column(self, name: str) -> Column | None:
         return self.by_name.get(name.lower())
+
+    @property
+    def declared_columns(self) -> tuple[Column, ...]:
+        """The columns that users know of: all but those of functional key parts."""
+        return tuple([column for column in self.columns if not column.is_functional])
+
+    def expression_of(self, part: IndexPart) -> str:
+        """Return the expression of a functional key part; "" for a column."""
+        column = self.column(part.column)
+        return column.generated if column is not None and column.is_functional else ""
 
     @property
     def primary_key(self) -> Index | None:

@@ -143,7 +143,7 @@ def _definition(table: Table) -> dict[str, Any]:
     return {
         "defaultCharsetName": table.collation.partition("_")[0],
         "primaryKeyColumnNames": [part.column for part in key.parts] if key is not None else [],
-        "columns": [_column(column, place) for place, column in enumerate(table.columns, 1)],
+        "columns": [_column(column, place) for place, column in enumerate(table.declared_columns, 1)],
         "comment": table.comment or None,
     }  # fmt: skip
 

@@ -194,10 +194,10 @@ def _stored(source: SqlType, value: Stored, target: SqlType, table: Table, colum
 def _columns(latest: Table, definitions: Sequence[_Definition]) -> list[tuple[Column, SqlType]]:
     """The columns that the table has and, after them, those that it has had.  One whose old values do not fit its type is
     text."""
-    columns = {column.number: column for column in latest.columns}
-    types = {column.number: column.sql_type for column in latest.columns}
+    columns = {column.number: column for column in latest.declared_columns}
+    types = {column.number: column.sql_type for column in latest.declared_columns}
     for each in reversed(definitions):
-        for column in each.table.columns:
+        for column in each.table.declared_columns:
             known = types.get(column.number)
             if known is None:
                 if column.name.lower() not in {other.name.lower() for other in columns.values()}:

@@ -245,7 +245,7 @@ class _Shape:
         self._width = len(layout)
         self._columns: list[tuple[str, int, Convert]] = [
             (column.name, place[column.physical], _told(column))
-            for column in table.columns if column.physical in place
+            for column in table.declared_columns if column.physical in place
         ]  # fmt: skip
         key = table.primary_key
         names = [part.column.lower() for part in key.parts] if key is not None else []

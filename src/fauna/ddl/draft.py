@@ -16,7 +16,7 @@ from fauna.catalog.expressions import (
     with_bare_columns,
 )
 from fauna.catalog.schema import Catalog, Check, Column, ForeignKey, Index, Table
-from fauna.ddl import encrypted_columns, foreign_keys, fulltext_keys, hashed_columns, keys
+from fauna.ddl import encrypted_columns, foreign_keys, fulltext_keys, functional_keys, hashed_columns, keys
 from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.keys import Key
 from fauna.ddl.planned import DdlContext, Notes
@@ -59,6 +59,8 @@ class Draft:
 def finish(draft: Draft, catalog: Catalog, context: DdlContext, notes: Notes) -> Table:
     """The table, checked as a whole.  catalog: for the parents of foreign keys."""
     _check_columns(draft)
+    number = draft.next_number()
+    draft.columns, draft.keys = functional_keys.with_hidden_columns(draft.table, draft.columns, draft.keys, number, context)
     named = keys.name_keys(keys.drop_redundant(draft.keys))
     if sum(key.kind == "PRIMARY" for key in named) > 1:
         raise error("MULTIPLE_PRI_KEY")
@@ -69,7 +71,7 @@ def finish(draft: Draft, catalog: Catalog, context: DdlContext, notes: Notes) ->
     keys.note_duplicates(resolved, notes)
     checks = _name_columns_alone(draft, _name_checks(draft, named), context)
     _check_expressions(draft, checks, columns, context)
-    if sum(keys.row_bytes(column) for column in draft.columns) > ROW_BYTES_MAX:
+    if sum(keys.row_bytes(column) for column in draft.columns if not column.is_functional) > ROW_BYTES_MAX:
         raise error("ROW_SIZE_LIMIT")
     in_keys = [part.column for key in resolved for part in key.parts]
     hashed_columns.check(columns, [*in_keys, *draft.table.shard_key], checks, context)

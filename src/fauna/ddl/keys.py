@@ -30,7 +30,8 @@ Kinds = Literal["PRIMARY", "UNIQUE", "INDEX", "FULLTEXT", "SPATIAL"]
 class Key:
     """A key being defined.  generated: made for a foreign key, and dropped when another key serves as well.
     previous: the index of the table being altered that this one stands for.
-    parser: of a FULLTEXT key, what cuts its texts where it is not the usual one."""
+    parser: of a FULLTEXT key, what cuts its texts where it is not the usual one.
+    expressions: for each part, the expression of a functional one; see `functional_keys`."""
 
     kind: Kinds
     name: str
@@ -41,6 +42,7 @@ class Key:
     previous: Index | None = field(default=None, compare=False)
     parser: str = ""
     ignored: bool = False
+    expressions: tuple[ast.Expr | None, ...] = ()
 
 
 def define_key(key: ast.KeyDef, notes: Notes) -> Key:
@@ -61,7 +63,10 @@ def define_key(key: ast.KeyDef, notes: Notes) -> Key:
         raise error("TOO_LONG_IDENT", name)
     elif name.upper() == "PRIMARY" or (name and name.endswith(" ")):
         raise error("WRONG_NAME_FOR_INDEX", name)
-    return Key(key.kind, name, parts, key.comment, key.using.upper(), parser=key.parser.lower(), ignored=key.ignored)
+    return Key(
+        key.kind, name, parts, key.comment, key.using.upper(), parser=key.parser.lower(), ignored=key.ignored,
+        expressions=tuple(part.expr for part in key.parts),
+    )  # fmt: skip
 
 
 def column_key(definition: ast.ColumnDef) -> list[Key]:

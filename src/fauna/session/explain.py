@@ -327,7 +327,10 @@ def _steps(session: State, source: ShardStatement | None, shard: int) -> list[St
     if source is None:
         return []
     params = source.params.build((), session.supply)
-    found = session.storage.shards[shard].autocommit_query(f"EXPLAIN QUERY PLAN {source.sql}", params, inline=False)
+    query = session.storage.shards[shard].autocommit_query
+    # EXPLAIN alone does not notice new indexes or statistics: neither the connection's schema nor its cached statement would.
+    ((version,),) = query("SELECT schema_version FROM pragma_schema_version, sqlite_schema LIMIT 1", (), inline=False)
+    found = query(f"EXPLAIN QUERY PLAN {source.sql} /* {version!r} */", params, inline=False)
     return [Step(int(number), int(parent), str(detail)) for number, parent, _, detail in found]  # type: ignore[arg-type]
 
 

@@ -3,10 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
-TableStatistics = Mapping[str, tuple[int, ...]]
-"""By index name, or "" for the table itself: the number of rows, then the rows per value of each prefix of the index."""
+
+class DominantValue(NamedTuple):
+    """The value that most rows have in a one-column index.  key: in the engine's encoding; equal, less: numbers of rows."""
+
+    key: bytes
+    equal: int
+    less: int
+
+
+class IndexStatistics(NamedTuple):
+    """figures: the number of rows, then the rows per value of each prefix of the index."""
+
+    figures: tuple[int, ...]
+    dominant: DominantValue | None = None
+
+
+TableStatistics = Mapping[str, IndexStatistics]
+"""By index name; "" stands for a table without indexes."""
 
 
 class Statistics(Protocol):

@@ -41,7 +41,7 @@ def stored_number(numerator: int, denominator: int, form: NumberForm, rounding: 
     quotient that is not whole equals none of them."""
     number, rest = divmod(numerator, denominator)
     if rest and rounding == "EXACT":
-        return to_wide(_BEYOND_WIDE) if form == "WIDE" else _NO_INTEGER
+        return to_wide(_BEYOND_WIDE) if form == "WIDE" else -1 if form == "UNSIGNED" else _NO_INTEGER
     if rest and rounding == "UP":
         number += 1
     if form == "WIDE":
@@ -65,7 +65,11 @@ def number_bound(value: Any, value_scale: int, scale: int, form: NumberForm, sid
         denominator *= _DOUBLE_MARGIN
     else:
         numerator, denominator = scaled_of(value), 10**value_scale
-    return stored_number(numerator * 10**scale, denominator, form, "DOWN" if side == HIGH else "UP")
+    bound = stored_number(numerator * 10**scale, denominator, form, "DOWN" if side == HIGH else "UP")
+    # SQLite may put the bound of an equality in the column's place in other terms, so it must be a value of the column's form.
+    if isinstance(bound, float):
+        return INT64_MAX if bound > 0 else -INT64_MAX - 1
+    return to_unsigned(UINT64_MAX) if bound == _ABOVE_UNSIGNED else bound
 
 
 # ── TIMESTAMP ────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -98,23 +102,33 @@ _COMMON_CHARACTERS: Final = (*range(1, 0x250), 0xFFFC)
 _NEARBY: Final = 48  # code points on each side of a character among which its neighbours are sought
 
 
-def like_bound(pattern: Any, escape: Any, collation: str, is_whole: int, side: int) -> Stored:
-    """Bound the values that match a pattern.  is_whole: the pattern has no unknown continuation."""
-    found = like_range(pattern, escape, collation, bool(is_whole))
-    return None if found is None else found[side]
+def like_bound(pattern: Any, escape: Any, collation: str, length: int, side: int) -> Stored:
+    """Bound the values that match a pattern, in a column of that length."""
+    if pattern is None:
+        return None
+    return (like_range(pattern, escape, collation) or _whole_range(collation, length))[side]
 
 
-def like_range(pattern: Stored, escape: Stored, collation: str, is_whole: bool) -> tuple[Stored, Stored] | None:
+def _whole_range(collation: str, length: int) -> tuple[Stored, Stored]:
+    """Under PAD SPACE the empty text is not the least one.  SQLite sorts all bytes after all texts."""
+    if collation == "binary":
+        return b"", b"\xff" * length
+    return _ranked(collation, list(range(128)))[0][1] * (length + 1), b""
+
+
+def like_range(pattern: Stored, escape: Stored, collation: str) -> tuple[Stored, Stored] | None:
     """Return inclusive bounds under `collation`, or None if the pattern has no usable prefix."""
     if not isinstance(pattern, (str, bytes)):
         return None
     escape = escape.decode("latin-1") if isinstance(escape, bytes) else "\\" if escape is None else str(escape)
-    prefix, complete = _prefix(pattern if isinstance(pattern, str) else pattern.decode("latin-1"), escape, is_whole)
+    prefix, complete = _prefix(pattern if isinstance(pattern, str) else pattern.decode("latin-1"), escape)
     if isinstance(pattern, bytes):
         data = prefix.encode("latin-1")
         if collation == "binary":
             return (data, data) if complete else _byte_range(data)
         prefix, complete = _decoded_start(data), False
+    elif collation == "binary":
+        return like_range(pattern.encode("utf-8", "replace"), escape, collation)
     if complete:
         return prefix, prefix
     for end in range(len(prefix) - 1, -1, -1):
@@ -124,7 +138,7 @@ def like_range(pattern: Stored, escape: Stored, collation: str, is_whole: bool) 
     return None
 
 
-def _prefix(pattern: str, escape: str, is_whole: bool) -> tuple[str, bool]:
+def _prefix(pattern: str, escape: str) -> tuple[str, bool]:
     """Return the characters before the first wildcard, and whether they are the whole pattern."""
     prefix: list[str] = []
     characters = iter(pattern)
@@ -132,9 +146,9 @@ def _prefix(pattern: str, escape: str, is_whole: bool) -> tuple[str, bool]:
         if len(prefix) == _PREFIX_MAX or char in "%_":
             return "".join(prefix), False
         if char == escape:
-            char = next(characters, escape if is_whole else "")
+            char = next(characters, escape)
         prefix.append(char)
-    return "".join(prefix), is_whole
+    return "".join(prefix), True
 
 
 def _byte_range(prefix: bytes) -> tuple[Stored, Stored] | None:
@@ -171,7 +185,7 @@ def _common(collation: str) -> list[tuple[str, str]]:
 def _ranked(collation: str, points: list[int]) -> list[tuple[str, str]]:
     """Return (weights, character) for the characters that the collation's character set has and does not ignore."""
     codec = string_codec(collation)
-    chars = [chr(point) for point in points if 0 < point <= 0x10FFFF]
+    chars = [chr(point) for point in points if 0 <= point <= 0x10FFFF]
     return sorted([(own, char) for char in chars if char.encode(codec, "ignore") and (own := _weights(collation, char))])
 
 

@@ -378,7 +378,7 @@ def _columns(statement: ast.Show, context: ShowContext) -> ShowResult:
         columns: Sequence[Column] = [Column(c.name, at, c.sql_type, c.nullable) for at, c in enumerate(relation.columns, 1)]
     elif isinstance(relation, Table):
         privileges = partial(_on_column, context.info, relation)
-        columns, keys = relation.columns, objects.column_keys(relation)
+        columns, keys = relation.declared_columns, objects.column_keys(relation)
     else:
         privileges = partial(_on_column, context.info, relation)
         columns = relation.result_columns if isinstance(relation, View) else SEQUENCE_COLUMNS

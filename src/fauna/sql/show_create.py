@@ -52,8 +52,8 @@ def _body(table: Table) -> str:
 
 
 def _made_body(table: Table) -> str:
-    lines = [_column(table, column) for column in table.columns]
-    lines += [_index(index) for index in table.indexes]
+    lines = [_column(table, column) for column in table.declared_columns]
+    lines += [_index(table, index) for index in table.indexes]
     lines += [foreign_keys.definition_text(table, key) for key in sorted(table.foreign_keys, key=lambda each: each.name)]
     lines += [f"CONSTRAINT {quote_name(check.name)} CHECK ({check.text})" for check in table.checks if not check.column]
     kind = "TEMPORARY TABLE" if table.temporary else "TABLE"
@@ -102,8 +102,8 @@ def on_update_text(column: Column) -> str:
     return f"current_timestamp({column.sql_type.scale or ''})"
 
 
-def _index(index: Index) -> str:
-    parts = ",".join(_part(part if index.kind != "SPATIAL" else IndexPart(part.column)) for part in index.parts)
+def _index(table: Table, index: Index) -> str:
+    parts = ",".join(_part(table, part if index.kind != "SPATIAL" else IndexPart(part.column)) for part in index.parts)
     if index.kind == "PRIMARY":
         text = f"PRIMARY KEY ({parts})"
     else:
@@ -117,7 +117,9 @@ def _index(index: Index) -> str:
     return text + (" IGNORED" if index.ignored else "")
 
 
-def _part(part: IndexPart) -> str:
+def _part(table: Table, part: IndexPart) -> str:
+    if expression := table.expression_of(part):
+        return f"({expression}){' DESC' if part.descending else ''}"
     length = f"({part.length})" if part.length is not None else ""
     return f"{quote_name(part.column)}{length}{' DESC' if part.descending else ''}"
 

@@ -13,7 +13,7 @@ from typing import Final
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import FaunaError
 from fauna.shard.chained import ChainedShard
-from fauna.shard.statistics import TableStatistics
+from fauna.shard.statistics import IndexStatistics, TableStatistics
 
 _LOG: Final = logging.getLogger("fauna.statistics")
 
@@ -157,11 +157,14 @@ def _tables_of(catalog: Catalog, schema: str) -> Iterable[Table]:
 
 
 def _rows(statistics: TableStatistics) -> int:
-    return max((figures[0] for figures in statistics.values() if figures), default=0)
+    return max((index.figures[0] for index in statistics.values() if index.figures), default=0)
 
 
 def _differ(new: TableStatistics, old: TableStatistics) -> bool:
-    if new.keys() != old.keys() or any(len(figures) != len(old[index]) for index, figures in new.items()):
+    return new.keys() != old.keys() or any(_index_differs(index, old[name]) for name, index in new.items())
+
+
+def _index_differs(new: IndexStatistics, old: IndexStatistics) -> bool:
+    if len(new.figures) != len(old.figures) or (new.dominant and new.dominant.key) != (old.dominant and old.dominant.key):
         return True
-    pairs = [pair for index, figures in new.items() for pair in zip(figures, old[index], strict=True)]
-    return any(max(pair) > _SIGNIFICANT * min(pair) for pair in pairs)
+    return any(max(pair) > _SIGNIFICANT * min(pair) for pair in zip(new.figures, old.figures, strict=True))

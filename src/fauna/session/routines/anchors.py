@@ -15,7 +15,7 @@ def column_types(catalog: Catalog, schema: str, table: str) -> dict[str, SqlType
         return {column.name.lower(): variable_type(column.sql_type) for column in relation.result_columns}
     if not isinstance(relation, Table):
         raise error("NO_SUCH_TABLE", schema, table)
-    return {column.name.lower(): variable_type(column.sql_type, column.declared) for column in relation.columns}
+    return {column.name.lower(): variable_type(column.sql_type, column.declared) for column in relation.declared_columns}
 
 
 def column_type(catalog: Catalog, database: str, name: tuple[str, ...]) -> SqlType:

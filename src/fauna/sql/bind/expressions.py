@@ -17,6 +17,7 @@ from fauna.sql.bind.binder import Binder, BindQuery
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expression_text import told_apart
 from fauna.sql.bind.fulltext import match
+from fauna.sql.bind.functional_indexes import SEARCHING_CLAUSES, indexed_expression
 from fauna.sql.bind.grouping import grouping
 from fauna.sql.bind.hashed import check_call, hidden, must_not_have
 from fauna.sql.bind.instants import in_session_zone
@@ -67,7 +68,8 @@ class ExpressionBinder:
         bind: Callable[[Any, Any], Typed] | None = SYNTAX.get(type(node))
         if bind is None:
             raise unsupported(type(node).__name__)
-        return bind(self, node)
+        bound = bind(self, node)
+        return indexed_expression(self, node, bound) if self.scope.clause in SEARCHING_CLAUSES else bound
 
     def constant(self, node: ast.Expr) -> Stored:
         """The value of a literal, pinning it; None when `node` is not a literal."""

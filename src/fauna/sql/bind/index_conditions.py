@@ -2,7 +2,7 @@
 
 A comparison may have to convert a column (a TIMESTAMP to local time, a DATE to a DATETIME, a DECIMAL to a DOUBLE, a text to
 bytes), and LIKE is a function call.  Such a term is replaced by an equivalent one on the bare column, or gets an implied range
-beside it.  The result is true for exactly the same rows; it may differ between false and NULL, so nothing under NOT is rewritten.
+beside it.  The result is true for exactly the same rows; it may differ between false and NULL, so NOT is not entered.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
-from fauna.answer import BIGINT_TYPE, BOOL_TYPE, BYTES, CHARS, INTEGERS, Kind, Stored, varchar
+from fauna.answer import BIGINT_TYPE, BLOBS, BOOL_TYPE, BYTES, CHARS, INTEGERS, TEXTS, Kind, Stored, varchar
 from fauna.catalog.charsets import find_collation
 from fauna.errors import error
 from fauna.plan.parameters import ConstantRefused
@@ -48,17 +48,21 @@ from fauna.shard.typed import (
     runtime_scale,
 )
 from fauna.sql.bind.assignment import implicit_default
-from fauna.sql.bind.coerce import Constant, is_utf8, mapped
+from fauna.sql.bind.coerce import is_utf8, mapped
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.exact_constants import MIRRORED
 from fauna.sql.bind.instants import converted_instant
-from fauna.sql.bind.operators import EXACT_KINDS, all_of, any_of, collation_beside
+from fauna.sql.bind.operators import EXACT_KINDS, all_of, any_of, collation_beside, is_test
 from fauna.sql.bind.terms import conjuncts, mentions
 from fauna.sql.index_bounds import FUNCTIONS, HIGH, LOW, like_range, number_form
 
 _EQUALITIES: Final = ("=", "<=>")
 _LOWER_BOUNDS: Final = (">", ">=")
 _UPPER_BOUNDS: Final = ("<", "<=")
+_NEGATED: Final = {"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
+_LARGE_STRINGS: Final = TEXTS | BLOBS | {Kind.JSON}
+_BY_CHARACTER: Final = ("binary", "_bin", "_general_ci", "_general_nopad_ci", "latin1_swedish_ci")
+"""Endings of the collations under which equal strings have equal prefixes."""
 _PAGING_BRANCHES_MAX: Final = 6
 _SCALE_NOT_FIXED: Final = 31
 
@@ -85,9 +89,15 @@ def with_index_conditions(context: BindContext, condition: Typed, *, of_outer_jo
         return _like(context, condition, operation)
     if isinstance(operation, Is):
         return _is_test(condition, operation, of_outer_join=of_outer_join)
-    if condition.name == "NOT" and _is_indexed_integer(condition.args[0]):
-        return _compared(condition.args[0], "=", Const(BIGINT_TYPE, False, 0))
-    return condition
+    return _negation(context, condition) if condition.name == "NOT" else condition
+
+
+def _negation(context: BindContext, test: Op) -> Typed:
+    (operand,) = test.args
+    if isinstance(operand, Op) and isinstance(operand.operation, Comparison) and operand.operation.operator in _NEGATED:
+        opposite = replace(operand.operation, operator=_NEGATED[operand.operation.operator])
+        return _comparison(context, replace(operand, name=opposite.operator, operation=opposite), opposite)
+    return _compared(operand, "=", Const(BIGINT_TYPE, False, 0)) if _is_indexed_integer(operand) else test
 
 
 # ── inverses of conversions ──────────────────────────────────────────────────────────────────────────────────────
@@ -235,6 +245,8 @@ def _bounds(inverse: _Inverse, operator: str, value: Typed) -> list[Typed]:
     if inverse.discrete and (operator == "<=>" or operator == "=" and len(inverse.sides) == 1):
         tests = [_compared(column, operator, inverse.bound(value, side)) for side in inverse.sides]
         return tests if len(tests) == 1 else [any_of(tests)]
+    if operator == "<=>":
+        return [any_of([all_of(_bounds(inverse, "=", value)), is_test(column, "NULL", False)])]
     bounds = [_compared(column, ">=", inverse.bound(value, LOW))] if operator in ("=", *_LOWER_BOUNDS) else []
     return bounds + ([_compared(column, "<=", inverse.bound(value, HIGH))] if operator in ("=", *_UPPER_BOUNDS) else [])
 
@@ -244,10 +256,39 @@ def _implied_by_unconverted(side: Typed, operator: str, value: Typed, collation:
         typed = isinstance(value, (ColumnRef, Op)) and not value.type.is_big_unsigned and operator != "<>"
         wanted = typed and _is_indexed(side) and _is_search_value(value, side)
         return [_compared(side, operator, _untyped(value))] if wanted else []
+    if isinstance(side, ColumnRef) and operator == "=" and _is_own_collation(side, value, collation):
+        return _equal_prefixes(side, value)
     column = _compared_more_strictly(side, collation) if operator in _EQUALITIES else None
     if column is None or not _is_search_value(value, column):
         return []
     return [_compared(column, operator, _as_text(value, column))]
+
+
+def _is_own_collation(column: ColumnRef, value: Typed, collation: str) -> bool:
+    """Tell whether a comparison uses the column's collation.  Where it names none, either operand's may be meant."""
+    if collation:
+        return collation == column.type.collation
+    return not isinstance(value, (ColumnRef, Op)) or value.type.collation == column.type.collation
+
+
+def _equal_prefixes(column: ColumnRef, value: Typed) -> list[Typed]:
+    """Compare the prefixes that indexes hold in place of the whole column: unique ones, and those on TEXT and BLOB."""
+    if column.table is None or not _is_plain(column) or not (column.type.collation or "").endswith(_BY_CHARACTER):
+        return []
+    lengths = {
+        part.length
+        for index in column.table.indexes
+        for part in index.parts
+        if part.length and part.column.lower() == column.name.lower() and (index.unique or column.type.kind in _LARGE_STRINGS)
+    }
+    if not lengths or not _is_search_value(value, column):
+        return []
+
+    def cut(node: Typed, length: int) -> Typed:
+        return Op(column.type, True, "PREFIX", (node,), Ours("substr", (1, length)))
+
+    # An empty BLOB's substr() is NULL, on both sides.
+    return [_compared(cut(column, length), "<=>", cut(value, length)) for length in sorted(lengths)]
 
 
 def _text_column(node: Typed) -> ColumnRef | None:
@@ -386,23 +427,15 @@ def _like(context: BindContext, test: Op, operation: Like) -> Typed:
     A plan with the range would be slow for a pattern such as '%x', so such an argument has the statement planned again."""
     operand, pattern, *given = test.args
     column = _like_column(operand, operation.collation)
-    if column is None:
+    if column is None or column.type.kind in _LARGE_STRINGS or not all(_is_search_value(arg, column) for arg in test.args[1:]):
         return test
     collation = column.type.collation if column.type.kind in CHARS else "binary"
-    start, is_whole = _pattern_start(pattern)
-    if not isinstance(start, Constant) or given and (not is_whole or not isinstance(given[0], Constant)):
+    checked = _with_prefix_check(context, pattern, collation)
+    if checked is None:
         return test
-    escape = "\\" if operation.escaped else ""
-    has_prefix = partial(_has_prefix, None if given else escape, collation, is_whole)
-    if isinstance(start, Const):
-        if not has_prefix(start.value):
-            return test
-    elif context.anew.constants_by_row:
-        return test
-    else:
-        start = replace(start, convert=(*start.convert, partial(_require_prefix, has_prefix)))
-    args = (start, given[0] if given else Const(varchar(1), False, escape))
-    low, high = (Op(column.type, True, "BOUND", args, Ours("like_bound", (collation, int(is_whole), s))) for s in (LOW, HIGH))
+    args = (checked, given[0] if given else Const(varchar(1), False, "\\" if operation.escaped else ""))
+    bounds = [Ours("like_bound", (collation, column.type.length, side)) for side in (LOW, HIGH)]
+    low, high = (Op(column.type, True, "BOUND", args, bound) for bound in bounds)
     return all_of([_compared(column, ">=", low), _compared(column, "<=", high), test])
 
 
@@ -417,28 +450,24 @@ def _like_column(operand: Typed, collation: str) -> ColumnRef | None:
     return column if is_strict or collation == column.type.collation else None
 
 
-def _pattern_start(pattern: Typed) -> tuple[Typed, bool]:
-    """Return the first part of a pattern, and whether that is all of it."""
-    is_whole = True
-    while isinstance(pattern, Op) and pattern.args:
-        if pattern.name == "CONCAT" and (pattern.type.kind in BYTES) == (pattern.args[0].type.kind in BYTES):
-            is_whole = False
-        elif pattern.operation is not SAME and not isinstance(pattern.operation, Collated):
-            break
-        pattern = pattern.args[0]
-    return pattern, is_whole
+def _with_prefix_check(context: BindContext, pattern: Typed, collation: str) -> Typed | None:
+    """Return the pattern with a check of its leading constant, such as the argument in CONCAT(?, '%'); None if that is known
+    to give no prefix.  The check only chooses the plan: the bounds hold for every pattern."""
+    if isinstance(pattern, Op) and pattern.args:
+        first = _with_prefix_check(context, pattern.args[0], collation)
+        return None if first is None else replace(pattern, args=(first, *pattern.args[1:]))
+    if isinstance(pattern, Const):
+        return pattern if _has_prefix(pattern.value, collation) else None
+    if not isinstance(pattern, (Slot, SessionValue)) or context.anew.constants_by_row:
+        return None
+    return replace(pattern, convert=(*pattern.convert, partial(_require_prefix, collation)))
 
 
-def _has_prefix(escape: str | None, collation: str, is_whole: bool, pattern: Stored) -> bool:
-    """escape: None if it is not known yet, and may be any character of the pattern."""
-    if escape is not None:
-        return pattern is None or like_range(pattern, escape, collation, is_whole) is not None
-    if not isinstance(pattern, (str, bytes)):
-        return pattern is None
-    return all(like_range(pattern, each, collation, is_whole) is not None for each in ("", pattern[:1], pattern[1:2]))
+def _has_prefix(pattern: Stored, collation: str) -> bool:
+    return not isinstance(pattern, (str, bytes)) or like_range(pattern, "", collation) is not None
 
 
-def _require_prefix(has_prefix: partial[bool], pattern: Stored) -> Stored:
-    if not has_prefix(pattern):
+def _require_prefix(collation: str, pattern: Stored) -> Stored:
+    if not _has_prefix(pattern, collation):
         raise ConstantRefused(error("WRONG_ARGUMENTS", "LIKE"))
     return pattern

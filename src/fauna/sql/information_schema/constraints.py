@@ -30,6 +30,8 @@ def key_column_usage(context: InfoContext) -> Iterator[Row]:
         for index in table.indexes:
             if index.unique and context.sees_key(table.schema, table.name, [part.column for part in index.parts]):
                 for at, part in enumerate(index.parts, 1):
+                    if table.expression_of(part):
+                        continue
                     yield (
                         CATALOG, table.schema, index.name, CATALOG, table.schema, table.name, part.column, at, None, None, None,
                         None,

@@ -125,7 +125,7 @@ def columns(context: InfoContext, own: Mapping[str, tuple[ResultColumn, ...]]) -
     for relation in relations(context):
         if isinstance(relation, Table):
             keys = column_keys(relation)
-            for at, column in enumerate(relation.columns, 1):
+            for at, column in enumerate(relation.declared_columns, 1):
                 yield from _column(context, relation, at, column, keys.get(column.name, ""))
         else:
             found = relation.result_columns if isinstance(relation, View) else SEQUENCE_COLUMNS
@@ -295,7 +295,8 @@ def statistics(context: InfoContext) -> Iterator[Row]:
                 continue
             for at, part in enumerate(index.parts, 1):
                 yield (
-                    CATALOG, table.schema, table.name, 0 if index.unique else 1, table.schema, index.name, at, part.column,
+                    CATALOG, table.schema, table.name, 0 if index.unique else 1, table.schema, index.name, at,
+                    None if table.expression_of(part) else part.column,
                     None if index.kind == "FULLTEXT" else "D" if part.descending else "A",
                     None if index.kind in ("FULLTEXT", "SPATIAL") else rows, part.length, None,
                     "YES" if _nullable(table, part.column) else "",

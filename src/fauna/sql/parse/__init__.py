@@ -18,7 +18,7 @@ Known limits
 - More lenient than MariaDB: `a -> '$.x'`, `DELETE FROM t alias`, `INSERT … AS new` and `FOR SHARE` of MySQL 8 are accepted, as
   are `COUNT (*)` with a space, options of SHOW PROFILE and FLUSH in any order, and LAG with three arguments.
 - GRANT and its like are recognised by their first words only.
-- SELECT … INTO OUTFILE, JSON_TABLE, PROCEDURE, functional indexes, WEIGHT_STRING, CYCLE and EXCLUDE are error 1235.
+- SELECT … INTO OUTFILE, JSON_TABLE, PROCEDURE, WEIGHT_STRING, CYCLE and EXCLUDE are error 1235.
 - A tree does not keep how a float or a hex literal was written: `deparse` writes 1.0e3 as 1e3 and x'41' as 0x41.
 """
 

@@ -334,8 +334,10 @@ def key_parts(p: Stream) -> tuple[KeyPart, ...]:
 
 
 def _key_part(p: Stream) -> KeyPart:
-    if p.at("("):
-        raise unsupported("functional index")
+    if p.accept("("):
+        expr = operation(p, OR)
+        p.expect(")")
+        return KeyPart("", None, p.accept_any("ASC", "DESC") == "DESC", expr)
     column = identifier(p)
     length: int | None = None
     if p.accept("("):

@@ -1,23 +1,25 @@
-"""Planner statistics in `sqlite_stat1`, estimated from samples on a read connection.
+"""Planner statistics in `sqlite_stat1` and `sqlite_stat4`, estimated from samples on a read connection.
 
-SQLite's ANALYZE is not used.  It reads whole indexes under the write lock, and its histograms (`sqlite_stat4`) make SQLite
-prepare a statement again each time a parameter is bound.
+SQLite's ANALYZE is not used.  It reads whole indexes under the write lock, and it makes a histogram for every index, with which
+SQLite prepares a statement again each time a parameter is bound.  Here only a skewed index pays that price: one in which a single
+value has most of the rows, so that no plan suits both that value and the others.
 """
 
 from __future__ import annotations
 
 import contextlib
+import struct
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import apsw
 
 from fauna.shard.engines.sqlite.errors import translate
 from fauna.shard.engines.sqlite.noted_changes import Statement
 from fauna.shard.shard import Isolation, Terms, lock_now
-from fauna.shard.statistics import TableStatistics
+from fauna.shard.statistics import DominantValue, IndexStatistics, TableStatistics
 
 if TYPE_CHECKING:
     from fauna.shard.engines.sqlite.shard_parts import ShardParts
@@ -33,6 +35,8 @@ _ROWS_MIN: Final = 100
 _VALUES_MIN: Final = 4
 """An index counts as having this many values at least.  Applications index a flag to find its rare value, so a search must
 still be preferred to a scan."""
+_SKEW_ROWS_MIN: Final = 5_000  # a poor plan for fewer rows is cheap enough
+_DOMINANT_SHARE: Final = 0.7
 _UNKNOWN_EQUALS: Final = 10  # SQLite's own guess
 _EXISTS: Final = "SELECT 1 FROM pragma_table_info(?1) LIMIT 1"
 
@@ -68,21 +72,20 @@ class SqliteStatistics:
             places = _places(rowids, samples)
             rows = _row_count(connection, table, rowids, places)
             indexes = connection.execute('SELECT name, "unique" FROM pragma_index_list(?1)', (table,)).fetchall()
-            found = {
-                str(name): _rows_per_value(connection, table, str(name), places, rows, is_unique=bool(unique))
-                for name, unique in indexes
-            }
-        told = max(rows, _ROWS_MIN)
-        limit = told // _VALUES_MIN
-        return {name: (told, *[min(each, limit) for each in counts]) for name, counts in found.items()} or {"": (told,)}
+            sample = _Sample(connection, table, places, rows)
+            found = {str(name): _index_statistics(sample, str(name), is_unique=bool(unique)) for name, unique in indexes}
+        return found or {"": IndexStatistics((max(rows, _ROWS_MIN),))}
 
     def published(self) -> dict[str, TableStatistics]:
-        tables: dict[str, dict[str, tuple[int, ...]]] = {}
+        tables: dict[str, dict[str, IndexStatistics]] = {}
         with self._reading() as connection:
+            dominant: dict[Any, DominantValue] = {}
+            if _exists(connection, "sqlite_stat4"):
+                samples: list[Any] = connection.execute("SELECT idx, sample, neq, nlt FROM sqlite_stat4").fetchall()
+                dominant = {index: DominantValue(key, _figures(eq)[0], _figures(lt)[0]) for index, key, eq, lt in samples}
             if _exists(connection, "sqlite_stat1"):
                 for table, index, text in connection.execute("SELECT tbl, idx, stat FROM sqlite_stat1").fetchall():
-                    figures = tuple([int(word) for word in str(text).split() if word.isdecimal()])
-                    tables.setdefault(str(table), {})[str(index or "")] = figures
+                    tables.setdefault(str(table), {})[str(index or "")] = IndexStatistics(_figures(text), dominant.get(index))
         return dict(tables)
 
     def publish(self, tables: Mapping[str, TableStatistics], lock_wait_s: float) -> None:
@@ -113,10 +116,17 @@ def _replacing(connection: apsw.Connection, tables: Mapping[str, TableStatistics
         yield "DELETE FROM sqlite_stat1 WHERE tbl = ?1", (table,)
         if has_histograms:
             yield "DELETE FROM sqlite_stat4 WHERE tbl = ?1", (table,)
-        for index, figures in indexes.items() if _exists(connection, table) else ():
+        for index, (figures, dominant) in indexes.items() if _exists(connection, table) else ():
             yield "INSERT INTO sqlite_stat1 VALUES (?1, ?2, ?3)", (table, index or None, " ".join(map(str, figures)))
+            if dominant is not None and has_histograms:
+                counts = f"{dominant.equal} 1", f"{dominant.less} {dominant.less}", f"{min(dominant.less, 1)} {dominant.less}"
+                yield "INSERT INTO sqlite_stat4 VALUES (?1, ?2, ?3, ?4, ?5, ?6)", (table, index, *counts, dominant.key)
     # A connection reads statistics together with the schema, and reads that again when its version has changed.
     yield f"PRAGMA schema_version = {_value(connection, 'PRAGMA schema_version') + 1}", ()
+
+
+def _figures(text: object) -> tuple[int, ...]:
+    return tuple([int(word) for word in str(text).split() if word.isdecimal()]) or (0,)
 
 
 def _exists(connection: apsw.Connection, table: str) -> bool:
@@ -155,35 +165,92 @@ def _row_count(connection: apsw.Connection, table: str, rowids: range, places: l
     return max(int(_span(rowids) * density / len(places)), counted)
 
 
-def _rows_per_value(
-    connection: apsw.Connection, table: str, index: str, places: list[int], rows: int, *, is_unique: bool
-) -> list[int]:
-    """Estimate, for each prefix of an index, how many rows share the value of a row that is picked at random."""
-    names = [row[0] for row in connection.execute("SELECT name FROM pragma_index_info(?1) ORDER BY seqno", (index,))]
+class _Sample(NamedTuple):
+    """The row numbers at which a table of so many rows is sampled."""
+
+    connection: apsw.Connection
+    table: str
+    places: list[int]
+    rows: int
+
+    def values(self, columns: list[str]) -> list[tuple[Any, ...]]:
+        sql = f"SELECT {', '.join(columns)} FROM {self.table} WHERE rowid >= ?1 ORDER BY rowid LIMIT 1"
+        return [row for place in self.places for row in self.connection.execute(sql, (place,), can_cache=False)]
+
+    def count_rows(self, index: str, condition: str, params: Sequence[Any]) -> int:
+        """Count the rows that meet a condition on an index, up to _COUNTED_EQUALS."""
+        rows = f'SELECT 1 FROM {self.table} INDEXED BY "{index}" WHERE {condition} LIMIT {_COUNTED_EQUALS}'
+        return int(_value(self.connection, f"SELECT count(*) FROM ({rows})", params))
+
+
+def _index_statistics(sample: _Sample, index: str, *, is_unique: bool) -> IndexStatistics:
+    names = [row[0] for row in sample.connection.execute("SELECT name FROM pragma_index_info(?1) ORDER BY seqno", (index,))]
     measured = names[: min(len(names) - is_unique, _PREFIX_COLUMNS_MAX)]
     if None in measured:  # an expression, such as the prefix of a text
         measured = measured[: measured.index(None)]
-    counts: list[int] = []
-    if measured and places:
-        columns = [f'"{name}"' for name in measured]  # type: ignore[str-bytes-safe]
-        sample = f"SELECT {', '.join(columns)} FROM {table} WHERE rowid >= ?1 ORDER BY rowid LIMIT 1"
-        values = [row for place in places for row in connection.execute(sample, (place,), can_cache=False)]
-        for length in range(1, len(columns) + 1):
-            equal = " AND ".join([f"{column} IS ?" for column in columns[:length]])
-            sql = f'SELECT count(*) FROM (SELECT 1 FROM {table} INDEXED BY "{index}" WHERE {equal} LIMIT {_COUNTED_EQUALS})'
-            mean = _mean_equals(connection, sql, Counter([row[:length] for row in values]), rows)
-            counts.append(min([mean, *counts]))
-    while len(counts) < len(names):
-        counts.append(1 if is_unique and len(counts) == len(names) - 1 else min([_UNKNOWN_EQUALS, *counts]))
-    return counts
+    columns = [f'"{name!s}"' for name in measured]
+    values = sample.values(columns) if columns else []
+    if values and len(names) == 1 and sample.rows >= _SKEW_ROWS_MIN:
+        skewed = _skewed(sample, index, columns[0], [value for (value,) in values])
+        if skewed is not None:
+            return skewed
+    rows = max(sample.rows, _ROWS_MIN)
+    counts = [rows // _VALUES_MIN]
+    for length in range(1, len(columns) + 1 if values else 0):
+        counts.append(min(_mean_equals(sample, index, columns[:length], Counter([row[:length] for row in values])), counts[-1]))
+    while len(counts) <= len(names):
+        counts.append(1 if is_unique and len(counts) == len(names) else min(_UNKNOWN_EQUALS, counts[-1]))
+    return IndexStatistics((rows, *counts[1:]))
 
 
-def _mean_equals(connection: apsw.Connection, sql: str, values: Counter[tuple[Any, ...]], rows: int) -> int:
+def _mean_equals(sample: _Sample, index: str, columns: list[str], values: Counter[tuple[Any, ...]]) -> int:
     """Return the geometric mean of the sampled values' frequencies, which a few very frequent values do not dominate."""
+    equal = " AND ".join([f"{column} IS ?" for column in columns])
     total, mean = values.total(), 1.0
     for value, times in values.items():
-        count: int = _value(connection, sql, value)
+        count = sample.count_rows(index, equal, value)
         if count == _COUNTED_EQUALS:
-            count = max(count, rows * (times - 1) // max(total - 1, 1))
+            count = max(count, sample.rows * (times - 1) // max(total - 1, 1))
         mean *= max(count, 1) ** (times / total)
     return round(mean)
+
+
+def _skewed(sample: _Sample, index: str, column: str, values: list[Any]) -> IndexStatistics | None:
+    """Describe a one-column index by its dominant value and by the rows of the others; None if it has no such value."""
+    ((value, times),) = Counter(values).most_common(1)
+    key = _record(value)
+    is_descending = _value(sample.connection, 'SELECT "desc" FROM pragma_index_xinfo(?1) WHERE seqno = 0', (index,))
+    if times < _DOMINANT_SHARE * len(values) or key is None or is_descending:
+        return None
+    if value is None:
+        less, greater = 0, sample.count_rows(index, f"{column} IS NOT NULL", ())
+    else:
+        less = sample.count_rows(index, f"{column} IS NULL", ()) + sample.count_rows(index, f"{column} < ?", (value,))
+        greater = sample.count_rows(index, f"{column} > ?", (value,))
+    others = less + greater
+    if others >= _COUNTED_EQUALS:
+        estimate = max(sample.rows * (len(values) - times) // len(values), others)
+        less, others = less * estimate // others, estimate
+    rest = Counter([(each,) for each in values if each != value]) or _ends(sample, column, value)
+    distinct = 1 + max(others // _mean_equals(sample, index, [column], rest) if rest else 0, 1)
+    return IndexStatistics((sample.rows, max(sample.rows // distinct, 1)), DominantValue(key, sample.rows - others, less))
+
+
+def _ends(sample: _Sample, column: str, value: Any) -> Counter[tuple[Any, ...]]:
+    """Return the least and the greatest value of an index, without `value`: the sample has met no other."""
+    ends = [_value(sample.connection, f"SELECT {extreme}({column}) FROM {sample.table}") for extreme in ("min", "max")]
+    return Counter([(end,) for end in ends if end != value])
+
+
+def _record(value: object) -> bytes | None:
+    """Encode an index entry of that value and row number 0 in SQLite's record format; None for a long value."""
+    if isinstance(value, (str, bytes)):
+        body = value.encode() if isinstance(value, str) else value
+        kind = 2 * len(body) + (13 if isinstance(value, str) else 12)
+    elif isinstance(value, int):
+        kind, body = 6, struct.pack(">q", value)
+    elif isinstance(value, float):
+        kind, body = 7, struct.pack(">d", value)
+    else:
+        kind, body = 0, b""
+    return bytes([3, kind, 8]) + body if kind < 0x80 else None

@@ -14,6 +14,7 @@ from fauna.answer import CHARS, Kind, SqlType
 from fauna.catalog.sqlite_secrets import looked_for, revealed
 from fauna.shard.engines.sqlite.compile.deciding import as_value
 from fauna.shard.engines.sqlite.compile.distinct import counts_texts, few_doubles
+from fauna.shard.engines.sqlite.compile.index_rewrites import for_indexes
 from fauna.shard.engines.sqlite.compile.past_rows import past_rows
 from fauna.shard.engines.sqlite.compile.rollup import at_level
 from fauna.shard.engines.sqlite.compile.secrets import by_column, known, referring, searched
@@ -287,7 +288,7 @@ class Emitter:
         """The text of a query whose output columns are named by their aliases."""
         with_ = self._ctes(query.ctes)
         if isinstance(query, BoundSelect):
-            return with_ + (self._rollup(query) if query.rollup and query.group_by else self._select(query))
+            return with_ + (self._rollup(query) if query.rollup and query.group_by else self._select(for_indexes(query)))
         if isinstance(query, BoundSetOperation):
             return with_ + self._set_operation(query)
         return with_ + self._values(query)

@@ -1,0 +1,77 @@
+"""Use of functional indexes: an expression in WHERE, ON or ORDER BY becomes the hidden column that holds its value."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from fauna.answer import CHARS, Kind
+from fauna.catalog.expressions import names_in, rename_columns, with_bare_columns
+from fauna.shard.typed import ColumnRef, Typed, extra_scale
+from fauna.sql import ast
+from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.merge import coercibility
+from fauna.sql.bind.scope import ScopeSource
+from fauna.sql.parse.deparse import deparse
+from fauna.sql.parse.trees import walk
+
+SEARCHING_CLAUSES: Final = frozenset({"WHERE", "ON", "ORDER"})
+_LEAVES: Final = (ast.Name, ast.Literal, ast.Marker)
+_NOT_INDEXED: Final = (ast.Marker, ast.Known, ast.Query)
+_LITERAL: Final = re.compile(r"'(?:[^'\\]|\\.)*'|\d[\d.]*", re.DOTALL)
+
+
+def indexed_expression(binder: Binder, node: ast.Expr, bound: Typed) -> Typed:
+    """Return the hidden column that equals `bound`, the bound form of `node`; or else `bound`."""
+    if isinstance(node, _LEAVES):
+        return bound
+    for source in binder.scope.sources:
+        for _, column in reversed(source.columns):  # hidden columns come last
+            if not isinstance(column, ColumnRef) or column.column is None or not column.column.is_functional:
+                break
+            if _is_expression_of(binder, node, source, column) and _has_same_value(binder, bound, source, column):
+                return column
+    return bound
+
+
+def _is_expression_of(binder: Binder, node: ast.Expr, source: ScopeSource, column: ColumnRef) -> bool:
+    assert column.column is not None
+    query = binder.context.parse_view(f"SELECT {column.column.generated}")
+    assert isinstance(query, ast.Select)
+    indexed = query.items[0].expr
+    if _names(indexed) != _names(node) or any(isinstance(part, _NOT_INDEXED) for part in walk(node)):
+        return False
+    text, indexed_text = _text(node), _text(indexed)
+    if _LITERAL.sub("?", text) != _LITERAL.sub("?", indexed_text):
+        return False
+    for part in walk(node):
+        if isinstance(part, ast.Literal):
+            binder.pin(part)  # also if it differs: the plan for the indexed literal must be another one
+    for name in (part for part in walk(node) if isinstance(part, ast.Name)):
+        found = binder.scope.lookup_here(name.parts)
+        # A TIMESTAMP was indexed as the time zone of its definition shows it.
+        if not isinstance(found, ColumnRef) or found.source != source.alias or found.type.kind is Kind.TIMESTAMP:
+            return False
+    return text == indexed_text
+
+
+def _names(expr: ast.Expr) -> list[str]:
+    return [name.lower() for name in names_in(expr)]
+
+
+def _text(expr: ast.Expr) -> str:
+    return deparse(rename_columns(with_bare_columns(expr), {name.lower(): name.lower() for name in names_in(expr)}))
+
+
+def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: ColumnRef) -> bool:
+    """Tell whether the column can stand for the expression in this session and at this place of the join."""
+    given, held = bound.type, column.type
+    if extra_scale(bound) or given.scale != held.scale and given.kind is not Kind.DOUBLE:
+        return False
+    if given.kind in CHARS and (given.collation != held.collation or coercibility(bound) > coercibility(column)):
+        return False
+    if len(binder.scope.sources) == 1:
+        return True
+    # In the NULLs of an outer join the column is NULL, but an expression such as COALESCE(a, 0) is not.
+    columns = [each for _, each in source.columns if isinstance(each, ColumnRef)]
+    return any(not each.nullable for each in columns)

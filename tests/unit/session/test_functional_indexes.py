@@ -1,0 +1,114 @@
+"""Functional key parts.  Error numbers and rows are those of MySQL 8.4."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from fauna.errors import SqlError
+from fauna.session.client_info import ClientInfo
+from fauna.session.node import Node
+from fauna.session.session import Session
+from fauna.settings import Settings
+from tests.unit.session.conftest import rows
+from tests.unit.session.running import run_on
+
+TABLE = """CREATE TABLE t (id INT PRIMARY KEY AUTO_INCREMENT, a INT, s VARCHAR(20), j JSON, d DATETIME, x TEXT,
+    KEY ((a + 1)), UNIQUE KEY lowered ((LOWER(s)) DESC), KEY member ((CAST(j->>'$.n' AS CHAR(10)))), KEY day ((DATE(d)), a))"""
+ROWS = """INSERT INTO t VALUES (1, 1, 'Ab', '{"n": "x", "m": "y"}', '2024-01-01 10:00:00', NULL), (2, 2, 'b', NULL, NULL, NULL)"""
+
+
+@pytest.fixture(params=[1, 4])
+def session(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Session]:
+    node = Node.open(tmp_path, Settings(data=tmp_path, shards=request.param))
+    found = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
+    for sql in ("CREATE DATABASE d", "USE d", TABLE, ROWS):
+        run_on(found, sql)
+    yield found
+    node.close()
+
+
+def errno_of(session: Session, sql: str) -> int:
+    with pytest.raises(SqlError) as refused:
+        run_on(session, sql)
+    return refused.value.errno
+
+
+@pytest.mark.parametrize(
+    ("condition", "key", "ids"),
+    [
+        ("T.A + 1 = 3", "functional_index", [2]),
+        ("a + 2 = 3 AND x IS NULL", None, [1]),
+        ("lower(s) IN ('ab', 'zz')", "lowered", [1]),
+        ("LOWER(s) LIKE 'a%'", "lowered", [1]),
+        ("CAST(j->>'$.n' AS CHAR(10)) = 'x'", "member", [1]),
+        ("CAST(j->>'$.m' AS CHAR(10)) = 'y'", None, [1]),
+        ("DATE(d) = '2024-01-01' AND a = 1", "day", [1]),
+    ],
+)
+def test_a_matching_predicate_uses_the_index(session: Session, condition: str, key: str | None, ids: list[int]) -> None:
+    query = f"SELECT id FROM t AS T WHERE {condition}"
+    assert [row[0] for row in rows(session, query)] == ids
+    assert rows(session, f"EXPLAIN {query}")[0][5] == key
+
+
+def test_a_cached_plan_serves_only_the_indexed_literal(session: Session) -> None:
+    assert [rows(session, f"SELECT id FROM t WHERE a + {n} = 3") for n in (1, 2, 1)] == [[(2,)], [(1,)], [(2,)]]
+
+
+def test_the_nulls_of_an_outer_join_are_computed(session: Session) -> None:
+    run_on(session, "CREATE TABLE u (id INT PRIMARY KEY, n INT, KEY ((COALESCE(n, 0))))")
+    assert rows(session, "SELECT t.id FROM t LEFT JOIN u USING (id) WHERE COALESCE(n, 0) = 0 ORDER BY 1") == [(1,), (2,)]
+
+
+def test_a_unique_one_is_enforced(session: Session) -> None:
+    assert errno_of(session, "INSERT INTO t (id, s) VALUES (3, 'aB')") == 1062
+    assert errno_of(session, "UPDATE t SET s = 'AB' WHERE id = 2") == 1062
+    assert errno_of(session, "ALTER TABLE t ADD UNIQUE ((a * 0))") == 1062
+
+
+def test_the_hidden_column_is_not_shown(session: Session) -> None:
+    names = ["id", "a", "s", "j", "d", "x"]
+    assert [row[0] for row in rows(session, "SHOW COLUMNS FROM t")] == names
+    assert rows(session, "SELECT COUNT(*) FROM information_schema.columns WHERE table_schema = 'd'") == [(len(names),)]
+    assert len(rows(session, "SELECT * FROM t")[0]) == len(names)
+    assert [row[4] for row in rows(session, "SHOW INDEX FROM t") if row[2] == "day"] == [None, "a"]
+
+
+def test_show_create_table_defines_the_same_table(session: Session) -> None:
+    ((_, text),) = rows(session, "SHOW CREATE TABLE t")
+    assert "KEY `day` ((cast(`d` as date)),`a`)" in text
+    run_on(session, "DROP TABLE t")
+    run_on(session, text)
+    assert rows(session, "SHOW CREATE TABLE t") == [("t", text)]
+
+
+def test_it_follows_its_columns(session: Session) -> None:
+    run_on(session, "ALTER TABLE t CHANGE s name VARCHAR(40), ADD z INT")
+    run_on(session, f"INSERT INTO t (id, name) VALUES (3, '{'A' * 30}')")
+    assert rows(session, f"SELECT id FROM t WHERE LOWER(name) = '{'a' * 30}'") == [(3,)]
+    assert errno_of(session, "ALTER TABLE t DROP name") == 3837
+    run_on(session, "ALTER TABLE t DROP INDEX lowered, DROP name")
+    run_on(session, "CREATE INDEX twice ON t ((a * 2))")
+    assert rows(session, "SELECT id FROM t WHERE a * 2 = 4") == [(2,)]
+
+
+@pytest.mark.parametrize(
+    ("key", "errno"),
+    [
+        ("KEY ((a))", 3762),
+        ("KEY ((id + 1))", 3754),
+        ("KEY ((RAND()))", 3758),
+        ("KEY ((LOWER(x)))", 3757),
+        ("KEY ((j->>'$.a'))", 3757),
+        ("KEY (((a, a)))", 3800),
+        ("KEY ((nope + 1))", 1054),
+        ("FULLTEXT KEY ((LOWER(s)))", 3759),
+        ("SPATIAL KEY ((LOWER(s)))", 3760),
+        ("PRIMARY KEY ((a + 1))", 3756),
+    ],
+)
+def test_refusals(session: Session, key: str, errno: int) -> None:
+    assert errno_of(session, f"ALTER TABLE t ADD {key}") == errno

@@ -1,0 +1,99 @@
+"""Planner statistics: gathered without being asked for, and in effect on every connection at once."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from fauna.session.client_info import ClientInfo
+from fauna.session.node import Node
+from fauna.session.session import Session
+from fauna.settings import Settings
+from fauna.txn.statistics import StatisticsGatherer
+from tests.unit.session.conftest import rows
+from tests.unit.session.running import run_on
+
+SELECTIVE = "SELECT id FROM t WHERE owner IN (7, 8, 9) AND active = 1"
+
+
+@pytest.fixture(params=[1, 4])
+def session(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Session]:
+    """On a node whose background thread is stopped, so that the test says when statistics are gathered."""
+    node = Node.open(tmp_path, Settings(data=tmp_path, shards=request.param))
+    node.statistics.close()
+    found = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
+    run_on(found, "CREATE DATABASE d")
+    run_on(found, "USE d")
+    run_on(found, "CREATE TABLE t (id INT PRIMARY KEY, owner INT, active INT, at INT, KEY (owner), KEY (active), KEY (at))")
+    yield found
+    node.close()
+
+
+def fill(session: Session, first: int, rows_per_shard: int, values: str = "seq DIV 4, seq % 500 > 0, seq") -> None:
+    last = first + rows_per_shard * len(session.storage.shards)
+    run_on(session, f"INSERT INTO t SELECT seq, {values} FROM seq_{first}_to_{last}")
+
+
+def gather(session: Session) -> None:
+    gatherer = StatisticsGatherer(lambda: session.storage.shards, lambda: session.storage.catalog)
+    for _ in range(5):
+        gatherer.refresh()
+
+
+def key_of(session: Session, query: str) -> object:
+    return rows(session, f"EXPLAIN {query}")[0][5]
+
+
+def test_they_are_gathered_on_every_shard_and_add_no_block(session: Session) -> None:
+    fill(session, 1, 1500)
+    heights = [shard.height for shard in session.storage.shards]
+    assert key_of(session, SELECTIVE) == "active"
+    gather(session)
+    assert key_of(session, SELECTIVE) == "owner"
+    assert all(shard.statistics.published() for shard in session.storage.shards)
+    assert [shard.height for shard in session.storage.shards] == heights
+
+
+def test_a_small_database_gets_none_and_unchanged_ones_are_not_written_again(session: Session) -> None:
+    fill(session, 1, 100)
+    gather(session)
+    assert not session.storage.shards[0].statistics.published()
+    fill(session, 1000, 1500)
+    gather(session)
+    position = session.storage.shards[0].position
+    gather(session)
+    assert session.storage.shards[0].position == position
+
+
+def test_each_analyze_reaches_connections_that_have_cached_the_statement(session: Session) -> None:
+    fill(session, 1, 1500, "7, seq, seq")
+    run_on(session, "ANALYZE TABLE t")
+    assert key_of(session, SELECTIVE) == "active"
+    run_on(session, "UPDATE t SET owner = id, active = 1")
+    assert key_of(session, SELECTIVE) == "active"
+    run_on(session, "ANALYZE TABLE t")
+    assert key_of(session, SELECTIVE) == "owner"
+
+
+def test_a_flag_is_searched_for_its_rare_value_only(session: Session) -> None:
+    fill(session, 1, 6000)
+    gather(session)
+    assert key_of(session, "SELECT * FROM t WHERE active = 0 ORDER BY at LIMIT 10") == "active"
+    assert key_of(session, "SELECT * FROM t WHERE active = 1 ORDER BY at LIMIT 10") == "at"
+
+
+def test_the_background_thread_gathers_them(tmp_path: Path) -> None:
+    node = Node.open(tmp_path)
+    try:
+        session = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
+        run_on(session, "CREATE DATABASE d")
+        run_on(session, "CREATE TABLE d.t (id INT PRIMARY KEY) SELECT seq AS id FROM d.seq_1_to_2000")
+        deadline = time.monotonic() + 60
+        while not node.storage.shards[0].statistics.published():
+            assert time.monotonic() < deadline
+            time.sleep(0.05)
+    finally:
+        node.close()
