@@ -195,7 +195,7 @@ SET @@SESSION.SQL_LOG_BIN= 0;
 SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ '3E11FA47-71CA-11E1-9E33-C80AA9429562:1-5';
 CREATE TABLE `o` (
   `id` int unsigned NOT NULL AUTO_INCREMENT,
-  `d` varchar(20) COLLATE utf8mb4_0900_as_cs DEFAULT NULL,
+  `d` varchar(20) COLLATE utf8mb4_sv_0900_as_cs DEFAULT NULL,
   `h` int DEFAULT '5' /*!80023 INVISIBLE */,
   PRIMARY KEY (`id`),
   FULLTEXT KEY `words` (`d`)
@@ -211,6 +211,6 @@ SET @@SESSION.SQL_LOG_BIN = @MYSQLDUMP_TEMP_LOG_BIN;
 """
     code, err = here.bring(dump, "--into", "shop")
     assert code == 0 and here.rows("SELECT id, d FROM shop.o") == [(1, "\u4e2d\u6587"), (2, "ab")]
-    for told in ("GTID_PURGED", "utf8mb4_0900_as_cs is utf8mb4_nopad_bin here"):
+    for told in ("GTID_PURGED", "utf8mb4_sv_0900_as_cs is utf8mb4_nopad_bin here"):
         assert told in err
     assert here.rows("SELECT id FROM shop.o PARTITION (p0)") == [(1,), (2,)]

@@ -123,3 +123,7 @@ def test_rounding_of_times_sees_the_seventh_digit(bench: Bench) -> None:
         assert bench.run("SELECT CAST('2024-01-01 00:00:00.9999995' AS DATETIME(6))") == [("2024-01-01 00:00:01.000000",)]
     finally:
         bench.run("SET sql_mode = DEFAULT")
+
+
+def test_many_replacements_take_linear_time(bench: Bench) -> None:
+    assert bench.run("SELECT CHAR_LENGTH(REGEXP_REPLACE(REPEAT('é123456789', 100000), 'é', ''))") == [(900000,)]

@@ -107,6 +107,7 @@ def regexp_like(text: Text, pattern: Text, *rest: str, regex_flags: str = "") ->
         return 0
 
 
+_SPECIAL: Final = re.compile(r"[\\$]")
 _PIECE: Final = re.compile(r"\\(.?)|\$([0-9])|[^\\$]+|\$", re.DOTALL)
 
 
@@ -142,7 +143,6 @@ def _replace(text: Text, pattern: Text, replacement: Text, *rest: Any, regex_fla
     template = _template(_latin(_pair(text, replacement)[1] if is_bytes else replacement), compiled.groups)
     given: list[Any] = [part.encode("latin-1") if is_bytes and isinstance(part, str) else part for part in template]
     subject: Any = text[start:]
-    pieces: list[Any] = [text[:start]]
     size, done = size_of(text), 0
     matches = _matches(compiled, subject)
     for match in islice(matches, occurrence - 1, occurrence) if occurrence > 0 else matches:
@@ -150,10 +150,19 @@ def _replace(text: Text, pattern: Text, replacement: Text, *rest: Any, regex_fla
         size += sum(map(size_of, parts)) - size_of(match[0])
         if not fits(size, "regexp_replace"):
             return None
-        first, end = match.span()
-        pieces += [subject[done:first], *parts]
-        done = end
-    result: Text = subject[:0].join([*pieces, subject[done:]])
+        if occurrence > 0:
+            first, end = match.span()
+            one: Text = subject[:0].join([text[:start], subject[:first], *parts, subject[end:]])
+            return one
+        done += 1
+    if not done:
+        return text
+    # PCRE2 replaces them itself: the binding needs time linear in the subject to give the position of each match.
+    written = "".join(f"${{{part}}}" if isinstance(part, int) else _SPECIAL.sub(r"\\\g<0>", part) for part in template)
+    try:
+        result: Text = text[:start] + compiled.sub(written.encode("latin-1") if is_bytes else written, subject)
+    except _failures():  # `_matches` has reported it
+        return None
     return result
 
 

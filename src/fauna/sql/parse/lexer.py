@@ -20,6 +20,7 @@ NO_BACKSLASH_ESCAPES: Final = 4
 HIGH_NOT_PRECEDENCE: Final = 8
 IGNORE_SPACE: Final = 16
 AS_SENT: Final = 32  # the text is a client's, in its character set; not one that is stored here
+REAL_AS_FLOAT: Final = 64
 
 SERVER_VERSION: Final = 101114
 _MYSQL_ONLY_VERSIONS: Final = range(50700, 100000)

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from fauna.errors import error
+from fauna.errors import error, unsupported
 from fauna.sql.ast import TypeName
 from fauna.sql.parse.core import Stream
-from fauna.sql.parse.lexer import HEX, QUOTED, WORD
+from fauna.sql.parse.lexer import HEX, QUOTED, REAL_AS_FLOAT, WORD
 from fauna.sql.parse.names import any_word, at_identifier
 
 _SYNONYMS: Final = {
@@ -88,7 +88,7 @@ def _base(p: Stream) -> TypeName:
         return _long(p)
     if word in ("BOOL", "BOOLEAN"):
         return TypeName("TINYINT", 1)
-    name = _SYNONYMS.get(word, word)
+    name = "FLOAT" if word == "REAL" and p.flags & REAL_AS_FLOAT else _SYNONYMS.get(word, word)
     if name == "CHAR" and (p.accept("VARYING") or national and p.accept_any("VARCHAR", "VARCHARACTER")):
         name = "VARCHAR"
     if word == "DOUBLE":
@@ -146,9 +146,7 @@ def _with_scale(p: Stream, name: str) -> TypeName:
         p.fail()
     p.expect(")")
     if name == "FLOAT" and scale is None:  # FLOAT(p): the precision only chooses between the two types
-        if length > 53:
-            raise error("WRONG_FIELD_SPEC", "FLOAT")
-        return TypeName("FLOAT" if length <= 24 else "DOUBLE")
+        return TypeName("FLOAT", length) if length > 53 else TypeName("FLOAT" if length <= 24 else "DOUBLE")
     if name == "DOUBLE" and scale is None:
         p.back_to((p.position - 1, p.markers))
         p.fail()
@@ -227,6 +225,8 @@ def cast_type(p: Stream) -> TypeName:
         "UUID",
     ):
         return _base(p)
-    if not at_identifier(p):
+    if word == "INTERVAL":
+        raise unsupported("CAST to INTERVAL")
+    if not at_identifier(p) or word in _LENGTH or word in _NO_LENGTH:
         p.fail()
     raise error("UNKNOWN_DATA_TYPE", p.token.value)
