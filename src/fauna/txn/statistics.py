@@ -136,7 +136,8 @@ class StatisticsGatherer:
         state.unsaved[name] = table
 
     def _publish(self, shard: ChainedShard, state: _ShardState, catalog: Catalog) -> None:
-        known, news = shard.statistics.published(), {}
+        known = shard.statistics.published()
+        news: dict[str, TableStatistics] = {}
         for schema in {table.schema for table in state.unsaved.values()}:
             names = [table.physical for table in _tables_of(catalog, schema)]
             found = {name: state.measured[name].statistics for name in names if name in state.measured}

@@ -7,10 +7,11 @@ from typing import Final
 
 from fauna.answer import CHARS, Kind
 from fauna.catalog.expressions import names_in, rename_columns, with_bare_columns
-from fauna.shard.typed import ColumnRef, Typed, extra_scale
+from fauna.shard.operations import Collated
+from fauna.shard.typed import ColumnRef, Op, Typed, extra_scale
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
-from fauna.sql.bind.merge import coercibility
+from fauna.sql.bind.merge import EXPLICIT, coercibility
 from fauna.sql.bind.scope import ScopeSource
 from fauna.sql.parse.deparse import deparse
 from fauna.sql.parse.trees import walk
@@ -30,7 +31,8 @@ def indexed_expression(binder: Binder, node: ast.Expr, bound: Typed) -> Typed:
             if not isinstance(column, ColumnRef) or column.column is None or not column.column.is_functional:
                 break
             if _is_expression_of(binder, node, source, column) and _has_same_value(binder, bound, source, column):
-                return column
+                is_explicit = coercibility(bound) == EXPLICIT
+                return Op(column.type, True, "COLLATE", (column,), Collated(column.type.collation)) if is_explicit else column
     return bound
 
 
@@ -68,7 +70,7 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
     given, held = bound.type, column.type
     if extra_scale(bound) or given.scale != held.scale and given.kind is not Kind.DOUBLE:
         return False
-    if given.kind in CHARS and (given.collation != held.collation or coercibility(bound) > coercibility(column)):
+    if given.kind in CHARS and given.collation != held.collation:
         return False
     if len(binder.scope.sources) == 1:
         return True
