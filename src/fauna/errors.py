@@ -300,6 +300,14 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "VIEW_NO_INSERT_FIELD_LIST": (1394, "HY000", "Can not insert into join view '{}.{}' without fields list"),
     "VIEW_DELETE_MERGE_VIEW": (1395, "HY000", "Can not delete from join view '{}.{}'"),
     "NO_DEFAULT_FOR_VIEW_FIELD": (1423, "HY000", "Field of view '{}.{}' underlying table doesn't have a default value"),
+    "UPDATE_TABLE_USED": (
+        1093, "HY000", "Table '{}' is specified twice, both as a target for '{}' and as a separate source for data",
+    ),
+    "MULTI_UPDATE_KEY_CONFLICT": (
+        1706, "HY000", "Primary key/partition key update is not allowed since the table is updated both as '{}' and '{}'",
+    ),
+    "CHECK_CONSTRAINT_NOT_FOUND": (3821, "HY000", "Check constraint '{}' is not found in the table."),
+    "INVISIBLE_WITHOUT_DEFAULT": (4108, "HY000", "Invisible column `{}` must have a default value"),
     "UNKNOWN_ALTER_ALGORITHM": (1800, "HY000", "Unknown ALGORITHM '{}'"),
     "UNKNOWN_ALTER_LOCK": (1801, "HY000", "Unknown LOCK type '{}'"),
     "NON_INSERTABLE_TABLE": (1471, "HY000", "The target table {} of the {} is not insertable-into"),

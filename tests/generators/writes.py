@@ -39,7 +39,7 @@ from tests.servers.server import PASSWORD
 
 SERVERS = ("MariaDB", "one shard", "four shards")
 DATABASE = "generated_writes"
-WRITES_PER_SCHEMA = 250
+WRITES_PER_SCHEMA = 500
 _CONSTRAINT_ERRORS = {1048, 1062, 1451, 1452, 1644, 4025}
 _CASCADE_DUPLICATE = "error 1761"
 

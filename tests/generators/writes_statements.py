@@ -11,6 +11,7 @@ from tests.generators.writes_schema import LOG, NUMBERS, Column, Table, names
 Contents = Mapping[str, Sequence[Sequence[str | None]]]
 """The rows of each table, as text."""
 LOG_ROWS_MAX = 25
+SHAPES_PER_SCHEMA = 80
 
 
 @dataclass(frozen=True)
@@ -35,22 +36,28 @@ class Step:
 
 
 class Statements:
-    """A source of statements.  It looks at the current rows, so that most statements find rows and parents."""
+    """A source of statements.  It looks at the current rows, so that most statements find rows and parents.
+
+    `random` decides the form of a statement and `values` its literals.  Forms recur, as in an application, so that most
+    statements run from a cached plan, which is also what keeps the generator cheap."""
 
     def __init__(self, random: Random, tables: list[Table]) -> None:
-        self.random = random
+        self.random = self.values = random
+        self.shapes = [random.getrandbits(32) for _ in range(SHAPES_PER_SCHEMA)]
         self.tables = tables
         self.contents: Contents = {}
         self.savepoints: list[str] | None = None  # None outside a transaction
 
     def next(self, contents: Contents) -> Step:
-        self.contents, random = contents, self.random
+        self.contents, self.random = contents, self.values
+        random = self.values
         if len(contents[LOG]) > LOG_ROWS_MAX:
             return Step(f"DELETE FROM {LOG}")
         if random.random() < (0.04 if self.savepoints is None else 0.2):
             return Step(self._control())
+        self.random = random = Random(random.choice(self.shapes))
         table = random.choice(self.tables)
-        if len(contents[table.name]) < 3 and random.random() < 0.8:
+        if len(contents[table.name]) < 3 and self.values.random() < 0.8:
             return self._insert(table)
         kinds = [self._insert, self._insert_select, self._update, self._delete, self._update_join, self._delete_join]
         return random.choices(kinds, [38, 9, 32, 11, 6, 4])[0](table)
@@ -79,14 +86,14 @@ class Statements:
     def _value(self, column: Column) -> str:
         if self.random.random() < (0.25 if column.nullable else 0.03 if column.name == "n" else 0):
             return "NULL"
-        return self.random.choice(column.values)
+        return self.values.choice(column.values)
 
     def _existing(self, table: Table, columns: list[Column]) -> list[str]:
         """Return the literals of these columns of some row; random ones if the table is empty."""
         rows = self.contents[table.name]
         if not rows:
-            return [self._value(column) for column in columns]
-        row = self.random.choice(rows)
+            return [self.values.choice(column.values) for column in columns]
+        row = self.values.choice(rows)
         values = [(column, row[table.columns.index(column)]) for column in columns]
         return ["NULL" if value is None else f"'{value}'" if column.text else value for column, value in values]
 
@@ -118,7 +125,7 @@ class Statements:
         return self.random.choice(others) if others else None
 
     def _new_n(self, table: Table, own: str) -> str:
-        choices = [f"({own}.n + 1) % 12", f"{own}.u", self.random.choice(NUMBERS), "DEFAULT"]
+        choices = [f"({own}.n + 1) % 12", f"{own}.u", self.values.choice(NUMBERS), "DEFAULT"]
         other = self._unrelated(table)
         if other is not None:
             choices.append(f"(SELECT COUNT(*) FROM {other.name} o WHERE o.u <= {own}.u)")

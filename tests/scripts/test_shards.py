@@ -10,7 +10,6 @@ from tests.scripts import run, script
 from tests.servers import Server, faunadb
 
 _ROWS_BY_SHARD = "each shard numbers, and meets, the rows that it copies by itself"
-_NUMBERED = "1235: an AUTO_INCREMENT column is added to a table with rows"
 
 # (script, line) -> why
 DIFFERENT = {
@@ -18,7 +17,6 @@ DIFFERENT = {
     ("ddl/alter_table", 21): _ROWS_BY_SHARD,
     ("ddl/alter_table", 39): _ROWS_BY_SHARD,
     ("ddl/alter_table", 162): _ROWS_BY_SHARD,
-    **{("ddl/alter_table", line): _NUMBERED for line in (173, 175, 180, 199)},
     **dict.fromkeys(
         (("fulltext/boolean_mode", 144), ("fulltext/natural_language", 15), ("fulltext/elsewhere", 6)),
         "how rare a word is is known of one shard",

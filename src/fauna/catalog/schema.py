@@ -131,6 +131,11 @@ class Check:
     name: str
     text: str  # MariaDB's normalised text, as SHOW CREATE TABLE prints it
     column: str = ""  # set for a column check (printed with its column)
+    enforced: bool = True
+
+    @property
+    def clause(self) -> str:
+        return f"CHECK ({self.text})" + ("" if self.enforced else " NOT ENFORCED")
 
 
 @dataclass(frozen=True, slots=True)

@@ -184,7 +184,9 @@ def _table_json(table: Table) -> dict[str, Any]:
         "columns": [_column_json(column) for column in table.columns],
         "indexes": [_index_json(index) for index in table.indexes],
         "foreign_keys": [_foreign_key_json(key) for key in table.foreign_keys],
-        "checks": [_fields(check, ("name", "text", "column")) for check in table.checks],
+        "checks": [
+            _fields(check, ("name", "text", "column", *(() if check.enforced else ("enforced",)))) for check in table.checks
+        ],
     }
 
 

@@ -2,6 +2,9 @@
 
   faunadb doctor --data ./shop-data       before a first start, or after a start that failed
 
+In an existing directory it also reads all keys: it reports duplicates in unique keys, rows without a parent, and copies of a
+BROADCAST table that differ.  A server may be running meanwhile.
+
 It changes nothing, and takes the settings that `faunadb serve` would.  Exit code 0 when nothing is wrong, 1 when something is.
 """
 
@@ -20,7 +23,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Final
 
@@ -38,25 +41,54 @@ DESCRIPTORS_OF_A_SNAPSHOT: Final = 2  # on each shard: a transaction that has re
 DESCRIPTORS_SPARE: Final = 200  # files, wal, sockets that are no clients
 PACKAGES: Final = {"apsw": "apsw-sqlite3mc", "cryptography": "cryptography", "h11": "h11", "uvloop": "uvloop",
                    "pymysql": "PyMySQL", "prompt_toolkit": "prompt_toolkit"}  # fmt: skip
+KEY_FINDINGS: Final = {
+    "duplicates": (
+        "unique key", "wrong", "{count} rows of {table} share their value of key {key} with another row",
+        "keep one row of each value: UPDATE or DELETE the others, with these conditions in WHERE",
+    ),
+    "orphans": (
+        "foreign key", "wrong", "{count} rows of {table} have no parent row for {key}",
+        "insert the missing parents, or UPDATE or DELETE the rows, with these conditions in WHERE",
+    ),
+    "copies": (
+        "BROADCAST copies", "wrong", "{count} copies of rows of {table} are not on every shard",
+        "export the table and check these rows; with foreign_key_checks = 0, TRUNCATE TABLE {table} and load it again",
+    ),
+    "unenforced": (
+        "foreign key", "wrong", "{key} of {table} is not enforced completely", "ALTER TABLE {table} FORCE",
+    ),
+    "unchecked": (
+        "foreign key", "warning", "{key} of {table} is not checked, because its columns are encrypted",
+        "look for rows without a parent with a LEFT JOIN",
+    ),
+}  # fmt: skip
+"""For each kind of broken key: the check's name, its state, the detail and the advice."""
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One check: `state` is 'ok', 'warning' (it works, but) or 'wrong'."""
+    """One check: `state` is 'ok', 'warning' (it works, but) or 'wrong'.  `rows` names rows that are wrong."""
 
     check: str
     state: str
     detail: str
     advice: str = ""
+    rows: tuple[str, ...] = field(default=(), kw_only=True)
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
     add_settings(parser)
+    parser.add_argument("--skip-keys", action="store_true", help="do not read the tables to check their keys")
     parser.add_argument("--json", action="store_true", help="print one JSON document")
 
 
 def run(args: argparse.Namespace) -> int:
-    return show(list(examine(settings_of(args))), as_json=args.json)
+    settings = settings_of(args)
+    findings = list(examine(settings))
+    can_read = not any(each.state == "wrong" and each.check in (*PACKAGES.values(), "engine") for each in findings)
+    if can_read and not args.skip_keys:
+        findings += _keys(settings, quiet=args.json)
+    return show(findings, as_json=args.json)
 
 
 def show(findings: list[Finding], *, as_json: bool) -> int:
@@ -66,6 +98,8 @@ def show(findings: list[Finding], *, as_json: bool) -> int:
     else:
         for finding in findings:
             print(f"{finding.state:<8} {finding.check}: {finding.detail}")
+            for row in finding.rows:
+                print(f"{'':<11} {row}")
             if finding.advice:
                 print(f"{'':<8} -> {finding.advice}")
     return 1 if any(finding.state == "wrong" for finding in findings) else 0
@@ -85,6 +119,35 @@ def examine(settings: Settings) -> Iterator[Finding]:
     yield _space(settings.data)
     yield _sync(settings.data)
     yield _certificate(settings)
+
+
+def _keys(settings: Settings, *, quiet: bool) -> list[Finding]:
+    """Check the keys of an existing database."""
+    from fauna.directories.encryption import keyring
+    from fauna.execute.engine import configure as configure_connection
+    from fauna.progress import Progress
+    from fauna.verification.broken_keys import find_broken_keys
+    from fauna.verification.findings import CannotVerify
+
+    if not os.path.exists(settings.data / "shard-0.db"):
+        return []
+    progress = Progress("doctor", quiet=quiet)
+    try:
+        keyring.unlock_to_read(settings.data, settings.key)
+        broken = find_broken_keys(settings.data, configure_connection, progress)
+    except StartError as problem:
+        return [Finding("keys", "warning", f"not checked: {problem.message}", problem.hint)]
+    except CannotVerify as problem:
+        return [Finding("keys", "warning", f"not checked: {problem}", "`faunadb verify` says what is wrong with the files")]
+    finally:
+        progress.end()
+    findings = []
+    for each in broken:
+        check, state, detail, advice = KEY_FINDINGS[each.kind]
+        more = f" (the first {len(each.rows)} are listed)" if each.count > len(each.rows) else ""
+        words = {"table": each.table, "key": each.key, "count": each.count}
+        findings.append(Finding(check, state, detail.format(**words) + more, advice.format(**words), rows=each.rows))
+    return findings or [Finding("keys", "ok", "unique keys, foreign keys and BROADCAST copies hold")]
 
 
 def _python() -> Finding:

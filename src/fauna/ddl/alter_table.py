@@ -151,12 +151,9 @@ def _drop_constraint(alteration: Alteration, action: ast.DropConstraint) -> None
 
 
 def _change_column(alteration: Alteration, action: ast.ChangeColumn) -> None:
-    at = alteration.position(action.old_name)
-    if at is None:
-        if not action.if_exists:
-            raise error("BAD_FIELD", action.old_name, alteration.old.name)
-        alteration.work.notes.add("BAD_FIELD", action.old_name, alteration.old.name)
+    if _is_skipped(alteration, action.old_name, action.if_exists):
         return
+    at = alteration.must_get_position(action.old_name)
     old = alteration.draft.columns[at]
     work = alteration.work
     column = define_column(action.column, old.number, alteration.draft.table.collation, work.context, work.notes)
@@ -178,7 +175,17 @@ def _change_column(alteration: Alteration, action: ast.ChangeColumn) -> None:
     add_attributes(work, alteration.draft, action.column)
 
 
+def _is_skipped(alteration: Alteration, name: str, if_exists: bool) -> bool:
+    """Return whether IF EXISTS skips an action on this column, with a note."""
+    skipped = if_exists and alteration.position(name) is None
+    if skipped:
+        alteration.work.notes.add("BAD_FIELD", name, alteration.old.name)
+    return skipped
+
+
 def _rename_column(alteration: Alteration, action: ast.RenameColumn) -> None:
+    if _is_skipped(alteration, action.old_name, action.if_exists):
+        return
     at = alteration.must_get_position(action.old_name)
     check_column_name(action.new_name)
     column = alteration.draft.columns[at]
@@ -196,9 +203,13 @@ def _add_column(alteration: Alteration, action: ast.AddColumn) -> None:
 
 
 def _alter_default(alteration: Alteration, action: ast.AlterColumnDefault) -> None:
+    if _is_skipped(alteration, action.column, action.if_exists):
+        return
     at = alteration.must_get_position(action.column)
     column = alteration.draft.columns[at]
     if column.generated:
+        if action.default is None:
+            return
         raise error("INVALID_DEFAULT", column.name)
     alteration.draft.columns[at] = with_default(column, action.default, alteration.work.context)
 
@@ -213,18 +224,36 @@ def _add_key(alteration: Alteration, action: ast.AddKey) -> None:
 
 def _add_foreign_key(alteration: Alteration, action: ast.AddForeignKey) -> None:
     name = action.foreign_key.name or action.foreign_key.index_name
-    if action.if_not_exists and any(key.name == name for key in alteration.draft.foreign_keys):
+    if action.if_not_exists and name and any(key.name.lower() == name.lower() for key in alteration.draft.foreign_keys):
         alteration.work.notes.add("DUP_KEYNAME", name)
         return
     add_foreign_key(alteration.draft, action.foreign_key)
 
 
 def _add_check(alteration: Alteration, action: ast.AddCheck) -> None:
-    alteration.draft.checks.append(Check(action.check.name or "", alteration.work.context.deparse(action.check.expr)))
+    name, checks = action.check.name or "", [*alteration.kept_checks, *alteration.draft.checks]
+    if action.if_not_exists and name and any(not check.column and check.name.lower() == name.lower() for check in checks):
+        alteration.work.notes.add("DUP_CONSTRAINT_NAME", "CHECK", name)
+        return
+    if name and any(key.name.lower() == name.lower() for key in alteration.draft.foreign_keys):
+        raise error("DUP_CONSTRAINT_NAME", "CHECK", name)
+    text = alteration.work.context.deparse(action.check.expr)
+    alteration.draft.checks.append(Check(name, text, enforced=action.check.enforced))
+
+
+def _enforce_check(alteration: Alteration, action: ast.EnforceCheck) -> None:
+    checks = alteration.kept_checks
+    at = next((at for at, check in enumerate(checks) if check.name.lower() == action.name.lower()), None)
+    if at is None:
+        raise error("CHECK_CONSTRAINT_NOT_FOUND", action.name)
+    checks[at] = replace(checks[at], enforced=action.enforced)
 
 
 def _rename_key(alteration: Alteration, action: ast.RenameKey) -> None:
     found = next((key for key in alteration.draft.keys if key.name.lower() == action.old_name.lower()), None)
+    if found is None and action.if_exists:
+        alteration.work.notes.add("KEY_DOES_NOT_EXIST", action.old_name, alteration.old.name)
+        return
     if found is None or found.kind == "PRIMARY":
         raise error("KEY_DOES_NOT_EXIST", action.old_name, alteration.old.name)
     if any(key is not found and key.name.lower() == action.new_name.lower() for key in alteration.draft.keys):
@@ -319,6 +348,7 @@ _ACTIONS: Final[dict[type, Callable[[Alteration, Any], None]]] = {
     ast.RenameKey: _rename_key,
     ast.AddKey: _add_key,
     ast.AddForeignKey: _add_foreign_key,
+    ast.EnforceCheck: _enforce_check,
     ast.AddCheck: _add_check,
     ast.OrderTable: _order,
     ast.EnableKeys: _enable_keys,
@@ -366,7 +396,7 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
 
 
 def _drop_lonely_checks(alteration: Alteration) -> None:
-    """A CHECK goes with its column when it speaks of no other."""
+    """A CHECK goes with its columns when all of them are dropped."""
     dropped = {column.name.lower() for column in alteration.dropped_columns}
     if not dropped:
         return
@@ -374,7 +404,7 @@ def _drop_lonely_checks(alteration: Alteration) -> None:
 
     def is_lonely(check: Check) -> bool:
         names = {name.lower() for name in names_in(parse(check.text))}
-        return len(names) == 1 and names <= dropped
+        return bool(names) and names <= dropped
 
     alteration.kept_checks = [check for check in alteration.kept_checks if not is_lonely(check)]
 
@@ -447,7 +477,7 @@ def _apply_renames(alteration: Alteration) -> None:
             expr, text = rewrite(column.default_expr)
             draft.columns[at] = replace(column, default_expr=text, default_text=expression_default_text(expr, text))
     alteration.kept_checks = [
-        Check(renamed(check.name) if check.column else check.name, rewrite(check.text)[1], renamed(check.column))
+        Check(renamed(check.name) if check.column else check.name, rewrite(check.text)[1], renamed(check.column), check.enforced)
         for check in alteration.kept_checks
     ]
 
@@ -499,7 +529,10 @@ def _same_for_foreign_key(old: SqlType, new: SqlType) -> bool:
 
 def rename_tables(work: DdlWork, statement: ast.RenameTable) -> None:
     for old, new in statement.renames:
-        rename_table(work, old, new)
+        if statement.if_exists and work.find(old) is None:
+            work.notes.add("NO_SUCH_TABLE", work.schema_of(old), old.name)
+        else:
+            rename_table(work, old, new)
 
 
 def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
@@ -508,7 +541,8 @@ def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
         raise work.missing(old)
     schema = work.writable_schema(new)
     work.check_name(new.name)
-    if work.find(ast.TableName(new.name, schema)) is not None or work.is_taken(schema, new.name):
+    temporary = isinstance(relation, Table) and relation.temporary  # it may hide a lasting table, and the other way round
+    if (schema, new.name) in work.temporaries if temporary else work.is_taken(schema, new.name):
         raise error("TABLE_EXISTS", new.name)
     work.remove(relation)
     if not isinstance(relation, Table):

@@ -78,7 +78,7 @@ def define_column(
 def with_default(column: Column, default: ast.Expr | None, context: DdlContext) -> Column:
     """The column with another DEFAULT clause; None: no clause."""
     if column.auto_increment:
-        if default is not None:
+        if default is not None and not _is_null(default):
             raise error("INVALID_DEFAULT", column.name)
         return replace(column, has_default=False, default=None, default_expr="", default_text="")
     if default is None:
@@ -109,6 +109,9 @@ def _without_default(column: Column) -> Column:
 
 
 def _constant(column: Column, default: ast.Expr, context: DdlContext) -> tuple[Stored, str]:
+    if column.sql_type.kind is Kind.DECIMAL and isinstance(default, ast.Unary) and isinstance(default.operand, ast.Literal):
+        if default.operand.kind in (ast.LiteralKind.INTEGER, ast.LiteralKind.DECIMAL):  # a wide negation is not folded
+            default = ast.Literal(ast.LiteralKind.STRING, f"{default.op}{context.deparse(default.operand)}")
     try:
         stored = context.convert_constant(default, column.sql_type, column.name)
         shown = stored

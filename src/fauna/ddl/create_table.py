@@ -23,6 +23,7 @@ from fauna.sql.bind.forms import HASH, HASHED
 from fauna.sql.collation_clause import resolve
 from fauna.sql.column_types import sized_text
 from fauna.sql.declared import DECLARED
+from fauna.sql.parse.trees import walk
 
 # What other engines' names are taken for: tables are ours in any case, and SHOW CREATE TABLE says what was asked for.
 ENGINES: Final = {"innodb": "InnoDB", "myisam": "MyISAM", "aria": "Aria", "memory": "MEMORY", "heap": "MEMORY"}
@@ -32,6 +33,8 @@ TABLE_COMMENT_MAX: Final = 2048
 def create_table(work: DdlWork, statement: ast.CreateTable) -> None:
     schema = work.writable_schema(statement.table)
     work.check_name(statement.table.name)
+    if statement.or_replace:
+        _check_replacement(work, statement, schema)
     if not _make_room(work, statement, schema):
         return
     if statement.like is not None:
@@ -40,6 +43,19 @@ def create_table(work: DdlWork, statement: ast.CreateTable) -> None:
         table, first = _defined(work, statement, schema)
     work.put(table)
     work.script += sqlite_tables.create_whole(table, work.context, first)
+
+
+def _check_replacement(work: DdlWork, statement: ast.CreateTable, schema: str) -> None:
+    """Refuse to make a table out of the one that it replaces."""
+    name = statement.table.name
+    if statement.if_not_exists:
+        raise error("WRONG_USAGE", "OR REPLACE", "IF NOT EXISTS")
+    existing = work.temporaries.get((schema, name)) if statement.temporary else work.catalog.relation(schema, name)
+    if statement.like is not None and existing is not None and work.find(statement.like) is existing:
+        raise error("NONUNIQ_TABLE", name)
+    for node in walk(statement.query) if existing is not None else ():
+        if isinstance(node, ast.NamedTable) and node.table.name == name and work.find(node.table) is existing:
+            raise error("UPDATE_TABLE_USED", name, "CREATE")
 
 
 def _make_room(work: DdlWork, statement: ast.CreateTable, schema: str) -> bool:
@@ -138,7 +154,7 @@ def add_elements(work: DdlWork, draft: Draft, elements: Iterable[ast.TableElemen
         elif isinstance(element, ast.ForeignKeyDef):
             add_foreign_key(draft, element)
         else:
-            draft.checks.append(Check(element.name or "", work.context.deparse(element.expr)))
+            draft.checks.append(Check(element.name or "", work.context.deparse(element.expr), enforced=element.enforced))
 
 
 def add_column(work: DdlWork, draft: Draft, definition: ast.ColumnDef, at: int) -> Column:
@@ -158,7 +174,7 @@ def add_attributes(work: DdlWork, draft: Draft, definition: ast.ColumnDef) -> No
 
 def column_checks(work: DdlWork, definition: ast.ColumnDef) -> list[Check]:
     """A column's own CHECK; JSON brings one along unless another is given."""
-    checks = [Check(definition.name, work.context.deparse(check.expr), definition.name) for check in definition.checks]
+    checks = [Check(definition.name, work.context.deparse(c.expr), definition.name, c.enforced) for c in definition.checks]
     if definition.type.name == "JSON" and not checks and definition.generated is None:
         checks.append(Check(definition.name, json_check(definition.name), definition.name))
     return checks
@@ -180,6 +196,9 @@ def _add_selected(work: DdlWork, draft: Draft, statement: ast.CreateTable) -> No
     names = [name for name, *_ in selected]
     folded = {name.lower() for name in names}
     defined = draft.by_name()
+    for each in draft.columns:
+        if defined[each.name.lower()] is not each:
+            raise error("DUP_FIELDNAME", each.name)
     columns = [column for column in draft.columns if column.name.lower() not in folded]
     number = draft.next_number()
     for name, sql_type, nullable, form, secret in selected:

@@ -9,7 +9,7 @@ from fauna.catalog.number_table import is_fixed, numbers_of
 from fauna.catalog.schema import Catalog, Database, Relation, ScriptLine, Sequence, Table, is_reserved
 from fauna.ddl import partitions_in_engine, sqlite_tables
 from fauna.ddl.column_definition import NAME_MAX
-from fauna.ddl.planned import DdlContext, DdlPlan, Notes
+from fauna.ddl.planned import DdlContext, DdlPlan, Notes, OrderedCopy
 from fauna.errors import SqlError, error
 from fauna.sql import ast
 
@@ -32,6 +32,7 @@ class DdlWork:
         self.affected_rows = 0
         self.count_rows = ""
         self.hashes = False
+        self.ordered_copy: OrderedCopy | None = None
 
     # names
 
@@ -129,4 +130,5 @@ class DdlWork:
         return DdlPlan(
             catalog, (*drops, *gone, *self.script, *makes, *made, *self.late_script), tuple(self.notes.items), self.fill,
             self.temporaries, self.commits or self._lasts, self.database, self.affected_rows, self.count_rows, self.hashes,
+            self.ordered_copy,
         )

@@ -65,6 +65,9 @@ def finish(draft: Draft, catalog: Catalog, context: DdlContext, notes: Notes) ->
     if sum(key.kind == "PRIMARY" for key in named) > 1:
         raise error("MULTIPLE_PRI_KEY")
     _primary_columns_not_null(draft, named)
+    for column in draft.columns:
+        if column.invisible and not (column.has_default or column.nullable or column.auto_increment or column.generated):
+            raise error("INVISIBLE_WITHOUT_DEFAULT", column.name)
     columns = draft.by_name()
     resolved = keys.resolve_keys(named, columns, notes)
     keys.check_auto_column(draft.columns, resolved)

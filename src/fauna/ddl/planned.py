@@ -118,6 +118,15 @@ class DdlContext:
 
 
 @dataclass(frozen=True, slots=True)
+class OrderedCopy:
+    """`old` is copied to the table with the id `copy`.  The order matters if a row meets `condition`, which is SQLite text."""
+
+    old: Table
+    copy: int
+    condition: str
+
+
+@dataclass(frozen=True, slots=True)
 class DdlPlan:
     """catalog      the next catalog; the same object when nothing changes (IF NOT EXISTS)
     script          SQLite statements, to run in order in one transaction on each shard
@@ -128,6 +137,7 @@ class DdlPlan:
     database        what USE should become: None after the current database was dropped
     affected_rows   for the client; when count_rows is not empty, what that query gives after the script has run
     hashes          the script hashes what is in a column
+    ordered_copy    the script copies a table with a result that depends on the order of its rows
     """
 
     catalog: Catalog
@@ -140,6 +150,7 @@ class DdlPlan:
     affected_rows: int = 0
     count_rows: str = ""
     hashes: bool = False
+    ordered_copy: OrderedCopy | None = None
 
 
 class Notes:

@@ -12,17 +12,18 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.access.hashed_text import Cost, hash_of
-from fauna.answer import BYTES, CHARS, FLOATS, Kind, SqlType, Stored
+from fauna.answer import BYTES, CHARS, FLOATS, INTEGERS, Kind, SqlType, Stored
 from fauna.catalog import sqlite_schema
-from fauna.catalog.expressions import rename_columns
+from fauna.catalog.expressions import names_in, rename_columns
 from fauna.catalog.foreign_keys import at_query_node, is_self_reference
 from fauna.catalog.literals import quote_name, sqlite_literal
 from fauna.catalog.schema import Check, Column, ForeignKey, ScriptLine, Table
-from fauna.catalog.sqlite_secrets import decrypted, encrypted, key_columns, referred
+from fauna.catalog.sqlite_secrets import decrypted, encrypted, json_check, key_columns, referred
 from fauna.catalog.values import implicit_default, keeps_values
 from fauna.ddl import sqlite_tables
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.drop import with_new_id
+from fauna.ddl.planned import OrderedCopy
 from fauna.ddl.stored_expressions import stored_expression, stored_value
 
 _NOW: Final = "current_timestamp("
@@ -32,7 +33,10 @@ def apply(
     work: DdlWork, old: Table, new: Table, *, renames: Mapping[str, str], auto_increment: int | None, ignore: bool
 ) -> Table:
     """Add to the script what makes SQLite's table fit `new`; gives `new` with the id it ends up with."""
-    in_place = _in_place(work, old, new, renames)
+    # IGNORE drops the rows that break a new key.  A parent's rows are never dropped.
+    ignore = ignore and not work.catalog.references_to(old.schema, old.name)
+    skips = ignore and not _unique_keys(new) <= _unique_keys(old)
+    in_place = not skips and _in_place(work, old, new, renames)
     if in_place and not (len(new.columns) > len(old.columns) and work.context.is_cheap_to_copy(old)):
         _change_in_place(work, old, new)
         if auto_increment is not None and new.auto_column is not None:
@@ -40,17 +44,53 @@ def apply(
         if _retyped(old, new):
             work.count_rows = f"SELECT count(*) FROM {new.physical}"
         return new
-    counted = _retyped(old, new) if in_place else not _keeps_types(old, new)
+    counted = _retyped(old, new) if in_place else ignore or not _keeps_types(old, new)
     new = replace(with_new_id(new, work.new_id(temporary=new.temporary)), origin=old.origin or old.id)
     if counted:
         work.count_rows = f"SELECT count(*) FROM {new.physical}"
     _copy(work, old, new, ignore=ignore)
+    condition = "1" if skips else _to_be_numbered(work, old, new)
+    if condition:
+        work.ordered_copy = OrderedCopy(old, new.id, condition)
     if new.auto_column is not None:
         before = old if old.auto_column is not None and auto_increment is None else None
         work.script += sqlite_tables.raise_auto_increment(new, auto_increment or 1, before)
     work.script += sqlite_tables.drop_table(old)
-    work.script += sqlite_tables.create_indexes(new)
+    if not ignore:
+        work.script += sqlite_tables.create_indexes(new)
     return new
+
+
+def _unique_keys(table: Table) -> set[tuple[tuple[int, SqlType, int | None], ...]]:
+    keys = [[(table.by_name[part.column.lower()], part.length) for part in each.parts] for each in table.indexes if each.unique]
+    return {tuple([(column.number, column.sql_type, length) for column, length in key]) for key in keys}
+
+
+def _to_be_numbered(work: DdlWork, old: Table, new: Table) -> str:
+    """Return the condition for the old rows that get an AUTO_INCREMENT value; "" if none can."""
+    auto = new.auto_column
+    if auto is None:
+        return ""
+    previous = next((column for column in old.columns if column.number == auto.number), None)
+    if previous is None:
+        return "1"
+    return "" if previous.auto_increment else f"{_given_number(work, f'CAST({previous.physical} AS NUMERIC)')} IS NULL"
+
+
+def _given_number(work: DdlWork, value: str) -> str:
+    """Return `value`, or NULL where it asks for the next AUTO_INCREMENT value."""
+    return value if "NO_AUTO_VALUE_ON_ZERO" in work.context.sql_mode else f"nullif({value}, 0)"
+
+
+def _numbered(work: DdlWork, old: Table, value: str) -> str:
+    """Return `value`, or one more than the greatest before it.  SQLite does this by itself only for the rowid."""
+    given, order = _given_number(work, value), _order(old).strip()
+    counted = (
+        f"SELECT rowid AS id, row_number() OVER ({order}) AS at, {given} AS given, sum({given} IS NULL) OVER ({order}) AS made "
+        f"FROM {old.physical}"
+    )
+    numbers = f"SELECT id, made + max(0, coalesce(max(given - made) OVER (ORDER BY at), 0)) AS number FROM ({counted})"
+    return f"coalesce({given}, (SELECT number FROM ({numbers}) WHERE id = {old.physical}.rowid))"
 
 
 def _keeps_types(old: Table, new: Table) -> bool:
@@ -92,7 +132,7 @@ def _in_place(work: DdlWork, old: Table, new: Table, renames: Mapping[str, str])
     for column in new.columns:
         previous = before.get(column.number)
         if previous is None:
-            if not _addable(column):
+            if not _addable(column) or _may_fail_check(new, column):
                 return False
         elif not _same_storage(work, previous, column, renames):
             return False
@@ -115,6 +155,12 @@ def _addable(column: Column) -> bool:
     if column.is_encrypted and not (column.nullable and column.default is None and not column.default_expr):
         return False  # each row has a value of its own
     return not column.auto_increment and (not column.default_expr or column.default_expr.startswith(_NOW))
+
+
+def _may_fail_check(table: Table, column: Column) -> bool:
+    """Return whether an added column has a CHECK that old rows may fail.  Only a copy tells which constraint that is."""
+    checks = [check.text for check in table.checks if check.column.lower() == column.name.lower()]
+    return bool(checks) and (checks != [json_check(column.name)] or column.default is not None)
 
 
 def _same_storage(work: DdlWork, old: Column, new: Column, renames: Mapping[str, str]) -> bool:
@@ -143,9 +189,9 @@ def _same_checks(work: DdlWork, old: Table, new: Table, renames: Mapping[str, st
     """Table checks and those of old columns are as they were; a new column brings its own."""
     numbers = {column.number for column in old.columns}
 
-    def key(table: Table, check: Check, text: str) -> tuple[object, str]:
+    def key(table: Table, check: Check, text: str) -> tuple[object, str, bool]:
         column = table.column(check.column) if check.column else None
-        return (column.number if column is not None else check.name), text
+        return (column.number if column is not None else check.name), text, check.enforced
 
     before = {key(old, check, _renamed(work, check.text, renames)) for check in old.checks}
     after = {key(new, check, check.text) for check in new.checks}
@@ -177,6 +223,8 @@ def _value_for_old_rows(work: DdlWork, column: Column) -> int | float | str | by
         return now[:19] + ("." + now[20:20 + scale].ljust(scale, "0") if scale else "")
     if column.has_default and not column.default_expr:
         return _hashed(column, column.default)
+    if column.declared_json and not column.nullable:
+        return "null"  # as in MySQL: the empty text is no JSON
     return None if column.nullable else _hashed(column, implicit_default(column.sql_type))
 
 
@@ -202,6 +250,8 @@ def _copy(work: DdlWork, old: Table, new: Table, *, ignore: bool) -> None:
     verb = "INSERT OR IGNORE" if ignore else "INSERT"
     work.script += _null_guard(work, old, new, before)
     work.script.append(sqlite_tables.create_table(new, work.context))
+    if ignore:
+        work.script += sqlite_tables.create_indexes(new)
     work.script.append(
         (f"{verb} INTO {new.physical}({', '.join(targets)}) SELECT {', '.join(values)} FROM {old.physical}{_order(old)}", ())
     )
@@ -260,6 +310,8 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
     text, source = decrypted(old, previous), previous.sql_type
     if source.kind in FLOATS and column.sql_type.kind in CHARS | BYTES and not previous.is_encrypted:  # as it was shown
         text, source = work.context.compile_expression(old, work.context.parse_expression(f"CONCAT({quote_name(previous.name)})"))
+    if source.kind in CHARS | BYTES and column.sql_type.kind in INTEGERS:
+        text = f"leading_integer({text})"
     if not keeps_values(previous.sql_type, column.sql_type):
         text = stored_value(work.context, source, text, column)
     if column.is_hashed and not previous.is_hashed:  # values that are hashes already are taken for those of its passwords
@@ -268,8 +320,8 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
     if column.declared and column.declared != previous.declared:
         place = ", ".join(str(sqlite_literal(part)) for part in (column.declared, new.schema, new.name, column.name))
         text = f"declared({text}, {place})"
-    if column.auto_increment and not previous.auto_increment and column is new.rowid_column:
-        return f"nullif({text}, 0)"
+    if column.auto_increment and not previous.auto_increment:
+        return _given_number(work, text) if column is new.rowid_column else _numbered(work, old, text)
     if previous.nullable and not column.nullable and not work.context.strict:
         return f"coalesce({text}, {sqlite_literal(implicit_default(column.sql_type))})"
     return text
@@ -279,8 +331,22 @@ def _added_value(work: DdlWork, old: Table, new: Table, column: Column) -> str:
     if column.auto_increment:
         return f"row_number() OVER ({_order(old).strip()})"
     if column.default_expr and not column.default_expr.startswith(_NOW):
-        return stored_expression(work.context, new, column.default_expr, column)
+        return _over_new_row(work, old, new, column.default_expr, column)
     return sqlite_literal(_value_for_old_rows(work, column))
+
+
+def _over_new_row(work: DdlWork, old: Table, new: Table, text: str, column: Column) -> str:
+    """Compile an expression for `column` that names columns of the new row, which may be added or converted."""
+    before = {each.number: each for each in old.columns}
+    values = []
+    for name in dict.fromkeys(name.lower() for name in names_in(work.context.parse_expression(text))):
+        named = new.by_name[name]
+        if named.generated:
+            values.append(f"{_over_new_row(work, old, new, named.generated, named)} AS {named.physical}")
+        elif (value := _encrypted_value(work, old, new, named, before)) != named.physical:
+            values.append(f"{value} AS {named.physical}")
+    sql = stored_expression(work.context, new, text, column)
+    return f"(SELECT {sql} FROM (SELECT {', '.join(values)}))" if values else sql
 
 
 # ── foreign keys added to a table with rows ──────────────────────────────────────────────────────────────────────

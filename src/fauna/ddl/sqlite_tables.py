@@ -50,7 +50,9 @@ def check_text(table: Table, check: Check, context: DdlContext) -> str:
     """Of what is encrypted it is asked while rows are written, and never again: the key may not be there."""
     expr = context.parse_expression(check.text)
     sql, _ = context.compile_expression(table, expr)
-    if any(column is not None and column.is_encrypted for column in map(table.column, names_in(expr))):
+    if not check.enforced:
+        sql = "1"
+    elif any(column is not None and column.is_encrypted for column in map(table.column, names_in(expr))):
         sql = f"fauna_replaying() OR {sql}"
     return f"CONSTRAINT {sqlite_name(check_name(table, check))} CHECK ({sql})"
 

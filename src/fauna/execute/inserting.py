@@ -22,7 +22,7 @@ from fauna.execute.run import Args, Counts, Run, assignments, replaced, row_if_t
 from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_in_the_way
 from fauna.execute.writing import delete_row, is_ignorable, rowid_after, update_row
-from fauna.plan.context import WARNINGS_MAX
+from fauna.plan.context import IGNORING, WARNINGS_MAX
 from fauna.plan.placement import SpreadKey
 from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, TargetDelete, Upsert, UpsertByRow
 from fauna.shard.engine_errors import (
@@ -98,7 +98,8 @@ class Inserter:
         self.numbering = RowNumbering(run, plan, counts, rows_known)
         self.row_id = 0
         self.updates: deque[Sequence[Stored]] = deque()
-        self.names = [column.name.lower() for column in plan.columns] if plan.spread_keys or plan.parents else []
+        named = plan.spread_keys or plan.parents or plan.upsert is not None or plan.replacement is not None
+        self.names = [column.name.lower() for column in plan.columns] if named else []
         self.parents = plan.parents if run.context.foreign_key_checks else ()
         self.children = plan.children if run.context.foreign_key_checks else ()
 
@@ -181,6 +182,18 @@ class Inserter:
             return range(self.run.shards)
         return (place.shard_of([row[position] for position in place.positions] or [self.row_id]),)
 
+    def _named(self, row: Sequence[Stored]) -> dict[str, Stored]:
+        """Return a new row by lower-case column name, with its generated columns if a key needs them."""
+        named, query, context = dict(zip(self.names, row, strict=False)), self.plan.generated, self.run.context
+        if query is not None:
+            muted, context.muted = context.muted, True  # writing the row warns of its values
+            try:
+                (values,) = query_row(self.run, query, (), row)
+            finally:
+                context.muted = muted
+            named.update(zip([each.name.lower() for each in self.plan.table.columns if each.generated], values, strict=True))
+        return named
+
     def _taken(self, row: Sequence[Stored], shards: Sequence[int]) -> Taken | None:
         """Who has a unique key of the row already, on another shard."""
         keys: Sequence[SpreadKey] = self.plan.spread_keys
@@ -189,7 +202,7 @@ class Inserter:
             keys = [key for key in keys if [*key.columns] != auto]
         if not keys:
             return None
-        run, named = self.run, dict(zip(self.names, row, strict=False))
+        run, named = self.run, self._named(row)
         return claim(run, self.plan.table, keys, named, shards[0], inline=run.inline)
 
     def _write(
@@ -302,7 +315,7 @@ class Inserter:
         self.run.context.matched = 0
         try:
             if plan.replacement is not None:
-                gone = self._delete(plan.replacement, [row[i] for i in plan.replacement.positions])
+                gone = self._delete(plan.replacement, row)
                 counts.duplicates += gone
                 counts.affected += gone
             shards = self._shards(row)
@@ -380,21 +393,23 @@ class Inserter:
         for row in rows:
             self.counts.rows.extend(query_row(self.run, query, self.tail, row))
 
-    def _delete(self, replacement: Replacement, values: Sequence[Stored]) -> int:
+    def _delete(self, replacement: Replacement, row: Sequence[Stored]) -> int:
         """REPLACE: remove what stands in the way, wherever it is.  How many rows that were, without one that is the new one."""
         run, table, place = self.run, self.plan.table, self.plan.place
         everywhere = place is not None and place.everywhere
         triggered = self.plan.triggered and has_any(table, "DELETE")
-        if not self.children and not triggered:
+        if replacement.delete and not self.children and not triggered:
+            values = [row[position] for position in replacement.positions]
             writers = [run.transaction.writer(shard) for shard in (_FIRST if place is None else range(run.shards))]
             counts = [replaced(writer.write(replacement.delete, values, inline=run.inline)) for writer in writers]
             return counts[0] if everywhere else sum(counts)
         target = TargetDelete(table, COMPILER.row_statement(DeleteRow(table)), 0, None, tuple(self.children), triggered)
-        gone = 0
-        for find, positions in replacement.finds:
-            key = [values[position] for position in positions]
+        gone, named = 0, self._named(row)
+        for names, find in replacement.finds:
+            key = [named[name] for name in names]
+            match = MatchCheck(find, key, table.physical)
             for shard in _FIRST if place is None or everywhere else range(run.shards):
-                for found in list(run.transaction.writer(shard).lock_query(find, key, (), inline=False)):
+                for found in list(run.transaction.writer(shard).lock_query(find, key, (), match=match, inline=False)):
                     gone += delete_row(run, target, range(run.shards) if everywhere else (shard,), found[0])
         return gone
 
@@ -408,8 +423,7 @@ class Inserter:
 
     def _updated_on(self, upsert: Upsert, row: Sequence[Stored], taken: Taken) -> int:
         """Where the row is that ON DUPLICATE KEY UPDATE changes: more than one may be in the way, and not only `taken`."""
-        named = dict(zip(self.names, row, strict=False))
-        shard = first_in_the_way(self.run, self.plan.table, upsert.order, named, inline=self.run.inline)
+        shard = first_in_the_way(self.run, self.plan.table, upsert.order, self._named(row), inline=self.run.inline)
         return taken.shard if shard is None else shard
 
     def _upsert(self, upsert: Upsert, row: Sequence[Stored], shards: Sequence[int]) -> None:
@@ -463,7 +477,7 @@ class Inserter:
             self._insert(row, shards)
             return
         self._check_unwritten(row, shards[0])
-        run.context.matched = 1
+        run.context.matched, run.context.row_values = 1, given
         if isinstance(by_row.values, RowQuery):
             (new,) = query_row(run, by_row.values, self.tail, [*given, rowid])
         else:
@@ -492,7 +506,7 @@ class Inserter:
     def _in_the_way(self, by_row: UpsertByRow, row: Sequence[Stored], shard: int) -> Stored:
         """The rowid of the row that has the first of the unique keys which any row has.  That row is locked."""
         table = self.plan.table
-        given = {column.name.lower(): value for column, value in zip(self.plan.columns, row, strict=True)}
+        given = self._named(row)
         writer = self.run.transaction.writer(shard)
         for names, find in by_row.finds:
             values = [given[name] for name in names]
@@ -539,6 +553,8 @@ def insert(
         rows = _rows(run, plans)
         inserter.insert_one(next(rows if hashes is None else inserter.hashed(rows, hashes)))
         return counts
+    if plan.ignore and (plan.selected is not None or any(row.evaluate for each, _ in plans for row in each.rows)):
+        run.context.scratch[IGNORING] = None
     if plan.place is not None:
         inserter.in_turn = any(each.needs.calls or any(row.reads_target for row in each.rows) for each, _ in plans)
     run.transaction.begin_statement()

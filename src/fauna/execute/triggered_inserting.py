@@ -34,7 +34,7 @@ class TriggeredInserter(Inserter):
         run.fire(plan.table, "BEFORE", "INSERT", None, new)
         if auto and new[auto] == 0:
             new[auto] = None
-        settle_nulls(run.context, plan.table, new, names, plan.undefaulted)
+        settle_nulls(run.context, run.supply, plan.table, new, names, plan.undefaulted)
         return [*[new[name] for name in names], *row[width:]]
 
     def _after_insert(self, shard: int, rowid: int) -> None:

@@ -9,12 +9,13 @@ from __future__ import annotations
 from collections.abc import Collection, MutableMapping
 from typing import Protocol
 
-from fauna.answer import Stored
+from fauna.answer import Kind, Stored
 from fauna.catalog.schema import Table
 from fauna.errors import error
 from fauna.plan.context import StatementContext
+from fauna.plan.parameters import Supply
 from fauna.sql.ast.triggers import RowEvent, Time
-from fauna.sql.bind.assignment import implicit_default
+from fauna.sql.bind.assignment import cut_to, implicit_default
 
 RowValues = MutableMapping[str, Stored]
 """Of a row, by lower-case column name."""
@@ -40,13 +41,17 @@ def has_after(table: Table, event: RowEvent) -> bool:
 
 
 def settle_nulls(
-    context: StatementContext, table: Table, row: RowValues, names: Collection[str], undefaulted: Collection[str] = ()
-) -> None:
+    context: StatementContext, supply: Supply, table: Table, row: RowValues, names: Collection[str],
+    undefaulted: Collection[str] = (),
+) -> None:  # fmt: skip
     """NULL is refused once the triggers have had the row.  names: of the columns that are written; undefaulted: those that were
     not given and have no default."""
     for name in names:
         column = table.by_name[name]
         if row[name] is not None or column.nullable or column.auto_increment:
+            continue
+        if column.sql_type.kind is Kind.TIMESTAMP and name not in undefaulted:
+            row[name] = cut_to(column, supply("utc_now"))
             continue
         condition = "NO_DEFAULT_FOR_FIELD" if name in undefaulted else "BAD_NULL"
         if context.strict if name in undefaulted else context.null_fails:

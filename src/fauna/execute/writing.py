@@ -18,6 +18,7 @@ from fauna.execute.rows_kept import RowsKept
 from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, whole_row
 from fauna.execute.triggers import has_after, settle_nulls
 from fauna.execute.unique_keys import claim
+from fauna.plan.context import IGNORING
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.placement import RowPlace
 from fauna.plan.steps import WriteOnShards
@@ -162,6 +163,8 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
 
 def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowsKept:
     """What a rowwise plan has found, all of it; with what it stores in HASHED columns."""
+    if plan.ignore:
+        run.context.scratch[IGNORING] = None
     if plan.found_alone and plan.match is None and (not plan.reads_others or _is_worker(run)):
         rows = RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), LATEST).fetch)
         _lock_found(run, plan, args, rows)
@@ -222,7 +225,7 @@ def update_row(
     new = {name: value for name, value in old.items() if not table.by_name[name].generated}
     new.update(zip(target.columns, values[1:], strict=False))
     run.fire(table, "BEFORE", "UPDATE", old, new)
-    settle_nulls(run.context, table, new, target.columns)
+    settle_nulls(run.context, run.supply, table, new, target.columns)
     values = (values[0], *[new[name] for name in target.columns])
     changed = _update_row(run, target, shards, values, ignore=ignore, upsert=upsert)
     if changed and has_after(table, "UPDATE"):

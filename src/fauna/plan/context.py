@@ -83,6 +83,9 @@ class SessionCalls:
 ROW_VALUE: Final = "#row:"
 """Followed by an index, the name of a `SessionValue` that is taken from `StatementContext.row_values`."""
 
+IGNORING: Final = "ignoring"
+"""The key in `StatementContext.scratch` of a write with IGNORE, for which a subquery of several rows is NULL."""
+
 READ: Final = "rows_read"
 LEFT: Final = "rows_left"
 """What `StatementContext.scratch` has of an ANALYZE, by this and a table's SQL alias: see `sql.bind.measured`."""

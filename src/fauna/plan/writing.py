@@ -128,15 +128,14 @@ class Upsert:
 class Replacement:
     """REPLACE: how the rows go that stand in the way.
 
-    delete      may return of each whether it is the same as the new one
+    delete      may return of each whether it is the same as the new one; "" if a key has a generated column
     positions   among the values, of its parameters
-    finds       the same row by row, in the order of the keys: what selects the rowid, and the positions of its parameters
-                among those of `delete`
+    finds       the same row by row: see `UpsertByRow`
     """
 
     delete: str
     positions: tuple[int, ...]
-    finds: tuple[tuple[str, tuple[int, ...]], ...]
+    finds: tuple[tuple[tuple[str, ...], str], ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,6 +179,7 @@ class InsertPlan:
     locks: tuple[InnerLock, ...] = ()
     returned: RowQuery | None = None  # RETURNING with a subquery; `insert` then returns the rowid
     view_check: ViewCheck | None = None
+    generated: RowQuery | None = None  # the generated columns of a new row, where its keys are needed before it is written
 
     @property
     def into(self) -> Into | None:

@@ -13,7 +13,7 @@ from fauna.answer.effort import SORTED
 from fauna.answer.packets import PacketForms, Packets
 from fauna.answer.result import Result
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.catalog.schema import Column, Table
+from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.violations import explain_violation
 from fauna.errors import SqlError, error
 from fauna.execute import short_sort
@@ -457,12 +457,14 @@ def finished(session: State, counts: Counts, info: str, returning: tuple[ResultC
 
 
 def explain(
-    session: State, problem: EngineError, table: Table, row: Sequence[Stored] | None, columns: Sequence[Any]
-) -> SqlError:
-    """MySQL's error for a broken constraint.  columns: of `row`, or their lower-case names."""
+    session: State, problem: EngineError, table: Table, row: Sequence[Stored] | None, columns: Sequence[Any],
+    catalog: Catalog | None = None,
+) -> SqlError:  # fmt: skip
+    """MySQL's error for a broken constraint.  columns: of `row`, or their lower-case names.  catalog: one that has
+    the table, if the session's does not yet."""
     if isinstance(problem, (NoSuchObject, Overflow)):
         raise problem
-    violation = explain_violation(session.catalog, problem.text)
+    violation = explain_violation(catalog or session.catalog, problem.text)
     if violation is None:
         return problem.sql_error()
     values: list[Stored] = []

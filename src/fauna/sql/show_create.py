@@ -55,7 +55,7 @@ def _made_body(table: Table) -> str:
     lines = [_column(table, column) for column in table.declared_columns]
     lines += [_index(table, index) for index in table.indexes]
     lines += [foreign_keys.definition_text(table, key) for key in sorted(table.foreign_keys, key=lambda each: each.name)]
-    lines += [f"CONSTRAINT {quote_name(check.name)} CHECK ({check.text})" for check in table.checks if not check.column]
+    lines += [f"CONSTRAINT {quote_name(check.name)} {check.clause}" for check in table.checks if not check.column]
     kind = "TEMPORARY TABLE" if table.temporary else "TABLE"
     body = ",\n".join("  " + line for line in lines)
     return f"CREATE {kind} {quote_name(table.name)} (\n{body}\n)"
@@ -74,7 +74,7 @@ def _column(table: Table, column: Column) -> str:
         text += f" /*!{PLACEMENT_VERSION} {column.secret} */"
     for check in table.checks:
         if check.column and check.column.lower() == column.name.lower():
-            text += f" CHECK ({check.text})"
+            text += f" {check.clause}"
     return text
 
 

@@ -33,13 +33,14 @@ import apsw
 from fauna.answer import Kind, SqlType, scaled_of, to_unsigned
 from fauna.catalog.charsets import find_charset, must_charset
 from fauna.errors import CONDITIONS, error, unsupported
-from fauna.plan.context import LEFT, READ, SequenceValues, current
+from fauna.plan.context import IGNORING, LEFT, READ, SequenceValues, current
 from fauna.sql import index_bounds
 from fauna.sql.arithmetic import rounded
 from fauna.sql.convert import Mode, StoreLabel, conversion, timestamp_from_utc
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.operand import decoded
 from fauna.sql.convert.timestamp import store_timestamp
+from fauna.sql.convert.whole_numbers import leading_integer
 from fauna.sql.declared import bytes_of, checked, compared
 from fauna.sql.functions.geometry import bound
 from fauna.sql.functions.json_scalars import integer_of, number_text, real_of
@@ -138,7 +139,13 @@ def _null_for(column: str, zero: Any) -> Any:
 
 def _onerow(count: int, value: Any) -> Any:
     if count > 1:
-        raise error("SUBQUERY_NO_1_ROW")
+        context = current()
+        if IGNORING not in context.scratch:
+            raise error("SUBQUERY_NO_1_ROW")
+        if context.scratch[IGNORING] != context.row:  # once for each row that is inserted
+            context.scratch[IGNORING] = context.row
+            context.warn("SUBQUERY_NO_1_ROW")
+        return None
     return value
 
 
@@ -390,6 +397,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("um_row", _um_row, 0, False),
     ("tick", _tick, 0, False),
     ("onerow", _onerow, 2, True),
+    ("leading_integer", leading_integer, 1, False),
     ("row_key", _row_key, -1, True),
     ("tsl", _tsl, 3, True),
     ("ts_utc", _ts_utc, 5, False),

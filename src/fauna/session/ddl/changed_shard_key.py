@@ -5,6 +5,7 @@ They are part of the DDL statement, and so of the script that a shard runs which
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Mapping
 from typing import Final
 
@@ -21,20 +22,21 @@ ROWS_MAX: Final = 100_000
 """More rows are not moved by one DDL statement."""
 
 
-def moves(before: Catalog, after: Catalog, transaction: Transaction, shards: int) -> Mapping[int, list[ScriptLine]]:
-    """What each shard has to run after the DDL statement's own script, so that all rows are where they belong."""
-    lines: dict[int, list[ScriptLine]] = {}
+def moves(
+    before: Catalog, after: Catalog, transaction: Transaction, shards: int, gathered: int
+) -> Mapping[int, list[ScriptLine]]:
+    """What each shard has to run after the DDL statement's own script, so that all rows are where they belong.
+
+    gathered: the id of a table whose rows are all on the first shard, or 0."""
     if shards == 1:
-        return lines
+        return {}
+    lines: dict[int, deque[ScriptLine]] = {}
     count = 0
     for new in difference.made_tables(before, after):
         old = before.relation(new.schema, new.name)
-        if not isinstance(old, Table) or spread_of(after, new) != "HASH":
+        if spread_of(after, new) != "HASH":
             continue
-        auto, numbers = new.auto_column, {column.number for column in old.columns}
-        if auto is not None and auto.number not in numbers and has_rows(transaction, new, shards):
-            raise unsupported("with several shards, an AUTO_INCREMENT column that is added to a table with rows")
-        if keeps_places(old, new):
+        if new.id != gathered and (not isinstance(old, Table) or keeps_places(old, new)):
             continue
         move = row_move(COMPILER, after, new, ())
         select = COMPILER.row_statement(ReadTable(new, ("_rowid_", *written_names(new))))
@@ -44,11 +46,11 @@ def moves(before: Catalog, after: Catalog, transaction: Transaction, shards: int
                 there = move.shard_of(key)
                 if there != shard:
                     count += 1
-                    lines.setdefault(shard, []).insert(0, (move.delete, (rowid,)))
-                    lines.setdefault(there, []).append((move.insert, tuple(row)))
+                    lines.setdefault(shard, deque()).appendleft((move.delete, (rowid,)))
+                    lines.setdefault(there, deque()).append((move.insert, tuple(row)))
                 if count > ROWS_MAX:
                     raise unsupported(f"with several shards, ALTER TABLE to another shard key of more than {ROWS_MAX} rows")
-    return lines
+    return {shard: list(own) for shard, own in lines.items()}
 
 
 def has_rows(transaction: Transaction, table: Table, shards: int) -> bool:

@@ -16,6 +16,7 @@ from fauna.ddl.planned import DdlPlan
 from fauna.errors import SqlError
 from fauna.plan.context import current, using
 from fauna.session.ddl import changed_shard_key
+from fauna.session.ddl.gathered_rows import gathering
 from fauna.shard import atomic_ddl
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Statements, Transaction
@@ -29,13 +30,16 @@ def run_on_shards(storage: Storage, transaction: Transaction, plan: DdlPlan, sha
     if len(storage.shards) == 1 or not plan.commits:
         _run_script(transaction.writer(SINGLE_SHARD), [*plan.script, *save_statements(before, after)], changed, before, after)
         return
-    elsewhere = atomic_ddl.of_other_shards(plan.script)
+    first, elsewhere = list(plan.script), atomic_ddl.of_other_shards(plan.script)
+    gathered = gathering(before, plan, transaction, len(shards))
+    if gathered is not None:
+        first, elsewhere = [*gathered.first, *first], [*gathered.others, *elsewhere]
     if len(elsewhere) == len(plan.script) > 0 and all(sql.startswith("CREATE INDEX ") for sql, _ in elsewhere):
         _make_indexes([transaction.writer(shard) for shard in shards], plan.script, changed, before, after)
     else:
         for shard in shards:
-            _run_script(transaction.writer(shard), plan.script if shard == SINGLE_SHARD else elsewhere, changed, before, after)
-    moves = changed_shard_key.moves(before, after, transaction, len(shards))
+            _run_script(transaction.writer(shard), first if shard == SINGLE_SHARD else elsewhere, changed, before, after)
+    moves = changed_shard_key.moves(before, after, transaction, len(shards), gathered.copy if gathered is not None else 0)
     for shard in shards:
         script = [*moves.get(shard, ()), atomic_ddl.COUNTED]
         if shard == SINGLE_SHARD:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
@@ -14,7 +15,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Sequence as SqlSequence
 from fauna.catalog.schema import Table
 from fauna.ddl.plan_ddl import plan_ddl
-from fauna.ddl.planned import DdlPlan
+from fauna.ddl.planned import STRICT_MODES, DdlPlan
 from fauna.errors import SqlError, error
 from fauna.plan.needs import Needs
 from fauna.plan.writing import InsertPlan
@@ -67,6 +68,9 @@ def run(session: State, statement: ast.Statement) -> Result:
     lost_temporary_tables.make_missing(session, transaction.writer(SINGLE_SHARD))
     context = session.new_context(storing=True)
     planning = replace(ddl_context(session), is_cheap_to_copy=partial(_is_cheap_to_copy, session, transaction))
+    if isinstance(statement, ast.AlterTable) and statement.ignore:
+        context.strict = False
+        planning = replace(planning, sql_mode=planning.sql_mode - STRICT_MODES)
     if isinstance(statement, (ast.CreateView, ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)):
         columns_of = partial(view_columns, session)
         planning = replace(planning, user=definer_of(session, statement.definer), select_columns=columns_of)
@@ -91,6 +95,9 @@ def run(session: State, statement: ast.Statement) -> Result:
     if plan.commits:
         transaction.published = publish
     keys_over_shards.check(session.storage.catalog, plan.catalog)
+    read = 0  # rows of a copy that IGNORE may skip some of
+    if plan.ordered_copy is not None and not context.strict:
+        read = _count(transaction, f"SELECT count(*) FROM {plan.ordered_copy.old.physical}", shards)
     try:
         with session.hashes.ahead() if plan.hashes and plan.commits else nullcontext():
             run_on_shards(session.storage, transaction, plan, shards)
@@ -105,10 +112,9 @@ def run(session: State, statement: ast.Statement) -> Result:
     session.hashes.forget()
     if session.statement.note is not None:
         noted.sealed(session)
-    affected = plan.affected_rows
-    if plan.count_rows:
-        counts = [list(transaction.writer(shard).query(plan.count_rows, (), (), inline=False)) for shard in shards]
-        affected = sum([int(rows[0][0]) for rows in counts])  # type: ignore[arg-type, misc]
+    affected = _count(transaction, plan.count_rows, shards) if plan.count_rows else plan.affected_rows
+    skipped = max(read - affected, 0) if plan.count_rows else 0
+    affected += skipped
     if plan.fill is not None and len(shards) > 1:
         return _fill_over_shards(session, statement, plan)
     if plan.fill is not None:
@@ -124,10 +130,15 @@ def run(session: State, statement: ast.Statement) -> Result:
     session.variables.schema_chosen = session.variables.schema_chosen or session.database != plan.database
     session.database = plan.database
     session.scope_changed()
-    info = f"Records: {affected}  Duplicates: 0  Warnings: {context.warnings_count}" if _counts_records(statement) else ""
-    result = session.done(affected=affected, info=info)
+    info = f"Records: {affected}  Duplicates: {skipped}  Warnings: {context.warnings_count}"
+    result = session.done(affected=affected, info=info if _counts_records(statement) else "")
     result.durable = durable
     return result
+
+
+def _count(transaction: Transaction, sql: str, shards: Sequence[int]) -> int:
+    counts = [list(transaction.writer(shard).query(sql, (), (), inline=False)) for shard in shards]
+    return sum([int(rows[0][0]) for rows in counts])  # type: ignore[arg-type, misc]
 
 
 def _counts_records(statement: ast.Statement) -> bool:
@@ -205,6 +216,7 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
         statement.strict = False
     statement.null_fails = statement.strict
     run, locks = run_plans.run_of(session, transaction, statement), inner_locks(context)
+    run = replace(run, explain=partial(run_plans.explain, session, catalog=catalog))
     if locks:
         run = locking_reads.with_parts_locked(session, run, locks, ())
     with session.hashes.at_once():

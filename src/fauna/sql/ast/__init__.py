@@ -745,6 +745,7 @@ class ChangeColumn:
 class RenameColumn:
     old_name: str
     new_name: str
+    if_exists: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -754,6 +755,7 @@ class AlterColumnDefault:
     column: str
     default: Expr | None
     default_text: str = ""
+    if_exists: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -776,6 +778,15 @@ class AddForeignKey:
 @dataclass(frozen=True, slots=True)
 class AddCheck:
     check: CheckClause
+    if_not_exists: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class EnforceCheck:
+    """ALTER CHECK name [NOT] ENFORCED."""
+
+    name: str
+    enforced: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -804,6 +815,7 @@ class DropConstraint:
 class RenameKey:
     old_name: str
     new_name: str
+    if_exists: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -846,7 +858,7 @@ class EnableKeys:
 AlterAction = (
     AddColumn | ChangeColumn | RenameColumn | AlterColumnDefault | DropColumn | AddKey | AddForeignKey | AddCheck | DropKey
     | DropForeignKey | DropConstraint | RenameKey | IgnoreKey | RenameTableTo | ConvertCharset | SetTableOptions | OrderTable
-    | EnableKeys
+    | EnableKeys | EnforceCheck
     | PartitionAction
 )
 
@@ -879,6 +891,7 @@ class TruncateTable(Statement):
 @dataclass(frozen=True, slots=True)
 class RenameTable(Statement):
     renames: tuple[tuple[TableName, TableName], ...]
+    if_exists: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from fauna.answer import BLOBS, BYTES, FLOATS, INTEGERS, NUMERIC, TEMPORAL, TEXTS, Kind, SqlType, Stored, integer_range, to_wide
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError, error
 from fauna.plan.context import current
-from fauna.shard.operations import SAME, Converted, NeverNull, Ours
+from fauna.shard.operations import SAME, Converted, Native, NeverNull, Ours
 from fauna.shard.typed import ColumnRef, Const, Op, SessionValue, Slot, Typed, Unchanged
 from fauna.sql.bind.coerce import hex_to_store, is_hex, mapped, retyped, to_text, unrounded
 from fauna.sql.bind.context import BindContext
@@ -18,7 +19,7 @@ from fauna.sql.bind.hashed import stored_hash
 from fauna.sql.bind.instants import instant_to_store
 from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
-from fauna.sql.convert.timestamp import store_timestamp
+from fauna.sql.convert.timestamp import instant_of_shown, store_timestamp
 from fauna.sql.declared import TEXTUAL, checked
 
 
@@ -58,7 +59,9 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     if column.declared:
         check = Ours("declared", (column.declared, label.schema, label.table, label.column))
         node = mapped(node, target, checked(column.declared, label), "DECLARED", check)
-    if not (column.nullable or column.auto_increment and insert):
+    if not column.nullable and target.kind is Kind.TIMESTAMP:
+        node = _now_for_null(context, node, column)
+    elif not (column.nullable or column.auto_increment and insert):
         node = _never_null(node, column, insert=insert)
     if isinstance(given, Slot) and isinstance(node, Slot) and not given.convert:
         return replace(node, unchanged=_unchanged(given.type, column, len(node.convert)))
@@ -100,6 +103,27 @@ def assigned(context: BindContext, node: Typed, table: Table, column: Column) ->
         return stored(context, node, table, column)
     except SqlError:
         return stored(context, by_row, table, column)
+
+
+def cut_to(column: Column, time: Stored) -> str:
+    """Return a time that has six decimals with as many as the column keeps."""
+    scale = column.sql_type.scale
+    return str(time)[: 20 + scale if scale else 19]
+
+
+def _now_for_null(context: BindContext, node: Typed, column: Column) -> Typed:
+    """Return `node` with the current time for NULL, which is what a TIMESTAMP NOT NULL makes of it."""
+    now = SessionValue(column.sql_type, False, "utc_now", (partial(cut_to, column),))
+    if node.type.kind is Kind.NULL or isinstance(node, Const) and node.value is None:
+        return now
+    if isinstance(node, (Slot, SessionValue)):
+        zone = context.scope.time_zone
+
+        def or_now(value: Stored) -> Stored:
+            return instant_of_shown(zone, cut_to(column, current().session.now())) if value is None else value
+
+        return replace(node, convert=(*node.convert, or_now))
+    return Op(column.sql_type, False, "COALESCE", (node, now), Native("COALESCE")) if node.nullable else node
 
 
 def _never_null(node: Typed, column: Column, *, insert: bool) -> Typed:

@@ -59,7 +59,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         point = None if statement.returning else point_delete(context, source, where, match)
         spread = spread_of(context.catalog, source.table)
         # With several shards a subquery cannot be asked on the shard where a row is; nor the past by who writes.
-        apart = bool(context.catalog.slots.shards > 1 or context.times.moments) and has_query(where)
+        apart = bool(context.catalog.slots.shards > 1 or context.times.moments or statement.ignore) and has_query(where)
         # Hashes are compared before anything is locked for long.
         apart = apart or context.needed.hashes.any and not statement.returning
         apart = apart or meets_triggers(source.table, "DELETE") or calls_have_effects(context)

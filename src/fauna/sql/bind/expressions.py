@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
@@ -26,7 +26,7 @@ from fauna.sql.bind.names import inserted_value, name
 from fauna.sql.bind.operator_nodes import between_node, binary, case, is_node, like_node, unary
 from fauna.sql.bind.row_values import in_list_node
 from fauna.sql.bind.rownum import rownum
-from fauna.sql.bind.scope import Scope
+from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.select_names import SelectNames
 from fauna.sql.bind.sequences import next_value, set_value
 from fauna.sql.bind.subqueries import exists, in_query, quantified, subquery
@@ -117,8 +117,13 @@ def _stored_default(binder: ExpressionBinder, node: ast.DefaultValue) -> Typed:
         raise error("NO_DEFAULT_FOR_FIELD", column.column.name)
     if column.column.auto_increment:
         return Const(column.type, False, 0)
-    if column.column.default_expr and column.table is not None:
-        value = default_value(binder.context, column.table, column.column)
+    if column.column.default_expr:
+        table = column.table or Table("", column.source_name, 0, ())  # of a view, whose row has other columns
+        row: list[tuple[str, Typed]] = [
+            (c.name, replace(column, type=c.sql_type, nullable=True, physical=c.physical, name=c.name, column=c))
+            for c in table.columns
+        ]
+        value = default_value(binder.context, table, column.column, row)
         assert value is not None
         return value
     return Const(column.type, True, column.column.default)
@@ -202,13 +207,14 @@ def _no_subquery(*_: object) -> Any:
     raise unsupported("a subquery in a DEFAULT")
 
 
-def default_value(context: BindContext, table: Table, column: Column) -> Typed | None:
-    """The value of DEFAULT; None when the column has none and must be given."""
+def default_value(context: BindContext, table: Table, column: Column, row: Sequence[tuple[str, Typed]] = ()) -> Typed | None:
+    """The value of DEFAULT; None when the column has none and must be given.  row: the columns that it may name."""
     if column.default_expr:
         query = context.parse_view(f"SELECT {column.default_expr}")
         assert isinstance(query, ast.Select)
         own = replace(context, slots=type(context.slots)())
-        value = ExpressionBinder(own, Scope(), _no_subquery).scalar(query.items[0].expr)
+        scope = Scope([ScopeSource(table.name, table.schema, "", list(row))])
+        value = ExpressionBinder(own, scope, _no_subquery).scalar(query.items[0].expr)
         return stored(context, value, table, column)
     if column.has_default:
         value = Const(column.sql_type, column.nullable, column.default)

@@ -7,7 +7,7 @@ from typing import Any
 
 from fauna.answer import CHARS, NULL_TYPE, Kind, ResultColumn
 from fauna.catalog.schema import Column, Index, Table
-from fauna.errors import error, unsupported
+from fauna.errors import error
 from fauna.plan.parameters import ShardStatement, parameters
 from fauna.plan.placement import SpreadKey
 from fauna.plan.query import accesses
@@ -51,7 +51,7 @@ from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.references import children_of, parents_of
 from fauna.sql.bind.returning import returned_columns, unqualified
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default, reads_row, with_row_defaults
-from fauna.sql.bind.row_queries import row_query, row_value
+from fauna.sql.bind.row_queries import generated_query, row_query, row_value
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.stored_functions import calls_have_effects
@@ -78,6 +78,8 @@ class InsertBinder:
         self._extras: list[tuple[tuple[str, ...], Typed]] = []
         also: RowEvent = "UPDATE" if statement.on_duplicate else "DELETE" if statement.replace else "INSERT"
         self._triggered = meets_triggers(self.table, "INSERT", also)
+        if self._triggered:  # a trigger may set a user variable between two rows
+            context.users.may_change = True
         self._undefaulted: set[str] = set()
         self._pending: list[Column] = []  # of the current row: columns whose default names other columns
         self.strict = is_strict(context, ignore=statement.ignore)
@@ -114,6 +116,9 @@ class InsertBinder:
         if len(self._values) == 1 and not special:
             point = point_insert(self.context, table, written, self._values[0], insert)
         keys = spread_keys(self.context.compiler, self.context.catalog, table)
+        # REPLACE and upserts look for the row in the way first.  A plain INSERT checks computed keys afterwards.
+        looks = _has_computed_key(table) and (replacement is not None or upsert is not None and (bool(keys) or upsert.by_row))
+        late = [] if looks else [key for key in keys if _is_computed(table, key)]
         return InsertPlan(
             table,
             tuple(written),
@@ -129,14 +134,15 @@ class InsertBinder:
             tuple(self.context.notes),
             place=place,
             numbers_rows=numbers_rows,
-            spread_keys=tuple([key for key in keys if not _is_computed(table, key)]),
-            late_keys=tuple([key for key in keys if _is_computed(table, key)]),
+            spread_keys=tuple([key for key in keys if key not in late]),
+            late_keys=tuple(late),
             parents=self._parents,
             children=self._children,
             triggered=self._triggered,
             undefaulted=frozenset(self._undefaulted),
             returned=returned_by_query,
             view_check=self.target.written.check(),
+            generated=generated_query(self.context, table, written) if looks else None,
         )
 
     def _named_columns(self) -> list[Column]:
@@ -393,7 +399,7 @@ class InsertBinder:
         written = self.context.compiler.statement(statements.Upsert(replace(insert, returning=tuple(returned)), tuple(sets)))
         order = keys_in_order(self.context.compiler, self.context.catalog, table)
         # One statement computes a new value twice: to count the row as changed, and to store it.
-        self._triggered = self._triggered or calls_have_effects(self.context) and not _has_computed_key(table)
+        self._triggered = self._triggered or calls_have_effects(self.context)
         by_row = by_row or self.target.written.is_checked or self._triggered or self._reads_shards(sets)
         return Upsert(written.sql, written.params, keys, parents, order, self._by_row(insert, sets) if by_row else None)
 
@@ -411,14 +417,15 @@ class InsertBinder:
             for index in _unique_keys(self.table)
         )
 
-    def _by_row(self, insert: Insert, sets: list[tuple[Column, Typed]]) -> UpsertByRow:
-        table, context = self.table, self.context
-        if _has_computed_key(table):
-            raise unsupported("ON DUPLICATE KEY UPDATE of a table with triggers and a unique key on a generated column")
-        finds = tuple([
-            (tuple([part.column.lower() for part in index.parts]), context.compiler.row_statement(ReadKey(table, index)))
+    def _finds(self) -> tuple[tuple[tuple[str, ...], str], ...]:
+        table, compiler = self.table, self.context.compiler
+        return tuple([
+            (tuple([part.column.lower() for part in index.parts]), compiler.row_statement(ReadKey(table, index)))
             for index in _unique_keys(table)
         ])  # fmt: skip
+
+    def _by_row(self, insert: Insert, sets: list[tuple[Column, Typed]]) -> UpsertByRow:
+        table, context = self.table, self.context
         sets = with_assigned(context, TableSource(table, "a0", table.name), sets)
         values: ShardStatement | RowQuery
         if self._reads_shards(sets):
@@ -436,7 +443,7 @@ class InsertBinder:
             *set_references(context, table, sets), meets_triggers(table, "UPDATE"), self.target.written.check(),
         )  # fmt: skip
         returned = context.compiler.row_statement(ReadReturned(table, insert.returning)) if insert.returning else ""
-        return UpsertByRow(finds, values, target, returned)
+        return UpsertByRow(self._finds(), values, target, returned)
 
     def _assigned(self, scope: Scope, expr: ast.Expr, column: Column, inserted: Any, row: Given) -> Typed:
         if isinstance(expr, ast.DefaultValue) and expr.column is None:
@@ -455,10 +462,11 @@ class InsertBinder:
         with one unique key that no foreign key refers to."""
         table = self.table
         positions = {column.name.lower(): i for i, column in enumerate(written)}
-        unique = _unique_keys(table)
-        keys = tuple([index for index in unique if all(part.column.lower() in positions for part in index.parts)])
+        keys = tuple(_unique_keys(table))
         if not keys:
             return None
+        if _has_computed_key(table):
+            return Replacement("", (), self._finds())
         used = list(dict.fromkeys(positions[part.column.lower()] for key in keys for part in key.parts))
         met = self.context.catalog.references_to(table.schema, table.name) or meets_triggers(table, "DELETE")
         compares = len(keys) == 1 and not met
@@ -466,11 +474,7 @@ class InsertBinder:
             used += [i for i in range(len(written)) if i not in used]
         given, compiler = tuple([written[position] for position in used]), self.context.compiler
         delete = compiler.row_statement(DeleteDuplicates(table, keys, given, compares))
-        finds = [
-            (compiler.row_statement(ReadKey(table, key)), tuple([used.index(positions[p.column.lower()]) for p in key.parts]))
-            for key in keys
-        ]
-        return Replacement(delete, tuple(used), tuple(finds))
+        return Replacement(delete, tuple(used), self._finds())
 
 
 def _hex_as_numbers(query: BoundQuery, columns: list[Column]) -> BoundQuery:

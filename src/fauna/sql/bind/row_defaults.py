@@ -9,13 +9,10 @@ from fauna.catalog.schema import Column, Table
 from fauna.errors import error
 from fauna.shard.typed import BoundSelect, ColumnRef, DerivedSource, Typed
 from fauna.sql import ast
-from fauna.sql.bind.assignment import stored
-from fauna.sql.bind.context import BindContext, SlotTypes
-from fauna.sql.bind.expressions import ExpressionBinder, default_value
+from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.expressions import default_value
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.new_rows import Given, as_column, columns_of, of_derived
-from fauna.sql.bind.query import subqueries
-from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.parse.trees import walk
 
 
@@ -34,15 +31,11 @@ def must_be_default(context: BindContext, table: Table, column: Column, value: a
     context.notes.append(("GENERATED_COLUMN_NON_DEFAULT", column.name, table.name))
 
 
-def _default_expression(context: BindContext, column: Column) -> ast.Expr:
-    query = context.parse_view(f"SELECT {column.default_expr}")
-    assert isinstance(query, ast.Select)
-    return query.items[0].expr
-
-
 def reads_row(context: BindContext, column: Column) -> bool:
     """Return whether the column's default names other columns."""
-    return bool(column.default_expr) and any(isinstance(node, ast.Name) for node in walk(_default_expression(context, column)))
+    if "`" not in column.default_expr:  # the catalog quotes every name
+        return False
+    return any(isinstance(node, ast.Name) for node in walk(context.parse_view(f"SELECT {column.default_expr}")))
 
 
 def default_in_row(context: BindContext, table: Table, column: Column, row: Given) -> Typed | None:
@@ -54,10 +47,7 @@ def default_in_row(context: BindContext, table: Table, column: Column, row: Give
         for name, node in columns_of(context, table, row)
     ]
     # The table's definition names these columns, not the statement: they need no privilege.
-    own = replace(context, slots=SlotTypes(), needed=context.needed.apart())
-    scope = Scope([ScopeSource(table.name, table.schema, "", columns)])
-    value = ExpressionBinder(own, scope, subqueries(own)).scalar(_default_expression(context, column))
-    return stored(context, value, table, column)
+    return default_value(replace(context, needed=context.needed.apart()), table, column, columns)
 
 
 def with_row_defaults(

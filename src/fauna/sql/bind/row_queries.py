@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fauna.answer import BOOL_TYPE, SqlType
+from fauna.catalog.schema import Column, Table
 from fauna.plan.context import ROW_VALUE
 from fauna.plan.writing import RowQuery
 from fauna.shard.operations import EQUAL, Case
-from fauna.shard.typed import BoundSelect, ColumnRef, Op, OutputColumn, SessionValue, Source, TableSource, Typed
+from fauna.shard.typed import BoundSelect, ColumnRef, DerivedSource, Op, OutputColumn, SessionValue, Source, TableSource, Typed
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
+from fauna.sql.bind.new_rows import as_column, columns_of, of_derived
 from fauna.sql.bind.operators import all_of, is_test
 from fauna.sql.bind.target_rows import rowid_of
 
@@ -18,6 +20,16 @@ from fauna.sql.bind.target_rows import rowid_of
 def row_value(sql_type: SqlType, index: int) -> SessionValue:
     """Return the parameter for a value of the row that is being written."""
     return SessionValue(sql_type, True, f"{ROW_VALUE}{index}")
+
+
+def generated_query(context: BindContext, table: Table, written: Sequence[Column]) -> RowQuery:
+    """Plan the query for the generated columns of a row that has the values of `written`."""
+    alias = context.new_alias()
+    row = BoundSelect(tuple([OutputColumn("", f"k{i}", row_value(column.sql_type, i)) for i, column in enumerate(written)]))
+    given = [(c, as_column(of_derived(output, alias), table, c)) for c, output in zip(written, row.outputs, strict=True)]
+    values = [value for name, value in columns_of(context, table, given) if table.by_name[name.lower()].generated]
+    select = BoundSelect(tuple([OutputColumn("", f"k{i}", value) for i, value in enumerate(values)]), DerivedSource(row, alias))
+    return RowQuery(context.compiler.statement(select), None)
 
 
 def if_present(alias: str, value: Typed) -> Typed:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import combinations
 
 from fauna.catalog.schema import Column
 from fauna.errors import error
@@ -66,9 +67,13 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     source = queries.source(statement.source, scope, *(("SELECT", "UPDATE") if several else ("UPDATE",)))
     binder = ExpressionBinder(context, scope, queries.subquery)
     views = ViewMerger(context)
+    # In the second attempt, a constant that does not convert is an error only for a row that is written.
+    context.conditionals += context.anew.constants_by_row
     written, sets = _assignments(binder, views, source, statement)
+    context.conditionals -= context.anew.constants_by_row
     tables = {alias: each.source for alias, each in written.items()}
     if several:
+        _must_keep_keys(tables, sets)
         for table in table_sources(source):
             if table.alias not in written:
                 context.needed.also("SELECT", table.table)
@@ -170,6 +175,17 @@ def _assigned_column(
             raise error("TABLE_NOT_LOCKED_FOR_WRITE", table.table.name)
         written[base.source] = WrittenTable(context, table, merged)
     return written[base.source], base.column
+
+
+def _must_keep_keys(tables: dict[str, TableSource], sets: dict[str, list[tuple[Column, Typed]]]) -> None:
+    """Refuse to update one table under two names if either changes its primary key or shard key: the other would miss the row."""
+    for one, other in combinations(tables.values(), 2):
+        table = one.table
+        if table.id == other.table.id:
+            parts = table.primary_key.parts if table.primary_key is not None else ()
+            keyed = {name.lower() for name in (*table.shard_key, *[part.column for part in parts])}
+            if any(column.name.lower() in keyed for column, _ in (*sets[one.alias], *sets[other.alias])):
+                raise error("MULTI_UPDATE_KEY_CONFLICT", one.name, other.name)
 
 
 def _source_of(scope: Scope, column: ast.Name) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any, Final
 from typing import Literal as OneOf
 
@@ -26,6 +27,7 @@ from fauna.sql.ast import (
     DropKey,
     DropTable,
     EnableKeys,
+    EnforceCheck,
     ForeignKeyDef,
     IgnoreKey,
     KeyDef,
@@ -103,6 +105,8 @@ def create_table(p: Stream, or_replace: bool, temporary: bool) -> CreateTable:
 # ── table options ──
 
 _LOCK_WORDS: Final = frozenset({"ALGORITHM", "LOCK"})
+_ALGORITHMS: Final = frozenset({"DEFAULT", "COPY", "INPLACE", "NOCOPY", "INSTANT"})
+_LOCKS: Final = frozenset({"DEFAULT", "NONE", "SHARED", "EXCLUSIVE"})
 _PLACEMENTS: Final = ("BROADCAST", "SINGLE")
 _OTHER_OPTIONS: Final = frozenset(
     """
@@ -313,9 +317,11 @@ def _alter_item(p: Stream) -> list[AlterAction]:
 
 def _algorithm_or_lock(p: Stream) -> None:
     """ALGORITHM = x, LOCK = x"""
-    p.advance()
+    is_algorithm = p.advance().key == "ALGORITHM"
     p.accept("=")
-    any_word(p)
+    word = any_word(p)
+    if word.upper() not in (_ALGORITHMS if is_algorithm else _LOCKS):
+        raise error("UNKNOWN_ALTER_ALGORITHM" if is_algorithm else "UNKNOWN_ALTER_LOCK", word)
 
 
 def _position(p: Stream) -> tuple[bool, str | None]:
@@ -333,7 +339,8 @@ _CONSTRAINT_WORDS: Final = frozenset(
 def _add(p: Stream) -> list[AlterAction]:
     p.advance()
     if p.token.key in _CONSTRAINT_WORDS:
-        return [_added(constraint(p))]
+        if_not_exists = _constraint_if_not_exists(p)
+        return [_added(constraint(p), if_not_exists)]
     if p.accept_words("SYSTEM", "VERSIONING"):  # every table has it
         return []
     if p.at("PARTITION") and p.peek().key in ("(", "IF", "PARTITIONS"):
@@ -352,14 +359,20 @@ def _add(p: Stream) -> list[AlterAction]:
     return [AddColumn(column, first, after, if_not_exists)]
 
 
+def _constraint_if_not_exists(p: Stream) -> bool:
+    """Look ahead for IF NOT EXISTS in CONSTRAINT IF NOT EXISTS … and [CONSTRAINT [name]] FOREIGN KEY IF NOT EXISTS …"""
+    words = [p.token.key, *[p.peek(ahead).key for ahead in range(1, 5)]]
+    return words[:2] == ["CONSTRAINT", "IF"] or any(words[at : at + 3] == ["FOREIGN", "KEY", "IF"] for at in range(3))
+
+
 def _added(element: TableElement, if_not_exists: bool = False) -> AlterAction:
     if isinstance(element, ColumnDef):
         return AddColumn(element, if_not_exists=if_not_exists)
     if isinstance(element, KeyDef):
-        return AddKey(element)
+        return AddKey(replace(element, if_not_exists=True) if if_not_exists else element)
     if isinstance(element, ForeignKeyDef):
-        return AddForeignKey(element)
-    return AddCheck(element)
+        return AddForeignKey(element, if_not_exists)
+    return AddCheck(element, if_not_exists)
 
 
 def _change(p: Stream) -> list[AlterAction]:
@@ -395,7 +408,10 @@ def _drop(p: Stream) -> list[AlterAction]:
         return [DropForeignKey(identifier(p), if_exists)]
     if p.accept("CONSTRAINT") or p.accept("CHECK"):
         if_exists = p.if_exists()
-        return [DropKey("PRIMARY", if_exists) if p.accept("PRIMARY") else DropConstraint(identifier(p), if_exists)]
+        if p.accept("PRIMARY"):
+            p.accept("KEY")
+            return [DropKey("PRIMARY", if_exists)]
+        return [DropConstraint(identifier(p), if_exists)]
     if p.accept("PARTITION"):
         return drop_partitions(p)
     if p.at_words("PERIOD", "FOR") or p.at_words("SYSTEM", "VERSIONING"):
@@ -417,29 +433,33 @@ def _alter(p: Stream) -> list[AlterAction]:
         if not ignored and not p.accept("VISIBLE"):
             p.expect_words("NOT", "IGNORED")
         return [IgnoreKey(name, ignored, if_exists)]
+    if p.accept_any("CHECK", "CONSTRAINT"):
+        name, enforced = identifier(p), not p.accept("NOT")
+        p.expect("ENFORCED")
+        return [EnforceCheck(name, enforced)]
     p.accept("COLUMN")
-    p.if_exists()
+    if_exists = p.if_exists()
     column = identifier(p)
     if p.accept("DROP"):
         p.expect("DEFAULT")
-        return [AlterColumnDefault(column, None)]
+        return [AlterColumnDefault(column, None, if_exists=if_exists)]
     p.expect_words("SET", "DEFAULT")
     default, text = default_value(p)
-    return [AlterColumnDefault(column, default, text)]
+    return [AlterColumnDefault(column, default, text, if_exists)]
 
 
 def _rename(p: Stream) -> list[AlterAction]:
     p.advance()
     if p.accept("COLUMN"):
-        p.if_exists()
+        if_exists = p.if_exists()
         old = identifier(p)
         p.expect("TO")
-        return [RenameColumn(old, identifier(p))]
+        return [RenameColumn(old, identifier(p), if_exists)]
     if p.accept_any("INDEX", "KEY"):
-        p.if_exists()
+        if_exists = p.if_exists()
         old = identifier(p)
         p.expect("TO")
-        return [RenameKey(old, identifier(p))]
+        return [RenameKey(old, identifier(p), if_exists)]
     p.accept_any("TO", "AS", "=")
     return [RenameTableTo(table_name(p))]
 
@@ -573,8 +593,8 @@ def truncate(p: Stream) -> TruncateTable:
 
 def rename_table(p: Stream) -> RenameTable:
     """What follows RENAME TABLE."""
-    p.if_exists()
-    return RenameTable(p.list_of(lambda: _renaming(p)))
+    if_exists = p.if_exists()
+    return RenameTable(p.list_of(lambda: _renaming(p)), if_exists)
 
 
 def _renaming(p: Stream) -> tuple[TableName, TableName]:
