@@ -113,8 +113,13 @@ def _qualified(query: ast.Select, known: dict[str, list[str]], aliases: set[str]
         for name in names:
             homes.setdefault(name.lower(), []).append((alias, name))
 
+    # In the ORDER BY of a window, an alias comes before a column.
+    sorted_by = [item.expr for node in walk(query.items) if isinstance(node, ast.WindowSpec) for item in node.order_by]
+    renamed = {item.alias.lower() for item in query.items if item.alias and item.expr != ast.Name((item.alias,))}
+    of_aliases = {id(key) for key in sorted_by if isinstance(key, ast.Name) and key.parts[0].lower() in renamed}
+
     def qualify(node: object) -> object:
-        if isinstance(node, ast.Name) and len(node.parts) == 1:
+        if isinstance(node, ast.Name) and len(node.parts) == 1 and id(node) not in of_aliases:
             found = homes.get(node.parts[0].lower(), [])
             return ast.Name(found[0]) if len(found) == 1 else node
         return node

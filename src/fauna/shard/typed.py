@@ -396,13 +396,14 @@ def has_query(node: Typed | None) -> bool:
     return isinstance(node, Op) and any(has_query(a) for a in node.args)
 
 
+def has_window_call(node: Typed | None) -> bool:
+    """Whether a window function is in `node`, outside subqueries."""
+    return isinstance(node, WindowOp) or isinstance(node, (Op, QueryOp)) and any(map(has_window_call, node.args))
+
+
 def has_window(select: BoundSelect) -> bool:
-    """Whether a window function is among what it gives."""
-
-    def inside(node: Typed) -> bool:
-        return isinstance(node, WindowOp) or isinstance(node, Op) and any(inside(a) for a in node.args)
-
-    return any(inside(o.expr) for o in select.outputs)
+    """Whether a window function is among what it gives or sorts by."""
+    return any(has_window_call(o.expr) for o in select.outputs) or any(has_window_call(key.expr) for key in select.order_by)
 
 
 def indexed(node: Typed) -> bool:

@@ -362,3 +362,35 @@ def test_policies_know_what_secret_columns_hold(as_: As) -> None:
         run_on(ann, "UPDATE own SET pin = 'x'")
     with pytest.raises(SqlError, match="1235.*HASHED column in LIKE"):
         run_on(root, "CREATE POLICY q ON own USING (pin LIKE 'a%')")
+
+
+@pytest.mark.parametrize(
+    "source", ["notes n,", "by_invoker n,", "teams t LEFT JOIN notes n ON t.id = n.team,", "notes n, teams t JOIN"]
+)
+def test_a_lateral_source_is_not_computed_for_hidden_rows(as_: As, source: str) -> None:
+    """Only the rows of others are bad documents, and a warning would quote their values."""
+    document = "IF(n.v > 20, CONCAT('secret', n.v), '[1]')"
+    text = f"SELECT DISTINCT n.id FROM {source} JSON_TABLE({document}, '$[*]' COLUMNS (x INT PATH '$')) j WHERE n.v > 0"
+    assert ids(as_("ann"), text) == [1, 2]
+    text = f"SELECT DISTINCT n.id FROM {source} LATERAL (SELECT CAST(IF(n.v > 20, 'secret', '1') AS SIGNED) x) j WHERE n.v > 0"
+    ann = as_("ann")
+    assert ids(ann, text) == [1, 2]
+    assert rows(ann, "SHOW WARNINGS") == []
+
+
+def test_policies_hold_in_lateral_sources_and_in_stages(as_: As) -> None:
+    ann = as_("ann")
+    assert ids(ann, "SELECT l.id FROM teams t, LATERAL (SELECT id FROM notes WHERE team = t.id) l") == [1, 2]
+    assert ids(ann, "SELECT (SELECT MAX(n.id)) FROM notes n") == [2]
+    assert ids(ann, "SELECT ROWNUM() FROM notes HAVING ROWNUM() > 1") == [2]
+
+
+def test_a_temporary_table_does_not_change_a_policy(as_: As) -> None:
+    root, eve = as_("root"), as_("eve")
+    run_on(root, "GRANT CREATE TEMPORARY TABLES ON d.* TO eve")
+    run_on(root, "CREATE POLICY listed ON notes FOR SELECT USING (id IN (SELECT id FROM free))")
+    run_on(root, "INSERT INTO free (id) VALUES (4)")
+    eve.use("d")
+    run_on(eve, "CREATE TEMPORARY TABLE free (id INT)")
+    run_on(eve, "INSERT INTO free VALUES (1), (2)")
+    assert ids(eve, "SELECT id FROM notes") == [4]

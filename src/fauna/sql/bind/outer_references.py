@@ -57,16 +57,22 @@ def in_aggregate(scope: Scope) -> Iterator[None]:
             each.narrowed = find
 
 
-def as_outer_aggregate(context: BindContext, scope: Scope, node: Typed) -> Typed | None:
-    """Hand the aggregate to the enclosing SELECT that it belongs to, and return what reads it; None if it stays in `scope`."""
+def as_outer_aggregate(context: BindContext, scope: Scope, node: Typed, *, may_stay: bool) -> Typed | None:
+    """Hand the aggregate to the enclosing SELECT that it belongs to, and return what reads it; None if it stays in `scope`.
+
+    may_stay  the clause that it stands in takes aggregates; if not, one without columns goes to the nearest that does"""
     if scope.parent is None:
         return None
     read = sources_read(node)
-    owner = next((each for each in _scopes(scope) if not read.isdisjoint(_aliases(each))), scope)
-    state = owner.select
-    if owner is scope or state is None or owner.clause not in _AFTER_GROUPING:
+    owner = next((each for each in _scopes(scope) if not read.isdisjoint(_aliases(each))), None)
+    if owner is None and not may_stay and not (scope.select is not None and scope.select.in_aggregate):
+        owner = next((each for each in _scopes(scope.parent) if each.select and each.clause in _AFTER_GROUPING), None)
+    if owner is None or owner is scope or owner.select is None or owner.clause not in _AFTER_GROUPING:
         return None
-    if state.in_aggregate or state.groups is not None and state.groups.alias in read:
+    state = owner.select
+    if state.groups is not None and state.groups.alias in read:  # it is an aggregate over finished ones
+        return None
+    if state.in_aggregate:
         raise error("INVALID_GROUP_FUNC_USE")
     node = with_outer(node, owner.aliases(), False)
     state.aggregates.append(node)

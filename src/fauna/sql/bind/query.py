@@ -34,6 +34,7 @@ from fauna.shard.typed import (
     WindowOp,
     has_aggregate,
     has_lateral,
+    has_window_call,
 )
 from fauna.sql import ast
 from fauna.sql.bind.asked_last import asked_last
@@ -74,7 +75,7 @@ from fauna.sql.bind.times import Period
 from fauna.sql.bind.unify import unified
 from fauna.sql.bind.union_types import as_member, union_type
 from fauna.sql.bind.volatile import has_random_column
-from fauna.sql.bind.windows import has_window_call, named_windows
+from fauna.sql.bind.windows import named_windows
 from fauna.sql.declared import DECLARED, TEXTUAL
 from fauna.sql.information_schema.performance_schema import no_rows
 

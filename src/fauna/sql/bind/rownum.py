@@ -35,6 +35,9 @@ def rownum(binder: Binder, node: ast.Call) -> Typed:
     state = binder.scope.select
     if state is None:
         raise unsupported("ROWNUM() outside of a SELECT, or in ON")
+    statement = binder.context.statement
+    if isinstance(statement, ast.QueryStatement) and statement.is_value and binder.scope.parent is None:
+        return Const(_TYPE, False, 0)  # an expression outside of any query has no row
     state.rownum = state.rownum or binder.context.new_alias()
     is_of_row = state.in_aggregate or binder.scope.clause in ("WHERE", "GROUP")
     return ColumnRef(_TYPE, False, state.rownum, OF_ROW if is_of_row else OF_RESULT, "")

@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fauna.answer import BOOL_TYPE
-from fauna.errors import error
-from fauna.shard.operations import SAME, Among, AmongRows, AnyRow, Comparison, Exists, OneValue, OnlyValue
+from fauna.errors import error, unsupported
+from fauna.shard.operations import SAME, Among, AmongRows, AnyRow, Case, Comparison, Exists, Extreme, OneValue, OnlyValue
 from fauna.shard.typed import (
+    AggregateOp,
     BoundQuery,
     BoundSelect,
     BoundValues,
@@ -19,16 +20,20 @@ from fauna.shard.typed import (
     QueryOp,
     TableSource,
     Typed,
+    has_window_call,
+    is_volatile_call,
 )
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.coerce import before_rounding, unrounded
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
-from fauna.sql.bind.operators import compare, not_
+from fauna.sql.bind.operators import any_of, compare, is_test, not_
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.terms import conjuncts, mentions
+from fauna.sql.bind.volatile import evaluated_once
 
 _SWAPPED = {"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 
@@ -125,8 +130,29 @@ def quantified(binder: Binder, node: ast.Quantified) -> Typed:
     given = as_subquery_operand(binder.context, binder.scope, binder.scalar(node.left))
     must_not_have(node.quantifier, [given, output.expr])
     value = in_session_zone(binder.context, column) if output.form == INSTANT else column
+    if has_window_call(given) or contains(given, is_volatile_call):
+        return evaluated_once(binder.context, given, lambda left: _by_extremes(binder, node.op, left, value, query, alias))
     test = compare(binder.context, node.op, given, value)
     return QueryOp(BOOL_TYPE, True, "ANY", (test,), AnyRow(alias), query)
+
+
+def _by_extremes(binder: Binder, op: str, left: Typed, value: Typed, query: BoundQuery, alias: str) -> Typed:
+    """Bind `left op ANY (query)` with `left` outside the subquery, by comparing it with the least and the greatest value."""
+    test = compare(binder.context, op, left, value)
+    if not isinstance(test, Op) or not isinstance(test.operation, Comparison) or op == "<=>":
+        raise unsupported("this comparison of a window function or a random value with ANY or ALL")
+    (operand, values), collation = test.args, test.operation.collation
+
+    def extreme(of: Typed, name: str, by: str) -> Typed:
+        aggregate = AggregateOp(of.type, True, name, (of,), Extreme(name == "MAX", by))
+        return only_value(BoundSelect((OutputColumn("", "k1", aggregate),), DerivedSource(query, alias), aggregate=True))
+
+    ends = {">": ("MIN",), ">=": ("MIN",), "<": ("MAX",), "<=": ("MAX",)}.get(op, ("MIN", "MAX"))
+    holds = any_of([replace(test, args=(operand, extreme(values, name, collation))) for name in ends])
+    is_unknown = any_of([is_test(operand, "NULL", False), extreme(is_test(values, "NULL", False), "MAX", "")])
+    is_empty = not_(QueryOp(BOOL_TYPE, False, "EXISTS", (), Exists(), query))
+    results = [Const(BOOL_TYPE, True, each) for each in (0, 1, None, 0)]
+    return Op(BOOL_TYPE, True, "CASE", (is_empty, holds, is_unknown, *results), Case())
 
 
 def at_most_one_row(query: BoundQuery) -> bool:

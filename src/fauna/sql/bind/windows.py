@@ -9,11 +9,12 @@ from typing import Final
 from fauna.answer import CHARS, NUMERIC, Kind, SqlType
 from fauna.errors import error, unsupported
 from fauna.shard.operations import Case, LibraryAggregate
-from fauna.shard.typed import AggregateOp, Op, OrderKey, Typed, WindowOp
+from fauna.shard.typed import AggregateOp, Op, OrderKey, Typed, WindowOp, has_window_call, is_volatile_call
 from fauna.sql import ast
 from fauna.sql.bind import functions as core
 from fauna.sql.bind.aggregates import bind_aggregate
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.coerce import shown, to_real
 from fauna.sql.bind.frames import bind_frame
 from fauna.sql.bind.hashed import must_not_have
@@ -31,7 +32,7 @@ def aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
     if binder.aggregates is None and binder.scope.parent is None:
         raise error("INVALID_GROUP_FUNC_USE")
     bound = _bind_aggregate(binder, node)
-    outer = as_outer_aggregate(binder.context, binder.scope, bound)
+    outer = as_outer_aggregate(binder.context, binder.scope, bound, may_stay=binder.aggregates is not None)
     if outer is not None:
         return outer
     if binder.aggregates is None:
@@ -49,7 +50,9 @@ def _bind_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
             order = tuple(order_key(binder, _by_argument(binder, item, node)) for item in node.order_by)
     finally:
         binder.aggregates = outer
-    _must_not_nest(args)
+    _must_not_nest([*args, *[key.expr for key in order if key.expr is not None]])
+    if node.name == "GROUP_CONCAT" and node.distinct and not order:  # MariaDB and MySQL give the values sorted
+        order = tuple([_sort_key(arg) for arg in args if not contains(arg, is_volatile_call)])
     if node.name != "COUNT" or node.distinct:
         must_not_have(node.name, [*args, *[key.expr for key in order if key.expr is not None]])
     return bind_aggregate(binder, node, args, order)
@@ -65,20 +68,18 @@ def _by_argument(binder: Binder, item: ast.OrderItem, node: ast.AggregateCall) -
     return replace(item, expr=node.args[position - 1])
 
 
-def has_window_call(node: Typed) -> bool:
-    """Tell whether a window function is in the expression, outside subqueries."""
-    return isinstance(node, WindowOp) or isinstance(node, Op) and any(map(has_window_call, node.args))
-
-
 def _must_not_nest(args: Iterable[Typed]) -> None:
     if any(map(has_window_call, args)):
         raise error("WINDOW_FUNCTION_AS_ARGUMENT")
 
 
 def order_key(binder: Binder, item: ast.OrderItem) -> OrderKey:
-    expr = binder.scalar(item.expr)
+    return _sort_key(binder.scalar(item.expr), item.descending)
+
+
+def _sort_key(expr: Typed, descending: bool = False) -> OrderKey:
     collation = expr.type.collation if expr.type.kind in CHARS else ""
-    return sorted_by(OrderKey(expr, 0, item.descending, collation))
+    return sorted_by(OrderKey(expr, 0, descending, collation))
 
 
 def window(binder: Binder, node: ast.WindowCall) -> Typed:

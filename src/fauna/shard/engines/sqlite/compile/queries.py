@@ -133,8 +133,8 @@ class Emitter:
                 self._volatile += 1
             return text
         if isinstance(node, Const):
-            text = sql_literal(node.value)
-            return text if text is not None else self.place(node)
+            literal = sql_literal(node.value)
+            return literal if literal is not None else self.place(node)
         if isinstance(node, (Slot, SessionValue)):
             return self.place(node)
         if isinstance(node, ValueList):
