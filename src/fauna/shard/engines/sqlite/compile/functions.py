@@ -21,6 +21,9 @@ NATIVE: Final[dict[str, str]] = {
     "BIT_LENGTH": "octet_length({0})*8",
     # Its first operand is mentioned because each parameter of a statement must be.
     "NAME_CONST": "iif(1, {1}, {0})",
+    # The share of rows that a filter is expected to keep.
+    "SELECTIVE": "likelihood({0}, 0.1)",
+    "HALF OPEN": "likelihood({0}, 0.33)",
     # A unary plus removes the affinity of a column.
     "UNTYPED": "(+{0})",
     # The second operand is the ending, followed by '$', which the first one does not contain.

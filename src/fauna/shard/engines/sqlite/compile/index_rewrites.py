@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from fauna.answer import BOOL_TYPE, CHARS
-from fauna.shard.operations import AND, Among, AmongRows, Between, Comparison, Extreme, OneValue
+from fauna.shard.operations import AND, Among, AmongRows, Between, Comparison, Extreme, Native, OneValue
 from fauna.shard.typed import (
     AggregateOp,
     BoundSelect,
@@ -32,8 +32,8 @@ _CONSTANTS = (Const, Slot, SessionValue, ValueList)
 def for_indexes(select: BoundSelect) -> BoundSelect:
     """Return `select` itself if no rewrite applies."""
     if isinstance(select.source, JoinSource) and select.where is not None:
-        source = _with_narrowed_groups(select.source, _terms(select.where))
-        return select if source is select.source else replace(select, source=source)
+        terms = _terms(select.where)
+        return replace(select, source=_with_narrowed_groups(select.source, terms), where=_with_selectivities(select.where, terms))
     return _extremes_apart(select) if select.aggregate else select
 
 
@@ -50,7 +50,14 @@ def _searched_column(term: Typed) -> ColumnRef | None:
     operation, (column, *values) = term.operation, term.args
     serves = isinstance(operation, Comparison) and operation.operator != "<>"
     serves = serves or isinstance(operation, (Among, Between)) and not operation.negated
-    return column if serves and isinstance(column, ColumnRef) and all(isinstance(v, _CONSTANTS) for v in values) else None
+    return column if serves and isinstance(column, ColumnRef) and all(map(_is_constant, values)) else None
+
+
+def _is_constant(node: Typed) -> bool:
+    if not isinstance(node, Op):
+        return isinstance(node, _CONSTANTS)
+    is_now = any(isinstance(arg, SessionValue) and arg.name in ("now", "utc_now") for arg in node.args)
+    return bool(node.args) and (node.deterministic or is_now) and all(map(_is_constant, node.args))
 
 
 def _follows_in_index(column: ColumnRef, fixed: set[str]) -> bool:
@@ -62,6 +69,28 @@ def _follows_in_index(column: ColumnRef, fixed: set[str]) -> bool:
         if index.kind not in ("FULLTEXT", "SPATIAL") and names[-1] == column.column.name.lower() and set(names[:-1]) == fixed:
             return True
     return False
+
+
+# ── filters in a join ────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _with_selectivities(where: Typed, terms: list[Typed]) -> Typed:
+    """Tell SQLite which terms are selective.  It assumes that a range without an index keeps nearly all rows; with statistics it
+    would then start a join at the smallest table, and fetch every row of the filtered one through an index."""
+    columns = [_searched_column(term) for term in terms]
+    hinted = list(terms)
+    for place, (term, column) in enumerate(zip(terms, columns, strict=True)):
+        if not isinstance(term, Op) or column is None or column.table is None or _is_in_index(column):
+            continue
+        is_narrow = term.name in ("=", "IN", "BETWEEN") or columns.count(column) > 1
+        hint = "SELECTIVE" if is_narrow else "HALF OPEN"
+        hinted[place] = Op(term.type, term.nullable, hint, (term,), Native(hint))
+    return where if all(new is old for new, old in zip(hinted, terms, strict=True)) else _all(hinted)
+
+
+def _is_in_index(column: ColumnRef) -> bool:
+    indexes = column.table.indexes if column.table is not None else ()
+    return any(part.column.lower() == column.name.lower() for index in indexes for part in index.parts)
 
 
 # ── several of MIN and MAX ───────────────────────────────────────────────────────────────────────────────────────
