@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import closing
+from dataclasses import replace
 
 from fauna.answer import BIGINT_TYPE, ResultColumn, Row, varchar
 from fauna.answer.result import Result
@@ -51,7 +52,10 @@ def _checksum(session: State, table: Table) -> int:
     kept = [column for column in table.columns if column.stored or not column.generated]
     items = tuple(ast.SelectItem(ast.Name((column.name,)), None, column.name) for column in kept)
     source = ast.NamedTable(ast.TableName(table.name, table.schema))
-    plan = planned(session, bind_context(session, SlotTypes()), ast.QueryStatement(ast.Select(items, source)))
+    context = bind_context(session, SlotTypes())
+    if not table.row_security.enabled:  # a policy compares times in the session's zone
+        context.scope = replace(context.scope, time_zone="UTC")  # the sum is of the stored instants
+    plan = planned(session, context, ast.QueryStatement(ast.Select(items, source)))
     assert isinstance(plan, QueryPlan)
     total = RowChecksum(kept)
     transaction = session.transactions.for_reading()
