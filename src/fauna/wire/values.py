@@ -83,7 +83,9 @@ def _fixed(value: float, scale: int) -> str:
     if abs(value) >= 1e11:
         shortest = repr(value)
         whole, _, fraction = shortest.partition(".")
-        if "e" not in shortest and len(fraction) < scale:
+        if "e" in shortest:
+            return f"{decimal.Decimal(shortest):.{scale}f}"
+        if len(fraction) < scale:
             return f"{whole}.{fraction:0<{scale}}"
     return f"{value:.{scale}f}"
 

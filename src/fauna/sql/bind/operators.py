@@ -105,7 +105,7 @@ def arithmetic(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
     if op == "/":
         return _divide(b, left, right)
     if op == "DIV":
-        return _divide_whole(left, right)
+        return _divide_whole(b, left, right)
     if left.type.kind in FLOATS or right.type.kind in FLOATS:
         return _real_arithmetic(op, left, right, nullable)
     if left.type.kind is Kind.DECIMAL or right.type.kind is Kind.DECIMAL:
@@ -213,7 +213,7 @@ def division(b: BindContext, left: Typed, right: Typed, scale: int, precision: i
     return result, run - scale, Quotient(runtime_scale(left), runtime_scale(right), run, wide)
 
 
-def _divide_whole(left: Typed, right: Typed) -> Typed:
+def _divide_whole(b: BindContext, left: Typed, right: Typed) -> Typed:
     unsigned = left.type.unsigned or right.type.unsigned
     whole = precision_of(left.type) - _scale(left) + _scale(right)
     if left.type.kind in FLOATS or right.type.kind in FLOATS:
@@ -225,7 +225,7 @@ def _divide_whole(left: Typed, right: Typed) -> Typed:
     big = left.type.is_big_unsigned or right.type.is_big_unsigned or unsigned and not all(map(is_never_negative, (left, right)))
     if left.type.kind is Kind.DECIMAL or right.type.kind is Kind.DECIMAL:
         run = max(runtime_scale(left), runtime_scale(right))
-        wide = left.type.wide or right.type.wide or big
+        wide = left.type.wide or right.type.wide or big or b.anew.wide
         left, right = _at_scale(left, run, wide), _at_scale(right, run, wide)
         numbers: Numbers = ("WIDE UNSIGNED" if unsigned else "WIDE") if wide else "INTEGER"
         return Op(result, True, "DIV", (left, right), Arithmetic("DIV", numbers))

@@ -799,7 +799,7 @@ register(Function("NATURAL_SORT_KEY", _S, 1, 1, _natural_sort_key_rule, bounded(
 def _weight_string(value: Any, *rest: Any) -> bytes | None:
     """WEIGHT_STRING(value), and WEIGHT_STRING(value, length) for `AS CHAR(length)`: the value cut or padded to that."""
     *length, collation, letters = rest
-    if letters[0] not in "sxj" or length and not fits(length[0], "weight_string"):
+    if letters[0] not in "sxj" or length and (length[0] < 0 or not fits(length[0], "weight_string")):
         return None
     if length:
         value = value[: length[0]].ljust(length[0], b"\0" if isinstance(value, bytes) else " ")
@@ -808,7 +808,7 @@ def _weight_string(value: Any, *rest: Any) -> bytes | None:
 
 def _weight_string_rule(args: Sequence[ArgInfo]) -> SqlType:
     length = constant_int(args[1]) if len(args) > 1 else width(args[0].type)
-    return string_type(BLOB_WIDTH if length is None else length * 16, "binary")
+    return string_type(BLOB_WIDTH if length is None else max(length, 0) * 16, "binary")
 
 
 register(

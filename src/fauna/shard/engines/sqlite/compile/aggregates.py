@@ -53,6 +53,8 @@ def library_aggregate(operation: LibraryAggregate, operands: Sequence[str], over
 def group_concat(operation: GroupConcat, operands: Sequence[str], over: str, order: str) -> str:
     operands, rows = (operands[:-2], ", ".join(operands[-2:])) if operation.limited else (operands, "NULL, 0")
     text = operands[0] if len(operands) == 1 else f"({' || '.join(operands)})"
+    if operation.collation is None and len(operands) > 1:
+        text = f"CAST({text} AS BLOB)"  # || makes text of byte strings
     key = "NULL"
     if operation.distinct:
         key = text if operation.collation is None else f"sk({sqlite_literal(operation.collation)}, {text})"
