@@ -21,7 +21,7 @@ from fauna.shard.engines.sqlite.compile.secrets import by_column, known, referri
 from fauna.shard.engines.sqlite.compile.set_operations import COMPOUND_MAX, compared, in_turn, united, without_doubles
 from fauna.shard.engines.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
 from fauna.shard.engines.sqlite.compile.text import sql_literal
-from fauna.shard.operations import SAME, Arithmetic, Count, Is, Named, Native, OnlyValue, Operation, Ours
+from fauna.shard.operations import SAME, Arithmetic, Count, InTurn, Is, Named, Native, OnlyValue, Operation, Ours
 from fauna.shard.typed import (
     DIRECT_MAX,
     RECURSIVE,
@@ -125,7 +125,8 @@ class Emitter:
             operation = operation if column is None else by_column(operation)
             if over:
                 return over_rows(operation, args, over, "")
-            if self._volatile == before:
+            # InTurn repeats an operand's text, but evaluates it at most once, and only if it is needed.
+            if self._volatile == before or isinstance(operation, InTurn):
                 text = EXPRESSIONS[type(operation)](operation, args)
             else:
                 text = self._once(node, operation, args)
