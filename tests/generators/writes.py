@@ -14,6 +14,7 @@ Left out, because SQL does not define the result or MariaDB's depends on its que
 - Subqueries on a table that the statement changes through a cascade.
 - A statement with IGNORE that MariaDB refuses with 1761, because InnoDB cascades a key before it sees that the key is a duplicate.
   FaunaDB skips the duplicate.  Such a statement runs on MariaDB only.
+- DELETE IGNORE with RETURNING: MariaDB also returns the rows that it has not deleted.
 - AUTO_INCREMENT, because a failed insert uses up any number of values.
 """
 

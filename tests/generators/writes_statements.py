@@ -195,8 +195,9 @@ class Statements:
         head = f"DELETE{self._chance(0.3, ' IGNORE')} FROM {table.name}"
         if self.random.random() < 0.5 or table.refers_to_itself:
             return Step(f"{head} WHERE {self._one_row(table)}")
+        returning = "" if "IGNORE" in head else self._chance(0.2, " RETURNING id, n")
         tail = self._chance(0.3, self._order(table) + self._chance(0.5, " LIMIT 2"))
-        return Step(f"{head} WHERE {self._condition(table)}{tail}{self._chance(0.15, ' RETURNING id, n')}")
+        return Step(f"{head} WHERE {self._condition(table)}{tail}{returning}")
 
     def _update_join(self, table: Table) -> Step:
         other = self.random.choice([each for each in self.tables if each is not table])

@@ -52,6 +52,9 @@ class ManyInserts:
         self._connection.preupdate_hook(None)
         try:
             count, changes, ended = self._insert.write(rows, found, ROWS_MAX)
+        except BaseException:
+            branch.work.savepoints.written()  # computing a row has failed: the rows before it have to be undone
+            raise
         finally:
             self._connection.preupdate_hook(noted.note)
         if ended is not None and ended is not MORE and not writer.in_transaction:
