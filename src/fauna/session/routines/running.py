@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.answer import MustMove, MustWait, SqlType, Ticket
+from fauna.answer import Kind, MustMove, MustWait, SqlType, Ticket
 from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError, error, unsupported
 from fauna.plan.context import StatementContext, this_thread
@@ -15,6 +15,7 @@ from fauna.session.routines.anchors import column_type
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
 from fauna.session.routines.cursors import OpenCursor
 from fauna.session.routines.frame import Frame, Value
+from fauna.session.routines.instants import keep_instant, repeated_times
 from fauna.session.routines.own_warnings import OwnWarnings
 from fauna.session.routines.surroundings import Inside, exchange, inside
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
@@ -257,8 +258,12 @@ def _assigned(run: Running, frame: Frame, slot: code.Target, name: str, value: c
         if found is not SLOWLY and own.kind in FITS and not own.unsigned and (found is None or abs(found) < FITS[own.kind]):
             frame.values[slot] = own, found
             return None
+    is_timestamp = type(slot) is int and frame.values[slot][0].kind is Kind.TIMESTAMP
+    sources = repeated_times(session, frame, value) if is_timestamp else None
     with OwnWarnings(session, storing=True) as context:
         assign(session, frame, slot, name, evaluated(session, frame, value))
+    if sources and type(slot) is int:
+        keep_instant(frame, slot, sources)
     return frame.at if context.warnings_count and run.warned(frame) else None
 
 

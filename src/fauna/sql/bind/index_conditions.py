@@ -47,6 +47,7 @@ from fauna.shard.typed import (
     ValueList,
     runtime_scale,
 )
+from fauna.sql import ast
 from fauna.sql.bind.assignment import implicit_default
 from fauna.sql.bind.coerce import is_utf8, mapped
 from fauna.sql.bind.context import BindContext
@@ -460,7 +461,16 @@ def _with_prefix_check(context: BindContext, pattern: Typed, collation: str) -> 
         return pattern if _has_prefix(pattern.value, collation) else None
     if not isinstance(pattern, (Slot, SessionValue)) or context.anew.constants_by_row:
         return None
+    if not _can_be_planned_again(context.statement):
+        return pattern
     return replace(pattern, convert=(*pattern.convert, partial(_require_prefix, collation)))
+
+
+def _can_be_planned_again(statement: ast.Statement | None) -> bool:
+    """The value of a SET or a DO is computed in the middle of a statement, which does not start over."""
+    if isinstance(statement, ast.QueryStatement):
+        return not statement.is_value
+    return isinstance(statement, (ast.Insert, ast.Update, ast.Delete))
 
 
 def _has_prefix(pattern: Stored, collation: str) -> bool:
