@@ -217,6 +217,19 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "WRONG_VALUE_FOR_VAR": (1231, "42000", "Variable '{}' can't be set to the value of '{}'"),
     "WRONG_TYPE_FOR_VAR": (1232, "42000", "Incorrect argument type to variable '{}'"),
     "CANT_USE_OPTION_HERE": (1234, "42000", "Incorrect usage/placement of '{}'"),
+    "TABLE_NOT_LOCKED": (1100, "HY000", "Table '{}' was not locked with LOCK TABLES"),
+    "TOO_BIG_SELECT": (
+        1104, "42000",
+        "The SELECT would examine more than MAX_JOIN_SIZE rows; check your WHERE and use SET SQL_BIG_SELECTS=1 or "
+        "SET MAX_JOIN_SIZE=# if the SELECT is okay",
+    ),
+    "UPDATE_WITHOUT_KEY_IN_SAFE_MODE": (
+        1175, "HY000", "You are using safe update mode and you tried to update a table without a WHERE that uses a KEY column"
+    ),
+    "LOCK_OR_ACTIVE_TRANSACTION": (
+        1192, "HY000", "Can't execute the given command because you have active locked tables or an active transaction"
+    ),
+    "CANT_UPDATE_WITH_READLOCK": (1223, "HY000", "Can't execute the query because you have a conflicting read lock"),
     "TABLE_NOT_LOCKED_FOR_WRITE": (1099, "HY000", "Table '{}' was locked with a READ lock and can't be updated"),
     "VERS_NOT_VERSIONED": (4124, "HY000", "Table `{}` is not system-versioned"),
     "CANNOT_FIND_MASTER_KEY": (

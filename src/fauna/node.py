@@ -12,7 +12,7 @@ import resource
 import shutil
 import signal
 import sys
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -59,6 +59,10 @@ class Backend:
         self.counters: Counters = node.sessions.counters
         self.known_passwords: KnownPasswords = node.accounts.known
         self.login_delays: LoginDelays = node.accounts.delays
+
+    def variables(self) -> Mapping[str, Any]:
+        """Return the current values of the global variables."""
+        return self._node.variables.values
 
     @property
     def files_per_snapshot(self) -> int:

@@ -100,7 +100,7 @@ def _defined(work: DdlWork, statement: ast.CreateTable, schema: str) -> tuple[Ta
     collation = resolve(options.charset, options.collation, database.collation)
     base = Table(
         schema, statement.table.name, 0, (), collation=collation, temporary=statement.temporary,
-        created=work.context.now_utc[:19],
+        created=work.context.now_utc[:19], engine=statement.temporary and work.context.temporary_engine or work.context.engine,
     )
     draft = Draft(with_options(base, options))
     add_elements(work, draft, statement.elements)
@@ -121,7 +121,7 @@ def with_options(table: Table, options: ast.TableOptions) -> Table:
     """The table with what its options say, but for AUTO_INCREMENT, character sets and placement."""
     changes: dict[str, object] = {}
     if options.engine is not None:
-        changes["engine"] = _engine(options.engine)
+        changes["engine"] = engine_name(options.engine)
     if options.comment is not None:
         if len(options.comment) > TABLE_COMMENT_MAX:
             raise error("TOO_LONG_TABLE_COMMENT", table.name, TABLE_COMMENT_MAX)
@@ -135,7 +135,8 @@ def with_options(table: Table, options: ast.TableOptions) -> Table:
     return replace(table, **changes) if changes else table  # type: ignore[arg-type]
 
 
-def _engine(written: str) -> str:
+def engine_name(written: str) -> str:
+    """Return the canonical name of a storage engine; error 1286 for an unknown one."""
     name = ENGINES.get(written.lower())
     if name is None:
         raise error("UNKNOWN_STORAGE_ENGINE", written)

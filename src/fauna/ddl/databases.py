@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.answer import DEFAULT_COLLATION
 from fauna.catalog.schema import Database, Table, is_reserved
 from fauna.ddl import foreign_keys
 from fauna.ddl.column_definition import NAME_MAX
@@ -31,7 +30,7 @@ def create_database(work: DdlWork, statement: ast.CreateDatabase) -> None:
             raise error("DB_CREATE_EXISTS", statement.name)
         _drop(work, statement.name)
     work.affected_rows = 1
-    collation = resolve(statement.charset, statement.collation, DEFAULT_COLLATION)
+    collation = resolve(statement.charset, statement.collation, work.context.collation_server)
     work.catalog = work.catalog.with_database(Database(statement.name, collation, statement.comment or ""))
 
 

@@ -99,6 +99,9 @@ class DdlContext:
     now_utc: str = "1970-01-01 00:00:00.000000"
     now_local: str = ""
     foreign_key_checks: bool = True
+    collation_server: str = field(default=DEFAULT_COLLATION, kw_only=True)
+    engine: str = field(default="InnoDB", kw_only=True)
+    temporary_engine: str | None = field(default=None, kw_only=True)
     rights: DefinerRights = DefinerRights()
     character_set_client: str = "utf8mb4"
     collation_connection: str = DEFAULT_COLLATION

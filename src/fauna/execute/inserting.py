@@ -22,7 +22,7 @@ from fauna.execute.run import Args, Counts, Run, assignments, replaced, row_if_t
 from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_in_the_way
 from fauna.execute.writing import delete_row, is_ignorable, rowid_after, update_row
-from fauna.plan.context import IGNORING, WARNINGS_MAX
+from fauna.plan.context import IGNORING
 from fauna.plan.placement import SpreadKey
 from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, TargetDelete, Upsert, UpsertByRow
 from fauna.shard.engine_errors import (
@@ -307,7 +307,7 @@ class Inserter:
             self.numbering.generated = 0
             self._one(self.numbering.numbered(row))
         context.warnings += said[begin:]
-        del context.warnings[WARNINGS_MAX:]
+        del context.warnings[context.warnings_max :]
 
     def _one(self, row: Sequence[Stored]) -> None:
         plan, counts = self.plan, self.counts

@@ -15,17 +15,18 @@ from typing import Any, Final, Protocol
 from fauna.access.hashes import Hashes
 from fauna.errors import CONDITIONS, SqlError
 
-WARNINGS_MAX: Final = 64  # MySQL's max_error_count
-
 
 @dataclass(frozen=True, slots=True)
 class Warning_:
-    """One row of SHOW WARNINGS; level is 'Note', 'Warning' or 'Error'.  sqlstate: "" for that of the number."""
+    """One row of SHOW WARNINGS; level is 'Note', 'Warning' or 'Error'.  sqlstate: "" for that of the number.
+
+    row: of the statement's rows, the one that was being stored; 0 for none."""
 
     level: str
     errno: int
     message: str
     sqlstate: str = ""
+    row: int = field(default=0, compare=False)
 
 
 class SequenceValues(Protocol):
@@ -97,7 +98,8 @@ class StatementContext:
     division_by_zero    ERROR_FOR_DIVISION_BY_ZERO: warn, and fail while storing under strict
     storing             the statement writes rows (MySQL raises some conditions only then)
     row                 1-based number of the row being stored, for messages
-    warnings_count      counts past WARNINGS_MAX too"""
+    warnings_count      counts past `warnings_max` (max_error_count) too
+    notes               whether notes are recorded (sql_notes)"""
 
     strict: bool = True
     division_by_zero: bool = True
@@ -121,20 +123,27 @@ class StatementContext:
     scratch: dict[object, object] = field(default_factory=dict)  # what a function keeps between its calls in one statement
     is_of_value: bool = False  # it is of a function's RETURN
     in_one_thread: bool = False  # stored functions run in the middle of it, or it in the middle of another one
+    warnings_max: int = 64
+    notes: bool = True
 
     def warn(self, condition: str, *args: object, level: str = "Warning") -> None:
         """Add a warning: `condition` is a key of errors.CONDITIONS."""
         if self.muted:
             return
-        self.warnings_count += 1
-        if len(self.warnings) < WARNINGS_MAX:
-            errno, _, template = CONDITIONS[condition]
-            self.warnings.append(Warning_(level, errno, template.format(*args)))
+        if len(self.warnings) >= self.warnings_max and level != "Note":  # its text is not needed
+            self.warnings_count += 1
+            return
+        errno, _, template = CONDITIONS[condition]
+        self.add(Warning_(level, errno, template.format(*args), row=self.row if self.storing else 0))
 
     def warn_error(self, err: SqlError, level: str = "Warning") -> None:
-        self.warnings_count += 1
-        if len(self.warnings) < WARNINGS_MAX:
-            self.warnings.append(Warning_(level, err.errno, err.message))
+        self.add(Warning_(level, err.errno, err.message, err.sqlstate if level == "Error" else "", self.row * self.storing))
+
+    def add(self, warning: Warning_) -> None:
+        if warning.level != "Note" or self.notes:
+            self.warnings_count += 1
+            if len(self.warnings) < self.warnings_max:
+                self.warnings.append(warning)
 
 
 this_thread: Final = threading.local()

@@ -43,5 +43,9 @@ class Needs:
         self.calls = calls
         self.held_by: object = self if views else None
 
+    def each(self) -> list[Need]:
+        """List all needs, those of views included."""
+        return [*self.tables, *self.columns, *[need for view in self.views for need in view.needs]]
+
 
 NO_NEEDS: Final = Needs((), (), ())

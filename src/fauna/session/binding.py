@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -14,6 +15,7 @@ from fauna.plan.plan import Plan
 from fauna.session import system_time
 from fauna.session.rights import must_hold_all, refusal_of_failed
 from fauna.session.system_tables import SYSTEM_TABLES
+from fauna.session.table_readers import estimated_rows
 from fauna.sql import ast
 from fauna.sql.bind.context import BindContext, BoundAnew, RowPolicies, SlotTypes
 from fauna.sql.bind.statement import bind_statement
@@ -53,9 +55,13 @@ def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None
     """args: of the run that it is bound for; None when they are not known yet."""
     scope = session.current_scope()
     past, by_row = session.node.past, session.statement.constants_by_row
+    settings = scope.settings
+    postponed = args is None and (settings.safe_updates or settings.max_join_size is not None)
+    if postponed:  # PREPARE succeeds; each EXECUTE is checked
+        settings = replace(settings, safe_updates=False, max_join_size=None)
     return BindContext(
         session.seen(scope.catalog),  # not a newer one: the plan is kept under this one's version
-        scope.settings,
+        settings,
         slots,
         _parse_query,
         SYSTEM_TABLES,
@@ -64,8 +70,9 @@ def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None
         Times(system_time.SessionPastReader(session, past, scope.catalog, args) if past is not None else None),
         COMPILER,
         anew=BoundAnew(session.statement.wide, by_row),
-        volatile=by_row,
+        volatile=by_row or postponed,
         policies=RowPolicies(session.security.reader()),
+        row_count=partial(estimated_rows, session),
         program=session.node.functions.by_name,
     )
 

@@ -9,7 +9,7 @@ from fauna.catalog.charsets import string_codec
 from fauna.errors import error
 from fauna.execute.executor import RowsMoved
 from fauna.plan.query import QueryPlan
-from fauna.session import locking_reads, reading
+from fauna.session import locking_reads, reading, table_access
 from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls
 from fauna.shard.postponed import Postponed
@@ -57,6 +57,8 @@ def queried(session: State, query: ast.Query) -> tuple[list[SqlType], list[Row]]
     types = tuple([sql_type for sql_type, _ in session.statement.params])
     plan = bind(session, ast.QueryStatement(query, is_value=True), types, args)
     assert isinstance(plan, QueryPlan)
+    if session.table_locks.active:
+        table_access.check_plan(session, plan.needs)
     if plan.sequences:
         session.sequences_ready(plan.sequences)
     if plan.needs.calls:
@@ -67,6 +69,8 @@ def queried(session: State, query: ast.Query) -> tuple[list[SqlType], list[Row]]
         transaction = session.transactions.for_reading() if plan.tables else None
         reads = plan.reads(args, session.supply)
         rows = list(reading.read(session, transaction, plan.statement, plan.distribution, args, reads))
+    if session.diagnostics.context.insert_id is not None:
+        session.diagnostics.last_insert_id = session.diagnostics.context.insert_id
     session.sequences_moved()
     if plan.needs.calls:
         end_calls(session)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.privileges import Need
@@ -39,6 +38,5 @@ def must_not_be_used(session: State, plan: Plan) -> None:
             raise error("CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG", need.table)
 
 
-def _of_tables(plan: Plan) -> Iterator[Need]:
-    for needs in (plan.needs.tables, plan.needs.columns, *[view.needs for view in plan.needs.views]):
-        yield from [need for need in needs if not need.routine]
+def _of_tables(plan: Plan) -> list[Need]:
+    return [need for need in plan.needs.each() if not need.routine]

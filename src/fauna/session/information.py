@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import time
 from collections import Counter
-from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -14,7 +13,7 @@ import apsw
 
 from fauna.access.privileges import Need
 from fauna.access.sight import seen_by
-from fauna.answer import MustMove, Row, Stored
+from fauna.answer import MustMove
 from fauna.catalog.partitions import number as partition_number
 from fauna.catalog.partitions import sub_number
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
@@ -22,7 +21,7 @@ from fauna.catalog.schema import Table
 from fauna.catalog.secret_names import secret_names
 from fauna.chain.checkpoint import CheckpointError
 from fauna.errors import error
-from fauna.execute.table_sizes import Read, size_of
+from fauna.execute.table_sizes import size_of
 from fauna.follow import status as follower_status
 from fauna.session import show_policies
 from fauna.session.accounts_named import lacks
@@ -32,9 +31,9 @@ from fauna.session.open_transactions import open_transactions, with_waits
 from fauna.session.row_sight import is_held
 from fauna.session.server_status import status_rows
 from fauna.session.state import State
+from fauna.session.table_readers import readers_of
 from fauna.session.variables import SERVER_VERSION
 from fauna.shard.engine_errors import NoSuchObject
-from fauna.shard.shard import Shard
 from fauna.sql import fauna_schema
 from fauna.sql.information_schema import InfoContext, Process, TableStatistics
 from fauna.sql.show import ShowContext
@@ -91,6 +90,7 @@ def show_context(session: State) -> ShowContext:
         sum(w.level == "Error" for w in warnings),
         follower_status.replica(follower.status()) if follower is not None else None,
         session.current_scope().settings.sql_mode,
+        session.variables.values["sql_quote_show_create"],
     )
 
 
@@ -159,7 +159,7 @@ class _Statistics:
         if is_held(self._session, table):
             return TableStatistics()  # how many rows there are is nobody's business who does not see them
         try:
-            size = size_of(table, _readers_of(self._session, table))
+            size = size_of(table, readers_of(self._session, table))
         except NoSuchObject:
             return TableStatistics()  # a temporary table whose making was rolled back, not yet missed
         return TableStatistics(size.rows, size.data_bytes, size.index_bytes)
@@ -173,7 +173,7 @@ def _partition_rows(session: State, table: Table) -> dict[tuple[int, int], int]:
     by = table.partitioning
     number, sub = [compile_expression(session, table, parse_expression(of(by)))[0] for of in (partition_number, sub_number)]
     counted: Counter[tuple[int, int]] = Counter()
-    for read in _readers_of(session, table):
+    for read in readers_of(session, table):
         for at, sub_at, rows in read(f"SELECT {number}, {sub}, count(*) FROM {table.physical} GROUP BY 1, 2", ()):
             counted[int(at), int(sub_at)] += int(rows)
     return dict(counted)
@@ -184,20 +184,5 @@ def _next_auto_increment(session: State, table: Table) -> int:
     if following:
         return following
     kept = "SELECT next FROM auto_increment WHERE table_id = ?1"
-    found = [int(each) for read in _readers_of(session, table) for each, in read(kept, (table.id,))]
+    found = [int(each) for read in readers_of(session, table) for each, in read(kept, (table.id,))]
     return max(found, default=1)
-
-
-def _readers_of(session: State, table: Table) -> list[Read]:
-    """What reads `table`, from each shard that has rows of it: a temporary one may have been made in the session's
-    transaction."""
-    transaction = session.transactions.current
-    if table.temporary and transaction is not None and transaction.is_open:
-        reader = transaction.reader(SINGLE_SHARD)
-        return [lambda sql, params: list(reader.query(sql, params, (), inline=False))]
-    shards = session.storage.shards
-    return [partial(_read_of, shard) for shard in (shards if placement_of(table).kind == "HASH" else shards[:1])]
-
-
-def _read_of(shard: Shard, sql: str, params: Sequence[Stored]) -> list[Row]:
-    return list(shard.autocommit_query(sql, params, inline=False))

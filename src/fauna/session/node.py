@@ -25,7 +25,7 @@ from fauna.backup.runner import Backups, secret_of
 from fauna.backup.taking import OpenDatabase
 from fauna.chain.checkpoints import Checkpoints
 from fauna.changes import chain_rows
-from fauna.clock import HybridClock
+from fauna.clock import HybridClock, SystemClock
 from fauna.errors import SqlError, StartError
 from fauna.execute.engine import configure, open_directory, scratches, shard_opener, without_tables
 from fauna.execute.over_shards import Means
@@ -41,6 +41,7 @@ from fauna.session.event_runs import EventRuns
 from fauna.session.numbers import Numbers
 from fauna.session.plan_cache import PlanCache
 from fauna.session.sessions import Sessions
+from fauna.session.table_locks import TableLocks
 from fauna.session.variables import GlobalVariables
 from fauna.session.verifier import Verifier
 from fauna.settings import Settings
@@ -121,6 +122,7 @@ class Node:
         self.checkpoints = Checkpoints(
             directory.path, storage.database, lambda: [shard.chain.for_proofs() for shard in storage.shards if settings.chain]
         )
+        self.table_locks = TableLocks(SystemClock())
         self.sessions = Sessions()
         self.sessions.counters.on_loan = lambda: storage.shards[0].answered_on_loan
         self.event_runs = EventRuns()
@@ -196,6 +198,7 @@ class Node:
         if self.witness is not None:
             self.witness.close()
         self.sessions.close()
+        self.table_locks.close()
         self.audit.close()
         self.mover.close()
         if self.chain is not None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -24,7 +25,7 @@ from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan, ShortSort
 from fauna.plan.steps import ON_FIRST, OnOneShard, ReadStep, WriteOnShards, to_read, to_write
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseDeletePlan, RowwisePlan, RowwiseUpdatePlan, UpdatePlan
-from fauna.session import locking_reads, reading, system_time
+from fauna.session import locking_reads, reading, system_time, table_access
 from fauna.session.audit import noted
 from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.function_calls import begin_calls, must_not_be_used
@@ -66,6 +67,10 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
         noted.planned(session, plan)
     if plan.needs.held_by is not session.security.rights:
         must_hold_all(session, plan.needs)
+    if session.table_locks.active:
+        table_access.check_plan(session, plan.needs, writes=bool(plan.locking) and not plan.shared)
+    if session.variables.values["max_execution_time"]:
+        _limit_time(session)
     if plan.locking:
         session.must_be_writable()  # it would keep blocks from being applied
     if plan.needs.calls:
@@ -112,6 +117,13 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
     if plan.sequences or plan.needs.calls or plan.locking and not session.transactions.explicit:
         return _all_at_once(session, plan, rows, context)
     return _result(session, plan, rows, context, args, sort)
+
+
+def _limit_time(session: State) -> None:
+    """Apply MySQL's max_execution_time, in milliseconds, to a client's own SELECT."""
+    if session.bodies.frame is None:
+        deadline_s = time.monotonic() + session.variables.values["max_execution_time"] / 1000
+        session.watch.deadline_s = min(session.watch.deadline_s or deadline_s, deadline_s)
 
 
 def _with_known_hashes(session: State, plan: QueryPlan, args: Args) -> Result:
@@ -306,6 +318,8 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     for each, _ in plans:
         if each.needs.held_by is not session.security.rights:
             must_hold_all(session, each.needs)
+    if table_access.is_restricted(session):
+        table_access.check_plan(session, plan.needs)
     if session.statement.inline and plan.selected is not None:
         raise MustMove
     if session.transactions.within:
@@ -349,7 +363,7 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     session.tally.inserted(plan, counts)
     session.variables.values["insert_id"] = 0
     info = ""
-    if many:
+    if many or context.warnings_count and session.variables.values["sql_warnings"]:
         info = f"Records: {counts.records}  Duplicates: {counts.duplicates}  Warnings: {context.warnings_count}"
     return finished(session, counts, info, plan.returning)
 
@@ -373,6 +387,8 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
         noted.planned(session, plan)
     if plan.needs.held_by is not session.security.rights:
         must_hold_all(session, plan.needs)
+    if table_access.is_restricted(session):
+        table_access.check_plan(session, plan.needs)
     if session.transactions.within:
         must_not_be_used(session, plan)
     if plan.needs.calls:

@@ -501,6 +501,7 @@ class Session(State):
         if inline and self.temporaries.by_name:
             raise MustMove
         self.transactions = self.transactions.leave()
+        self.table_locks.forget(self.client.connection_id)
         change_streams.close(self)
         self.prepared.clear()
         run_ddl.drop_temporaries(self)
@@ -526,6 +527,7 @@ class Session(State):
         self._closed = True
         self.prepared.clear()
         self.transactions = self.transactions.leave()
+        self.table_locks.forget(self.client.connection_id)
         change_streams.close(self)
         run_ddl.drop_temporaries(self)
         self.node.sessions.closed(self)

@@ -98,11 +98,7 @@ def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
     variables.set(given, value)
     if name == "autocommit" and variables.values["autocommit"] and not was_auto:
         return session.transactions.commit()
-    if name == "character_set_connection":
-        variables.names_connection()
-    elif name == "collation_connection":
-        variables.values["character_set_connection"] = variables.values[name].partition("_")[0]
-    elif name == "last_insert_id":
+    if name == "last_insert_id":
         session.diagnostics.last_insert_id = int(variables.values[name])
     return None
 

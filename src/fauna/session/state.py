@@ -33,6 +33,7 @@ from fauna.session.sequences import SessionSequences
 from fauna.session.sight import must_see
 from fauna.session.statement import Params, Statement
 from fauna.session.system_tables import SYSTEM_SCHEMAS
+from fauna.session.table_locks import TableLocks
 from fauna.session.tally import Tally
 from fauna.session.temporary_tables import TemporaryTables
 from fauna.session.transactions import Transactions
@@ -85,6 +86,7 @@ class State:
     def __init__(self, node: Node, client: ClientInfo) -> None:
         self.node: Node = node
         self.storage = node.storage
+        self.table_locks: TableLocks = node.table_locks
         self.client: ClientInfo = client
         self.security: SecurityContext = SecurityContext(
             node.accounts, client, lambda: node.audit.rules.asks_of_rows(client.user)
@@ -170,6 +172,8 @@ class State:
             values["div_precision_increment"],
             self.client.found_rows,
             select_limit=None if values["sql_select_limit"] >= SELECT_LIMIT_NONE else values["sql_select_limit"],
+            safe_updates=values["sql_safe_updates"],
+            max_join_size=None if values["sql_big_selects"] else values["max_join_size"],
             as_of=values["system_versioning_asof"] != DEFAULT,
             client=values["character_set_client"],
             reader=self.security.reader() if catalog.is_secured else None,
@@ -290,6 +294,8 @@ class State:
                 self.security.may_decrypt, self.stored_function, self.bodies.variable,
             ),  # fmt: skip
         )
+        context.warnings_max = values["max_error_count"]
+        context.notes = values["sql_notes"] and "basic" in values["note_verbosity"]
         context.in_one_thread = self.statement.calls or self.transactions.within > 0
         last.context = last.reusable = context
         this_thread.context = context

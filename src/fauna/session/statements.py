@@ -5,6 +5,7 @@ and which of MySQL's privileges it is a matter of.  SELECT, INSERT, UPDATE and D
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
 from fauna.access.privileges import Need
@@ -20,6 +21,7 @@ from fauna.session import (
     flashback,
     grant_statements,
     load_data,
+    lock_tables,
     named_statements,
     role_statements,
     routine_grants,
@@ -27,6 +29,7 @@ from fauna.session import (
     show_needs,
     show_statement,
     statement_needs,
+    table_access,
     table_maintenance,
     transaction_statements,
     xa,
@@ -89,6 +92,8 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
         session.new_context(storing=False)
     if session.security.rights is not None:
         must_hold(session, tuple(kind.needs(session, statement)))
+    if kind.writes and table_access.is_restricted(session):
+        table_access.check_statement(session, statement, kind.needs(session, statement))
     result = kind.run(session, statement)
     name = counted(statement)
     if name is not None:
@@ -139,6 +144,8 @@ def _unsupported(session: State, statement: ast.Unsupported) -> Result:
 
 
 def _define(session: State, statement: ast.Statement) -> Result:
+    if session.variables.values["sql_if_exists"] and hasattr(statement, "if_exists"):
+        statement = replace(statement, if_exists=True)  # type: ignore[call-arg]
     if dumped_system_tables.defines(session, statement):
         return dumped_system_tables.passed_over(session, statement)
     result = session.guarded(lambda: run_ddl.run(session, statement))  # it may run a SELECT
@@ -202,8 +209,8 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     ast.Savepoint: Kind(transaction_statements.savepoint, nothing),
     ast.ReleaseSavepoint: Kind(transaction_statements.release, nothing),
     ast.SetTransaction: Kind(transaction_statements.set_transaction, statement_needs.set_transaction),
-    ast.LockTables: Kind(transaction_statements.lock_tables, statement_needs.lock_tables, ends=True),
-    ast.UnlockTables: Kind(transaction_statements.unlock_tables, nothing),
+    ast.LockTables: Kind(lock_tables.lock_tables, statement_needs.lock_tables, ends=True, long=True),
+    ast.UnlockTables: Kind(lock_tables.unlock_tables, nothing, long=True),
     ast.XaStart: Kind(xa.start, nothing),
     ast.XaEnd: Kind(xa.end, nothing),
     ast.XaPrepare: Kind(xa.prepare, nothing, long=True),
@@ -231,7 +238,7 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     ast.FlashbackTransaction: Kind(flashback.transaction, asks_itself, writes=True, ends=True, long=True),
     # the server
     ast.AdminTables: Kind(table_maintenance.admin_tables, statement_needs.admin_tables, ends=True, long=True),
-    ast.Flush: Kind(table_maintenance.flush, on_server("RELOAD"), ends=True),
+    ast.Flush: Kind(table_maintenance.flush, on_server("RELOAD"), ends=True, long=True),
     ast.Kill: Kind(_kill, asks_itself),
     # accounts
     ast.SetPassword: Kind(_set_password, asks_itself, writes=True, ends=True, long=True),

@@ -42,7 +42,7 @@ _SUPPLIES: dict[str, Callable[[State], Stored]] = {
     "utc_now": lambda s: s.now(utc=True),
     "on_update_now": lambda s: f"{s.now()}|{s.now(utc=True)}",
     "time_zone": lambda s: s.variables.values["time_zone"],
-    "connection_id": lambda s: s.client.connection_id,
+    "connection_id": lambda s: s.variables.values["pseudo_thread_id"] or s.client.connection_id,
     "user": lambda s: f"{s.client.user}@{s.client.host}",
     "current_user": lambda s: s.security.definer or "@".join(s.security.account),
     "current_role": lambda s: s.security.role or None,

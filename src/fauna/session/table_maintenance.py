@@ -12,6 +12,7 @@ from fauna.catalog.partitioning import Partitioning
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, error
 from fauna.session.changed_accounts import change
+from fauna.session.lock_tables import lock_for_flush
 from fauna.session.show_statement import table_result
 from fauna.session.state import State
 from fauna.session.table_checksum import checksum_tables
@@ -27,6 +28,8 @@ def flush(session: State, statement: ast.Flush) -> Result:
     """What is counted of accounts and of who fails to log in begins anew, the server's certificate is read again; else there is
     nothing to flush.  It ends the open transaction, as in MariaDB."""
     session.transactions.must_be_ordinary()
+    if statement.read_lock:
+        lock_for_flush(session, statement)
     if "USER_RESOURCES" in statement.what:
         session.node.sessions.admission.forget()
     if "PRIVILEGES" in statement.what:

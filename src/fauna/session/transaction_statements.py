@@ -1,16 +1,14 @@
-"""BEGIN, COMMIT, ROLLBACK, SAVEPOINT, SET TRANSACTION, LOCK TABLES."""
+"""BEGIN, COMMIT, ROLLBACK, SAVEPOINT, SET TRANSACTION."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from fauna.answer import MustMove, MustWait
+from fauna.answer import MustMove, MustWait, Ticket
 from fauna.answer.result import Result
-from fauna.errors import error
 from fauna.session.state import State
-from fauna.session.system_tables import SYSTEM_TABLES
+from fauna.session.table_locks import EVERYTHING
 from fauna.sql import ast
-from fauna.sql.bind.query import find_relation
 
 
 def _may_be_here(session: State) -> None:
@@ -24,21 +22,39 @@ def start(session: State, statement: ast.StartTransaction) -> Result:
     ticket = session.transactions.commit()
     if ticket is not None and not ticket.done() and statement.consistent_snapshot and session.storage.gate is not None:
         raise MustWait(ticket)  # over several shards it is visible only then
+    if session.table_locks.active:
+        _release_table_locks(session, ticket)
     session.transactions.begin(read_only=statement.read_only, consistent_snapshot=statement.consistent_snapshot)
     result = session.done()
     result.durable = ticket
     return result
 
 
+def _release_table_locks(session: State, committed: Ticket | None) -> None:
+    """BEGIN ends LOCK TABLES, but not the global read lock."""
+    locks, number = session.table_locks, session.client.connection_id
+    held = locks.held_by(number)
+    if held is not None and EVERYTHING not in held:
+        if committed is not None and not committed.done():
+            raise MustWait(committed)
+        locks.release(number)
+
+
+def _complete(session: State, statement: ast.Commit | ast.Rollback) -> Result:
+    """Apply AND CHAIN and RELEASE, or completion_type where the statement is silent."""
+    default = session.variables.values["completion_type"]
+    if statement.chain or statement.chain is None and default == "CHAIN":
+        session.transactions.begin()
+    if statement.release or statement.release is None and default == "RELEASE":
+        session.client.disconnect()
+    return session.done()
+
+
 def commit(session: State, statement: ast.Commit) -> Result:
     _may_be_here(session)
     ticket = session.transactions.commit()
-    if statement.chain:
-        session.transactions.begin()
-    result = session.done()
+    result = _complete(session, statement)
     result.durable = ticket
-    if statement.release:
-        session.client.disconnect()
     return result
 
 
@@ -48,11 +64,7 @@ def rollback(session: State, statement: ast.Rollback) -> Result:
         session.transactions.rollback_to(statement.savepoint)
         return session.done()
     session.transactions.rollback()
-    if statement.chain:
-        session.transactions.begin()
-    if statement.release:
-        session.client.disconnect()
-    return session.done()
+    return _complete(session, statement)
 
 
 def savepoint(session: State, statement: ast.Savepoint) -> Result:
@@ -74,26 +86,4 @@ def set_transaction(session: State, statement: ast.SetTransaction) -> Result:
         target.set("transaction_isolation", statement.isolation.replace(" ", "-"))
     if statement.read_only is not None:
         target.set("transaction_read_only", statement.read_only)
-    return session.done()
-
-
-def lock_tables(session: State, statement: ast.LockTables) -> Result:
-    """Ends the open transaction, as MySQL does.  Single statements are atomic and writers queue anyway; a note says
-    that other sessions are not kept out between them."""
-    session.transactions.must_be_ordinary()
-    for table, _ in statement.tables:
-        schema = table.table.schema or session.database
-        if schema is None:
-            raise error("NO_DB")
-        if (schema.lower(), table.table.name.lower()) not in SYSTEM_TABLES:
-            find_relation(session.catalog, schema, table.table.name)
-    ticket = session.transactions.commit()
-    note = "LOCK TABLES does not keep other sessions out; use a transaction"
-    session.diagnostics.context.warn("UNKNOWN_ERROR", note, level="Note")
-    result = session.done()
-    result.durable = ticket
-    return result
-
-
-def unlock_tables(session: State, statement: ast.UnlockTables) -> Result:
     return session.done()

@@ -1,7 +1,8 @@
 """System variables: one table of name, scope, default and kind; SHOW VARIABLES and @@x read it.
 
-A variable that MySQL has and that changes nothing here is accepted when its value is the one in force or harmless (`inert`),
-so that drivers and dumps which set it by habit work; an unknown name is error 1193.
+A value that is accepted takes effect.  A variable that FaunaDB cannot honour accepts only the value in force (`_only`: error
+1235), or is reset to it with a warning where tools set it unasked (`_reset`).  The variables in `INERT` affect no result in
+MariaDB either.  An unknown name is error 1193.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from typing import Any, Final
 
 from fauna.answer import SqlType, Stored
 from fauna.catalog.charsets import COLLATIONS_BY_ID, MYSQL_COLLATIONS, find_charset, must_charset, must_collation
+from fauna.ddl.create_table import engine_name
 from fauna.errors import error
 from fauna.plan.context import current
 from fauna.session.as_of import as_of_shown
@@ -40,7 +42,10 @@ _COMBINED: Final = {
 
 _FT_OPERATORS: Final = '+ -><()~*:""&|'
 
+_NOTES: Final = ("basic", "unusable_keys", "explain")
+
 Value = Any
+Check = Callable[[str, Value], Value]
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,10 +80,37 @@ def _boolean(name: str, value: Value) -> Value:
     raise error("WRONG_VALUE_FOR_VAR", name, value if value is not None else "NULL")
 
 
-def _always_on(name: str, value: Value) -> Value:
-    if not _boolean(name, value):
-        raise error("NOT_SUPPORTED_YET", f"{name}=OFF")
-    return True
+def _only(value_in_force: Value, check: Check) -> Check:
+    def refusing(name: str, value: Value) -> Value:
+        if check(name, value) != value_in_force:
+            raise error("NOT_SUPPORTED_YET", f"{name}={shown(check(name, value))}")
+        return value_in_force
+
+    return refusing
+
+
+def _reset(value_in_force: Value, check: Check) -> Check:
+    def warning(name: str, value: Value) -> Value:
+        if check(name, value) != value_in_force:
+            current().warn("TRUNCATED_WRONG_VALUE", name, value)
+        return value_in_force
+
+    return warning
+
+
+def _upper(name: str, value: Value) -> Value:
+    return _text(name, value).upper()
+
+
+def _engine(name: str, value: Value) -> Value:
+    return None if value is None and name == "default_tmp_storage_engine" else engine_name(_text(name, value))
+
+
+def _note_verbosity(name: str, value: Value) -> Value:
+    given = set(_text(name, value).lower().split(",")) - {""}
+    if not given <= {"all", *_NOTES}:
+        raise error("WRONG_VALUE_FOR_VAR", name, value)
+    return ",".join([kind for kind in _NOTES if kind in given or "all" in given])
 
 
 def _real(name: str, value: Value) -> Value:
@@ -113,13 +145,16 @@ def _one_of(*choices: str) -> Callable[[str, Value], Value]:
 
 _MODES_NOT_SUPPORTED: Final = frozenset({
     "POSTGRESQL", "ORACLE", "MSSQL", "DB2", "MAXDB", "EMPTY_STRING_IS_NULL", "SIMULTANEOUS_ASSIGNMENT", "PAD_CHAR_TO_FULL_LENGTH",
+    "MYSQL323", "MYSQL40", "IGNORE_BAD_TABLE_OPTIONS",
 })  # fmt: skip
 
 
 def sql_mode(name: str, value: Value) -> str:
     """The modes of a list, combined ones spelled out, in MySQL's order."""
     if isinstance(value, int):
-        return ",".join(m for i, m in enumerate(SQL_MODES) if value >> i & 1)
+        if value >> len(SQL_MODES):
+            raise error("WRONG_VALUE_FOR_VAR", "sql_mode", value)
+        value = ",".join([m for i, m in enumerate(SQL_MODES) if value >> i & 1])
     if not isinstance(value, str):
         raise error("WRONG_VALUE_FOR_VAR", "sql_mode", "NULL")
     modes: set[str] = set()
@@ -197,23 +232,23 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("character_set_client", "utf8mb4", check=_client_charset),
     Variable("character_set_connection", "utf8mb4", check=_charset),
     Variable("character_set_database", "utf8mb4", check=_charset),
-    Variable("character_set_filesystem", "binary", check=_charset),
+    Variable("character_set_filesystem", "binary", check=_only("binary", _charset)),
     Variable("character_set_results", "utf8mb4", check=_charset),
     Variable("character_set_server", "utf8mb4", check=_charset),
     Variable("character_set_system", "utf8mb3", "global", read_only=True),
-    Variable("check_constraint_checks", True, check=_always_on),
+    Variable("check_constraint_checks", True, check=_only(True, _boolean)),
     Variable("collation_connection", "utf8mb4_general_ci", check=_collation),
     Variable("collation_database", "utf8mb4_general_ci", check=_collation),
     Variable("collation_server", "utf8mb4_general_ci", check=_collation),
     Variable("completion_type", "NO_CHAIN", check=_one_of("NO_CHAIN", "CHAIN", "RELEASE")),
     Variable("connect_timeout", 10, "global", _integer(2, 31536000)),
-    Variable("default_storage_engine", "InnoDB", check=_text),
-    Variable("default_tmp_storage_engine", "InnoDB", check=_text),
+    Variable("default_storage_engine", "InnoDB", check=_engine),
+    Variable("default_tmp_storage_engine", None, check=_engine),
     Variable("default_regex_flags", "", check=regex_flags),
     Variable("default_week_format", 0, check=_integer(0, 7)),
     Variable("div_precision_increment", 4, check=_integer(0, 30)),
     Variable("eq_range_index_dive_limit", 200, check=_integer(0, _BIG)),
-    Variable("explicit_defaults_for_timestamp", True, check=_boolean),
+    Variable("explicit_defaults_for_timestamp", True, check=_only(True, _boolean)),
     Variable("event_scheduler", "OFF", "global", _one_of("OFF", "ON")),
     Variable("foreign_key_checks", True, check=_boolean),
     Variable("ft_boolean_syntax", _FT_OPERATORS, "global", _one_of(_FT_OPERATORS)),
@@ -221,7 +256,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("ft_stopword_file", "(built-in)", "global", read_only=True),
     Variable("ft_min_word_len", 4, "global", read_only=True),  # MyISAM's
     Variable("ft_max_word_len", 84, "global", read_only=True),
-    Variable("general_log", False, "global", _boolean),
+    Variable("general_log", False, "global", _only(False, _boolean)),
     Variable("group_concat_max_len", 1048576, check=_integer(4, _BIG)),
     Variable("have_openssl", "YES", "global", read_only=True),
     Variable("have_ssl", "YES", "global", read_only=True),
@@ -229,7 +264,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("have_query_cache", "NO", "global", read_only=True),
     Variable("hostname", "localhost", "global", read_only=True),
     Variable("idle_transaction_timeout", 0, check=_integer(0, 31536000)),
-    Variable("init_connect", "", "global", _text),
+    Variable("init_connect", "", "global", _only("", _text)),
     Variable("innodb_file_per_table", True, "global", _boolean),
     Variable("innodb_flush_log_at_trx_commit", 1, "global", _integer(1, 1)),
     Variable("innodb_ft_enable_stopword", True, check=_boolean),
@@ -250,7 +285,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("last_insert_id", 0, "session", _integer(0, _BIG)),
     Variable("identity", 0, "session", _integer(0, _BIG)),
     Variable("insert_id", 0, "session", _integer(0, _BIG)),
-    Variable("lc_messages", "en_US", check=_text),
+    Variable("lc_messages", "en_US", check=_reset("en_US", locale_name)),
     Variable("lc_time_names", "en_US", check=locale_name),
     Variable("license", "Apache-2.0", "global", read_only=True),
     Variable("local_infile", True, "global", _boolean),
@@ -276,28 +311,28 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("max_recursive_iterations", 1000, check=_integer(0, 4294967295)),
     Variable("max_sort_length", 1024, check=_integer(64, 8388608)),
     Variable("max_statement_time", 0.0, check=_real),
-    Variable("max_user_connections", 0, check=_integer(0, 2147483647)),
+    Variable("max_user_connections", 0, check=_only(0, _integer(0, 2147483647))),
     Variable("net_buffer_length", 16384, check=_integer(1024, 1048576)),
     Variable("net_read_timeout", 30, check=_integer(1, 31536000)),
     Variable("net_retry_count", 10, check=_integer(1, 4294967295)),
     Variable("net_write_timeout", 60, check=_integer(1, 31536000)),
     Variable("ngram_token_size", 2, "global", read_only=True),
-    Variable("note_verbosity", "basic", check=_text),
-    Variable("old_mode", "UTF8_IS_UTF8MB3", check=_text),
-    Variable("old_passwords", False, check=_boolean),
+    Variable("note_verbosity", "basic,explain", check=_note_verbosity),
+    Variable("old_mode", "UTF8_IS_UTF8MB3", check=_only("UTF8_IS_UTF8MB3", _upper)),
+    Variable("old_passwords", False, check=_only(False, _boolean)),
     Variable("optimizer_prune_level", 2, check=_integer(0, 2)),
     Variable("optimizer_search_depth", 62, check=_integer(0, 62)),
     Variable("optimizer_switch", "index_merge=on", check=_text),
     Variable("performance_schema", False, "global", read_only=True),
     Variable("port", 3306, "global", read_only=True),
-    Variable("profiling", False, check=_boolean),
+    Variable("profiling", False, check=_reset(False, _boolean)),
     Variable("protocol_version", 10, "global", read_only=True),
     Variable("pseudo_thread_id", 0, "session", _integer(0, _BIG)),
     Variable("query_cache_size", 0, "global", _integer(0, _BIG)),
     Variable("query_cache_type", "OFF", check=_one_of("OFF", "ON", "DEMAND")),
     Variable("query_cache_limit", 1048576, "global", _integer(0, _BIG)),
-    Variable("rand_seed1", 0, "session", _integer(0, _BIG)),
-    Variable("rand_seed2", 0, "session", _integer(0, _BIG)),
+    Variable("rand_seed1", 0, "session", _only(0, _integer(0, _BIG))),
+    Variable("rand_seed2", 0, "session", _only(0, _integer(0, _BIG))),
     Variable("read_buffer_size", 131072, check=_integer(8192, _BIG)),
     Variable("read_from", "primary", check=_one_of("primary", "replica")),  # of a cluster
     Variable("read_only", False, "global", _boolean),
@@ -311,13 +346,13 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("session_track_schema", True, check=_boolean),
     Variable("session_track_state_change", False, check=_boolean),
     Variable("session_track_system_variables", _TRACKED, check=_tracked),
-    Variable("session_track_transaction_info", "OFF", check=_text),
+    Variable("session_track_transaction_info", "OFF", check=_only("OFF", _one_of("OFF", "STATE", "CHARACTERISTICS"))),
     Variable("show_compatibility_56", False, check=_boolean),
     Variable("skip_networking", False, "global", read_only=True),
     Variable("skip_name_resolve", True, "global", read_only=True),
     Variable("socket", "", "global", read_only=True),
     Variable("sort_buffer_size", 2097152, check=_integer(1024, _BIG)),
-    Variable("sql_auto_is_null", False, check=_boolean),
+    Variable("sql_auto_is_null", False, check=_only(False, _boolean)),
     Variable("sql_big_selects", True, check=_boolean),
     Variable("sql_buffer_result", False, check=_boolean),
     Variable("sql_log_bin", True, "session", _boolean),
@@ -328,8 +363,8 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("sql_safe_updates", False, check=_boolean),
     Variable("sql_select_limit", _BIG, check=_integer(0, _BIG)),
     Variable("sql_warnings", False, check=_boolean),
-    Variable("storage_engine", "InnoDB", check=_text),
-    Variable("standard_compliant_cte", True, check=_boolean),
+    Variable("storage_engine", "InnoDB", check=_engine),
+    Variable("standard_compliant_cte", True, check=_only(True, _boolean)),
     Variable("system_time_zone", system_zone_name(), "global", read_only=True),
     Variable("system_versioning_alter_history", "ERROR", check=_text),
     Variable("system_versioning_asof", "DEFAULT", check=_text),  # in UTC: see session.as_of
@@ -347,7 +382,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("tx_isolation", "REPEATABLE-READ", check=_isolation),
     Variable("tx_read_only", False, check=_boolean),
     Variable("unique_checks", True, check=_boolean),
-    Variable("updatable_views_with_limit", "YES", check=_text),
+    Variable("updatable_views_with_limit", "YES", check=_only("YES", _one_of("NO", "YES"))),
     Variable("use_stat_tables", "PREFERABLY_FOR_QUERIES", check=_text),
     Variable("version", SERVER_VERSION, "global", read_only=True),
     Variable("version_comment", "FaunaDB", "global", read_only=True),
@@ -358,7 +393,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("warning_count", 0, "session", read_only=True),
     Variable("error_count", 0, "session", read_only=True),
     Variable("in_transaction", 0, "session", read_only=True),
-    Variable("wsrep_on", False, check=_boolean),
+    Variable("wsrep_on", False, check=_only(False, _boolean)),
     Variable("expensive_subquery_limit", 100, check=_integer(0, _BIG)),
     Variable("sql_if_exists", False, check=_boolean),
     Variable("character_sets_dir", "", "global", read_only=True),
@@ -384,6 +419,23 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("net_buffer_size", 16384, check=_integer(1024, 1048576)),
 )
 VARIABLES: Final[Mapping[str, Variable]] = {v.name: v for v in _ROWS}
+INERT: Final[Mapping[str, tuple[str, ...]]] = {
+    "tunes MariaDB's optimizer, memory or storage, never a result": tuple("""
+        big_tables eq_range_index_dive_limit expensive_subquery_limit innodb_file_per_table innodb_optimize_fulltext_only
+        innodb_strict_mode join_buffer_size low_priority_updates max_heap_table_size max_sort_length net_buffer_length
+        net_buffer_size net_retry_count optimizer_prune_level optimizer_search_depth optimizer_switch query_cache_limit
+        query_cache_size query_cache_type read_buffer_size read_rnd_buffer_size slow_launch_time sort_buffer_size
+        sql_buffer_result table_definition_cache table_open_cache thread_cache_size tmp_table_size transaction_alloc_block_size
+        use_stat_tables""".split()),
+    "concerns a log that is off: the binary, general or slow log": (
+        "binlog_format", "log_bin_trust_function_creators", "log_slow_filter", "log_warnings", "server_id", "sql_log_bin",
+        "sql_log_off",
+    ),
+    "permits what is always allowed, or allows skipping a check that is always made": (
+        "show_compatibility_56", "system_versioning_alter_history", "unique_checks",
+    ),
+}  # fmt: skip
+"""Variables that accept any value because no result depends on them, by reason."""
 # Two names for one thing.
 SYNONYMS: Final = {
     "tx_isolation": "transaction_isolation",
@@ -429,12 +481,25 @@ class GlobalVariables:
             raise error("INCORRECT_GLOBAL_LOCAL_VAR", variable.name, "read only")
         if variable.scope == "session":
             raise error("LOCAL_VARIABLE", variable.name)
-        self.values[variable.name] = checked(variable, value, name)
+        _assign(self.values, variable, value, name)
 
 
 def checked(variable: Variable, value: Value, name: str = "") -> Value:
     """The value that is kept; errors speak of `name`, as it was given."""
     return variable.check(name.lower() or variable.name, value) if variable.check is not None else value
+
+
+def _assign(values: dict[str, Value], variable: Variable, value: Value, given_name: str) -> None:
+    """Set a variable, and the one that is tied to it."""
+    name = variable.name
+    value = values[name] = checked(variable, value, given_name)
+    level = name.rpartition("_")[2]
+    if name == "max_join_size":
+        values["sql_big_selects"] = value == _BIG
+    elif level in ("connection", "database", "server") and name.startswith("collation_"):
+        values[f"character_set_{level}"] = must_collation(value).charset
+    elif level in ("connection", "database", "server") and name.startswith("character_set_"):
+        values[f"collation_{level}"] = must_charset(value).default_collation
 
 
 class SessionVariables:
@@ -479,7 +544,7 @@ class SessionVariables:
             raise error("INCORRECT_GLOBAL_LOCAL_VAR", variable.name, "read only")
         if variable.scope == "global":
             raise error("GLOBAL_VARIABLE", variable.name)
-        self.values[variable.name] = checked(variable, value, name)
+        _assign(self.values, variable, value, name)
         self.names_set[variable.name] = None
         if variable.name == "character_set_results":
             self.results_collation = ""
@@ -498,10 +563,6 @@ class SessionVariables:
             values = self._globals.values if scope == "GLOBAL" or variable.scope == "global" else self.values
             out.append((variable.name, shown(self._seen(name, values[name]))))
         return out
-
-    def names_connection(self) -> None:
-        """character_set_connection was set: its default collation comes with it."""
-        self.values["collation_connection"] = must_charset(self.values["character_set_connection"]).default_collation
 
     def names(self, charset: str, collation: str | None) -> None:
         """SET NAMES."""

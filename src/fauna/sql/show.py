@@ -57,6 +57,7 @@ class ShowContext:
     errors_count: int = 0
     replica: Mapping[str, Stored] | None = None
     sql_mode: frozenset[str] = frozenset()
+    quotes: bool = True  # sql_quote_show_create
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,8 +82,10 @@ def show(statement: ast.Show | ast.Describe, context: ShowContext) -> ShowResult
     if form is None:
         raise unsupported(f"SHOW {statement.what}")
     result = form(statement, context)
-    if "ANSI_QUOTES" in context.sql_mode and statement.what in _QUOTED_ANEW:
-        result = replace(result, rows=[(row[0], show_create.with_ansi_quotes(str(row[1])), *row[2:]) for row in result.rows])
+    if statement.what in _QUOTED_ANEW:
+        ansi = "ANSI_QUOTES" in context.sql_mode
+        rows = [(row[0], show_create.requoted(str(row[1]), ansi=ansi, always=context.quotes), *row[2:]) for row in result.rows]
+        result = replace(result, rows=rows)
     return _filtered(result, statement, 0)
 
 
@@ -421,7 +424,8 @@ def _create_table(statement: ast.Show, context: ShowContext) -> ShowResult:
         return _create_view(statement, context)
     if isinstance(relation, Table):
         bare = not _NO_OPTIONS.isdisjoint(context.sql_mode)
-        text = show_create.show_create_table(relation, context.info.next_auto_increment(relation), bare=bare)
+        shown = show_create.without_options(relation, context.sql_mode)
+        text = show_create.show_create_table(shown, context.info.next_auto_increment(relation), bare=bare)
     elif isinstance(relation, SequenceObject):
         text = _sequence_as_table(relation)
     else:

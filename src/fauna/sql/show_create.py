@@ -10,6 +10,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import Final
 
 from fauna.answer import CHARS, Kind
@@ -24,9 +25,11 @@ from fauna.sql import ast, show_policies
 from fauna.sql.fulltext.words import Rules
 from fauna.sql.parse import parse
 from fauna.sql.parse.deparse import deparse_query
+from fauna.sql.parse.keywords import RESERVED
 from fauna.sql.parse.lexer import PLACEMENT_VERSION
 
 _QUOTED: Final = re.compile(r"""'(?:[^'\\]|\\.)*'|`((?:[^`]|``)*)`""", re.DOTALL)
+_BARE: Final = re.compile(r"[A-Za-z_$][\w$]*")
 _KEPT_MAX: Final = 2048
 _KEPT_CHARACTERS_MAX: Final = 4096  # of a text that is kept
 _kept: Final[dict[int, tuple[Table, str]]] = {}
@@ -169,9 +172,25 @@ def ansi_quoted(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
 
 
-def with_ansi_quotes(text: str) -> str:
-    """A statement of SHOW CREATE with its names in double quotes."""
-    return _QUOTED.sub(lambda found: ansi_quoted(found[1].replace("``", "`")) if found[1] is not None else found[0], text)
+def requoted(text: str, *, ansi: bool, always: bool = True) -> str:
+    """Rewrite the quoted names of a SHOW CREATE: in double quotes if `ansi`, and only where needed unless `always`."""
+
+    def rewritten(found: re.Match[str]) -> str:
+        name = found[1]
+        if name is not None and not always and _BARE.fullmatch(name) and name.upper() not in RESERVED:
+            return name
+        return ansi_quoted(name.replace("``", "`")) if name is not None and ansi else found[0]
+
+    return text if always and not ansi else _QUOTED.sub(rewritten, text)
+
+
+def without_options(table: Table, sql_mode: frozenset[str]) -> Table:
+    """Leave out what NO_KEY_OPTIONS and NO_FIELD_OPTIONS hide."""
+    if "NO_FIELD_OPTIONS" in sql_mode:
+        table = replace(table, columns=tuple([replace(c, auto_increment=False, on_update_now=False) for c in table.columns]))
+    if "NO_KEY_OPTIONS" in sql_mode or "NO_FIELD_OPTIONS" in sql_mode:
+        table = replace(table, indexes=tuple([replace(index, using="", comment="") for index in table.indexes]))
+    return table
 
 
 def show_create_sequence(sequence: Sequence) -> str:

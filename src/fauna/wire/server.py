@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import Any, Final
 
 from fauna.access.known_passwords import KnownPasswords
@@ -17,7 +19,7 @@ from fauna.serving.outlets import Outlets
 from fauna.serving.ports import Port
 from fauna.serving.workers import Workers, submit
 from fauna.session.counters import Counters
-from fauna.settings import Settings
+from fauna.settings import Settings, variables
 from fauna.wire import open_files
 from fauna.wire.auth import Authenticator
 from fauna.wire.backend import Backend
@@ -61,7 +63,9 @@ class WireServer:
         self.loans: Loans
         self.keys: Keys
         self.authenticator: Authenticator
-        self.clients_max = settings.max_connections
+        self._clients_max = sys.maxsize  # by the limit on open files
+        # The backend's global variables, which SET GLOBAL changes.
+        self._variables: Callable[[], Mapping[str, Any]] = getattr(backend, "variables", None) or partial(variables, settings)
         self._connections: dict[Connection, Timeouts] = {}
         self.ids = ids
         self._next_id = ids.start
@@ -108,8 +112,8 @@ class WireServer:
         files, in_use = open_files.limit_and_use()
         per_snapshot = getattr(self.backend, "files_per_snapshot", 0)
         room = open_files.clients_max(files, in_use, self.settings.reader_connections_max, per_snapshot)
-        if room < self.clients_max:
-            self.clients_max = room
+        self._clients_max = room
+        if room < self.settings.max_connections:
             log.warning("the limit of %d open files has room for %d clients; max_connections is %d", files, room,
                         self.settings.max_connections)  # fmt: skip
 
@@ -155,7 +159,7 @@ class WireServer:
         self.counters.connections += 1
         if self._shutting_down:
             return error("SERVER_SHUTDOWN")
-        if len(self._connections) >= self.clients_max:
+        if len(self._connections) >= min(self._clients_max, self._variables()["max_connections"]):
             self.connections_refused += 1
             return error("CON_COUNT")
         self._connections[connection] = Timeouts(connection, self.settings)
@@ -187,10 +191,11 @@ class WireServer:
 
     def _sweep(self) -> None:
         now = self.loop.time()
+        connect_timeout_s = self._variables()["connect_timeout"]
         for connection, timeouts in list(self._connections.items()):
             try:
                 connection.lending.sweep()
-                timeouts.check(now)
+                timeouts.check(now, connect_timeout_s)
             except Exception:  # noqa: BLE001 (logged or handed on)
                 log.exception("connection %d could not be swept", connection.connection_id)
                 connection.abort()

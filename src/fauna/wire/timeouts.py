@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import logging
+from typing import Final
 
 from fauna.errors import error
 from fauna.settings import Settings
-from fauna.wire.backend import number
+from fauna.wire.backend import Session, number
 from fauna.wire.connection import Connection
+
+IN_TRANSACTION: Final = 1  # of the protocol's status flags
 
 log = logging.getLogger("fauna")
 
@@ -21,7 +24,7 @@ class Timeouts:
         self._progress = (-1, -1)
         self._unsent = 0
 
-    def check(self, now: float) -> None:
+    def check(self, now: float, connect_timeout_s: float) -> None:
         """Called once a second by the server."""
         connection, settings = self._connection, self._settings
         incoming = connection.incoming
@@ -35,7 +38,7 @@ class Timeouts:
                 connection.abort()
             return
         if connection.phase is None:
-            if now - connection.since > settings.connect_timeout:
+            if now - connection.since > connect_timeout_s:
                 connection.abort()
             return
         progress = (incoming.commands, incoming.received)
@@ -46,8 +49,12 @@ class Timeouts:
             if now - connection.since > self._seconds("net_read_timeout", settings.net_read_timeout):
                 connection.fail(error("NET_READ_INTERRUPTED"))
         # An interactive client began with interactive_timeout for its wait_timeout.
-        elif connection.phase.session.killed or now - connection.since > self._seconds("wait_timeout", 28_800):
+        elif connection.phase.session.killed or now - connection.since > self._idle_seconds(connection.phase.session):
             connection.close()
+
+    def _idle_seconds(self, session: Session) -> float:
+        in_transaction = number(session, "idle_transaction_timeout", 0) if session.status & IN_TRANSACTION else 0
+        return in_transaction or number(session, "wait_timeout", 28_800)
 
     def _seconds(self, name: str, default: int) -> float:
         phase = self._connection.phase

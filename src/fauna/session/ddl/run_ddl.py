@@ -64,6 +64,7 @@ def run(session: State, statement: ast.Statement) -> Result:
         elif session.transactions.next.is_read_only:
             raise error("READ_ONLY_TRANSACTION")
     transaction = session.transactions.for_writing() if temporary else session.transactions.for_statement()
+    transaction.lock_wait_timeout_s = min(transaction.lock_wait_timeout_s, float(session.variables.values["lock_wait_timeout"]))
     transaction.lock()
     lost_temporary_tables.make_missing(session, transaction.writer(SINGLE_SHARD))
     context = session.new_context(storing=True)
@@ -79,8 +80,8 @@ def run(session: State, statement: ast.Statement) -> Result:
         note_missing(session, "@".join(planning.user))
     if isinstance(statement, ast.CreateProcedure) and statement.returns and is_native(statement.procedure.name.upper()):
         context.warn("NATIVE_FCT_NAME_COLLISION", statement.procedure.name, level="Note")
-    context.warnings.extend(plan.warnings)
-    context.warnings_count += len(plan.warnings)
+    for warning in plan.warnings:
+        context.add(warning)
     shards = range(len(session.storage.shards)) if plan.commits else (SINGLE_SHARD,)
 
     def publish() -> None:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 from fauna.answer import BIGINT_TYPE, INTEGERS, NULL_TYPE, Row, SqlType, Stored, integer_range
 from fauna.errors import SqlError, error
 from fauna.plan.query import QueryPlan
-from fauna.session import locking_reads, reading
+from fauna.session import locking_reads, reading, table_access
 from fauna.session.function_calls import begin_calls, end_calls
 from fauna.session.rights import must_hold_all
 from fauna.session.routines.frame import Frame, Value
@@ -103,6 +103,8 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
     """The only value of the only row."""
     if plan.needs.held_by is not session.security.rights:
         must_hold_all(session, plan.needs)
+    if session.table_locks.active:
+        table_access.check_plan(session, plan.needs)
     if plan.sequences:
         session.sequences_ready(plan.sequences)
     if plan.needs.calls:
@@ -117,6 +119,8 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         params = statement.params.build(args, session.supply)
         found = session.node.means.without_tables.query(statement.sql, params, inline=False, watch=session.watch)
     rows: list[Row] = list(found)
+    if session.diagnostics.context.insert_id is not None:
+        session.diagnostics.last_insert_id = session.diagnostics.context.insert_id
     if plan.sequences:
         session.sequences_moved()
     if plan.needs.calls:

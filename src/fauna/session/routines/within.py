@@ -9,7 +9,7 @@ from typing import Literal as OneOf
 
 from fauna.answer import MustMove
 from fauna.errors import error
-from fauna.plan.context import WARNINGS_MAX, StatementContext, current, this_thread
+from fauna.plan.context import StatementContext, current, this_thread
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.running import Running
 
@@ -74,4 +74,4 @@ def _pass_on(own: StatementContext, context: StatementContext) -> None:
     """What its last statement was warned of is told of the statement around it; of notes that of its value alone."""
     told = own.warnings if own.is_of_value else [each for each in own.warnings if each.level != "Note"]
     context.warnings_count += own.warnings_count - len(own.warnings) + len(told)
-    context.warnings += told[: WARNINGS_MAX - len(context.warnings)]
+    context.warnings += told[: max(context.warnings_max - len(context.warnings), 0)]

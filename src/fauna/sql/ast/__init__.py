@@ -1032,14 +1032,16 @@ class StartTransaction(Statement):
 
 @dataclass(frozen=True, slots=True)
 class Commit(Statement):
-    chain: bool = False
-    release: bool = False
+    """chain, release: None leaves it to completion_type."""
+
+    chain: bool | None = None
+    release: bool | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Rollback(Statement):
-    chain: bool = False
-    release: bool = False
+    chain: bool | None = None
+    release: bool | None = None
     savepoint: str | None = None
 
 
@@ -1258,6 +1260,7 @@ class CallProcedure(Statement):
 @dataclass(frozen=True, slots=True)
 class LockTables(Statement):
     tables: tuple[tuple[NamedTable, str], ...]  # (table, 'READ' | 'WRITE' …)
+    wait_s: float | None = None  # WAIT n, or 0 for NOWAIT
 
 
 @dataclass(frozen=True, slots=True)
@@ -1295,6 +1298,8 @@ class FlashbackTransaction(Statement):
 @dataclass(frozen=True, slots=True)
 class Flush(Statement):
     what: tuple[str, ...]
+    tables: tuple[TableName, ...] = ()
+    read_lock: bool = False  # WITH READ LOCK or FOR EXPORT
 
 
 @dataclass(frozen=True, slots=True)

@@ -35,9 +35,10 @@ class SessionScope:
     time_zone: str = "UTC"
     div_precision_increment: int = 4
     found_rows: bool = False
-    auto_is_null: bool = False
     select_limit: int | None = None
     as_of: bool = False
+    safe_updates: bool = False
+    max_join_size: int | None = None
     version: str = ""
     client: str = "utf8mb4"
     reader: Reader | None = None
@@ -138,6 +139,7 @@ class BindContext:
     measured: bool = False
     program: Mapping[str, ProgramFunction] = field(default_factory=dict)
     searched: SearchedColumns = field(default_factory=SearchedColumns)
+    row_count: Callable[[Table], int] = lambda table: 0  # an estimate, for max_join_size
 
     def new_alias(self) -> str:
         self.alias_count += 1

@@ -15,6 +15,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.delete import bind_delete
 from fauna.sql.bind.inner_locks import inner_locks
 from fauna.sql.bind.insert import InsertBinder
+from fauna.sql.bind.key_access import check_scans
 from fauna.sql.bind.query_plan import bind_query_plan
 from fauna.sql.bind.update import bind_update
 from fauna.sql.convert.specs import PLAN_ROUNDS_FRACTIONS
@@ -29,6 +30,7 @@ def bind_statement(context: BindContext, statement: ast.Statement) -> Plan:
     rounding = PLAN_ROUNDS_FRACTIONS.set("TIME_ROUND_FRACTIONAL" in context.scope.sql_mode)
     try:
         plan = _bound(context, statement)
+        check_scans(context, statement)
         if context.locking.is_asked and not isinstance(plan, QueryPlan):
             plan = replace(plan, locks=inner_locks(context))
     except RecursionError:

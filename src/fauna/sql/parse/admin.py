@@ -65,14 +65,16 @@ def start(p: Stream) -> Statement:
     return StartTransaction(read_only, snapshot)
 
 
-def _chain_release(p: Stream) -> tuple[bool, bool]:
+def _chain_release(p: Stream) -> tuple[bool | None, bool | None]:
     """[AND [NO] CHAIN] [[NO] RELEASE]"""
-    chain = release = False
+    chain: bool | None = None
+    release: bool | None = None
     if p.accept("AND"):
         chain = not p.accept("NO")
         p.expect("CHAIN")
     if p.accept("NO"):
         p.expect("RELEASE")
+        release = False
     elif p.accept("RELEASE"):
         release = True
     return chain, release
@@ -144,7 +146,8 @@ def deallocate(p: Stream) -> DeallocateStatement:
 def lock(p: Stream) -> LockTables:
     p.advance()
     p.expect_any("TABLE", "TABLES")
-    return LockTables(p.list_of(lambda: _lock(p)))
+    tables = p.list_of(lambda: _lock(p))
+    return LockTables(tables, float(p.whole_seconds()) if p.accept("WAIT") else 0.0 if p.accept("NOWAIT") else None)
 
 
 def _lock(p: Stream) -> tuple[NamedTable, str]:

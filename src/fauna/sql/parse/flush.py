@@ -22,8 +22,7 @@ def flush(p: Stream) -> Flush:
     p.advance()
     p.accept_any("NO_WRITE_TO_BINLOG", "LOCAL")
     if p.accept_any("TABLES", "TABLE"):
-        _tables(p)
-        return Flush(("TABLES",))
+        return _tables(p)
     found = [_option(p)]
     while p.accept(","):
         found.append(_option(p))
@@ -37,17 +36,18 @@ def reset(p: Stream) -> Statement:
     return Flush(("CACHE",))
 
 
-def _tables(p: Stream) -> None:
+def _tables(p: Stream) -> Flush:
     """[name, …] [WITH READ LOCK [AND DISABLE CHECKPOINT] | FOR EXPORT]"""
-    if not p.at_end() and not p.at("WITH") and not p.at("FOR"):
-        p.list_of(lambda: table_name(p))
-        if p.accept("FOR"):
-            p.expect("EXPORT")
-            return
-    if p.accept("WITH"):
+    tables = p.list_of(lambda: table_name(p)) if not p.at_end() and not p.at("WITH") and not p.at("FOR") else ()
+    if tables and p.accept("FOR"):
+        p.expect("EXPORT")
+        return Flush(("TABLES",), tables, read_lock=True)
+    locks = bool(p.accept("WITH"))
+    if locks:
         p.expect_words("READ", "LOCK")
         if p.accept("AND"):
             p.expect_words("DISABLE", "CHECKPOINT")
+    return Flush(("TABLES",), tables, locks)
 
 
 def _option(p: Stream) -> str:

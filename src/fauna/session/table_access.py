@@ -1,0 +1,119 @@
+"""Checks of a statement against table locks and the global `read_only` variable."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Final, NoReturn
+
+from fauna.access.privileges import Need
+from fauna.answer import MustWait
+from fauna.errors import error
+from fauna.plan.needs import Needs
+from fauna.session.accounts_named import lacks
+from fauna.session.table_locks import EVERYTHING, NO_TABLE, Accesses, TableKey, TableWait
+from fauna.shard.postponed import Postponed
+from fauna.sql import ast
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_WRITING: Final = frozenset({"INSERT", "UPDATE", "DELETE", "CREATE", "DROP", "ALTER", "INDEX", "TRIGGER"})
+# The only definitions that a session may run while it holds table locks.
+_UNDER_LOCK: Final = frozenset({
+    "CreateTable", "AlterTable", "DropTable", "TruncateTable", "CreateTrigger", "DropTrigger", "LoadData", "FlashbackTable",
+})  # fmt: skip
+
+
+def is_restricted(session: State) -> bool:
+    """Tell whether a write has to be checked."""
+    return session.table_locks.active or bool(session.node.variables.values["read_only"])
+
+
+def accesses(session: State, needs: Iterable[Need], *, writes: bool = False) -> dict[TableKey, bool]:
+    """List the shared tables among the needs; `writes` counts all of them as written."""
+    found: dict[TableKey, bool] = {}
+    for need in needs:
+        key = (need.database, need.table)
+        if need.table and not need.routine and key not in session.temporaries.by_name:
+            found[key] = found.get(key, writes) or need.privilege in _WRITING
+    return found
+
+
+def check_plan(session: State, needs: Needs, *, writes: bool = False) -> None:
+    """Check a query or a write.  writes: it locks the rows that it reads exclusively."""
+    _check(session, accesses(session, needs.each(), writes=writes))
+
+
+def check_statement(session: State, statement: ast.Statement, needs: Iterable[Need]) -> None:
+    """Check a writing statement that has no plan."""
+    if type(statement).__name__ in _UNDER_LOCK:
+        _check(session, accesses(session, needs))
+        return
+    wanted = {NO_TABLE: True, **accesses(session, needs)}
+    if isinstance(statement, ast.DropDatabase) or isinstance(statement, ast.CreateDatabase) and statement.or_replace:
+        wanted[statement.name, ""] = True
+    elif isinstance(statement, ast.FlashbackTransaction):
+        wanted[EVERYTHING] = True
+    held = session.table_locks.held_by(session.client.connection_id)
+    if held is not None and EVERYTHING not in held:
+        raise error("LOCK_OR_ACTIVE_TRANSACTION")
+    _check(session, wanted)
+
+
+def _check(session: State, wanted: dict[TableKey, bool]) -> None:
+    writes = [key for key, written in wanted.items() if written]
+    if writes and session.node.variables.values["read_only"] and not session.transactions.within:
+        if lacks(session, Need("READ_ONLY ADMIN")):
+            raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
+    locks = session.table_locks
+    if not locks.active:
+        return
+    held = locks.held_by(session.client.connection_id)
+    if held is not None and not session.transactions.within:  # a trigger's tables need not be named
+        _must_be_held(held, wanted)
+    _add_children(session, wanted, writes)
+    request(session, wanted)
+
+
+def _must_be_held(held: Accesses, wanted: Accesses) -> None:
+    for key, writes in wanted.items():
+        if EVERYTHING in held:
+            if writes:
+                raise error("CANT_UPDATE_WITH_READLOCK")
+        elif key not in held:
+            raise error("TABLE_NOT_LOCKED", key[1])
+        elif writes and not held[key]:
+            raise error("TABLE_NOT_LOCKED_FOR_WRITE", key[1])
+
+
+def _add_children(session: State, wanted: dict[TableKey, bool], written: list[TableKey]) -> None:
+    """Count the tables that foreign key actions may change as written."""
+    while written:
+        for child, key in session.storage.catalog.references_to(*written.pop()):
+            if {key.on_delete, key.on_update} & {"CASCADE", "SET NULL"} and not wanted.get((child.schema, child.name)):
+                wanted[child.schema, child.name] = True
+                written.append((child.schema, child.name))
+
+
+def request(session: State, wanted: Accesses, *, timeout_s: float | None = None, locking: bool = False) -> None:
+    """Return if no other session's lock excludes the access; else undo the statement and raise MustWait."""
+    watch, transactions = session.watch, session.transactions
+    if timeout_s is None:
+        timeout_s = float(session.variables.values["lock_wait_timeout"])
+    if watch.deadline_s:
+        timeout_s = min(timeout_s, watch.deadline_s - time.monotonic())
+    begun = not locking and transactions.current is not None
+    wait = session.table_locks.request(session.client.connection_id, wanted, timeout_s, in_transaction=begun, locking=locking)
+    if wait is not None:
+        _wait(session, wait)
+
+
+def _wait(session: State, wait: TableWait) -> NoReturn:
+    if session.transactions.within:
+        raise Postponed(lambda: _wait(session, wait))
+    session.transactions.statement_failed()
+    session.watch.stop_waiting = wait.interrupt
+    if session.watch.interrupted:
+        wait.interrupt()
+    raise MustWait(wait)

@@ -1,0 +1,124 @@
+"""The lock table of LOCK TABLES and FLUSH TABLES WITH READ LOCK: who holds which tables, and who waits for them."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Final
+
+from fauna.clock import Clock
+from fauna.errors import error
+from fauna.shard.deadlines import Deadlines
+from fauna.ticket import OneShot
+
+TableKey = tuple[str, str]
+"""Schema and table.  An empty table name stands for the whole schema."""
+Accesses = Mapping[TableKey, bool]
+"""Tables, each with whether it is written or locked for writing."""
+EVERYTHING: Final[TableKey] = ("", "")
+NO_TABLE: Final[TableKey] = ("\0", "")
+"""What a write outside of tables accesses, such as GRANT: only the global read lock covers it."""
+
+
+def _overlap(one: TableKey, other: TableKey) -> bool:
+    return EVERYTHING in (one, other) or one[0] == other[0] and (one[1] == other[1] or not one[1] or not other[1])
+
+
+@dataclass(frozen=True, slots=True)
+class Lock:
+    """One session's tables.  pending: it still waits for open transactions, which may therefore go on."""
+
+    tables: Accesses
+    pending: bool = True
+
+    def excludes(self, wanted: Accesses) -> bool:
+        for key, writes in wanted.items():
+            for held in (key, EVERYTHING) if key[1] else [held for held in self.tables if _overlap(held, key)]:
+                if held in self.tables and (writes or self.tables[held]):
+                    return True
+        return False
+
+
+class TableWait(OneShot):
+    """A statement's wait; it is done when any lock is released, and fails at its deadline."""
+
+    __slots__ = ("deadline_s",)
+
+    def __init__(self, deadline_s: float) -> None:
+        super().__init__()
+        self.deadline_s = deadline_s
+
+    @property
+    def is_waiting(self) -> bool:
+        return not self.done()
+
+    def interrupt(self) -> None:
+        self.complete(error("QUERY_INTERRUPTED"))
+
+    def expire(self) -> None:
+        self.complete(error("LOCK_WAIT_TIMEOUT"))
+
+
+class TableLocks:
+    """Sessions are identified by connection id.  Thread-safe.
+
+    active  a lock exists, so statements must be checked against it
+    """
+
+    def __init__(self, clock: Clock) -> None:
+        self.active = False
+        self._mutex = threading.Lock()
+        self._locks: dict[int, Lock] = {}
+        self._waits: dict[int, TableWait] = {}
+        self._deadlines: Deadlines[TableWait] = Deadlines(TableWait.expire, clock)
+
+    def held_by(self, session: int) -> Accesses | None:
+        lock = self._locks.get(session)
+        return lock.tables if lock is not None and not lock.pending else None
+
+    def request(
+        self, session: int, wanted: Accesses, timeout_s: float, *, in_transaction: bool = False, locking: bool = False
+    ) -> TableWait | None:
+        """Return None if no other session's lock excludes this access, else what to wait for before asking again.
+
+        Raises the error that ended the session's previous wait.  locking: the access becomes the session's pending lock."""
+        with self._mutex:
+            previous = self._waits.pop(session, None)
+            if previous is not None:
+                previous.check()
+            others = [lock for owner, lock in self._locks.items() if owner != session]
+            if not any(lock.excludes(wanted) for lock in others if not (lock.pending and in_transaction)):
+                if locking:
+                    self._locks[session] = Lock(wanted)
+                    self.active = True
+                return None
+            wait = self._waits[session] = TableWait(previous.deadline_s if previous else time.monotonic() + timeout_s)
+        self._deadlines.add(wait)
+        return wait
+
+    def grant(self, session: int) -> None:
+        """Make a pending lock final."""
+        with self._mutex:
+            self._locks[session] = replace(self._locks[session], pending=False)
+
+    def release(self, session: int) -> None:
+        """Drop the session's lock, and wake all waiting statements."""
+        with self._mutex:
+            if self._locks.pop(session, None) is None:
+                return
+            waits = list(self._waits.values())
+            self.active = bool(self._locks)
+            if not self.active:
+                self._waits.clear()
+        for wait in waits:
+            wait.complete()
+
+    def forget(self, session: int) -> None:
+        """Drop the lock and the wait of a session that ends."""
+        self.release(session)
+        self._waits.pop(session, None)
+
+    def close(self) -> None:
+        self._deadlines.close()

@@ -1,0 +1,36 @@
+"""Direct reads of a table on its shards, for estimates of its size."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from typing import TYPE_CHECKING
+
+from fauna.answer import Row, Stored
+from fauna.catalog.placement import SINGLE_SHARD, placement_of
+from fauna.catalog.schema import Table
+from fauna.execute.table_sizes import Read, size_of
+from fauna.shard.shard import Shard
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+def estimated_rows(session: State, table: Table) -> int:
+    """Estimate the number of rows; 0 under row policies, because the count would reveal hidden rows."""
+    return 0 if table.row_security.enabled else size_of(table, readers_of(session, table)).rows
+
+
+def readers_of(session: State, table: Table) -> list[Read]:
+    """What reads `table`, from each shard that has rows of it: a temporary one may have been made in the session's
+    transaction."""
+    transaction = session.transactions.current
+    if table.temporary and transaction is not None and transaction.is_open:
+        reader = transaction.reader(SINGLE_SHARD)
+        return [lambda sql, params: list(reader.query(sql, params, (), inline=False))]
+    shards = session.storage.shards
+    return [partial(_read_of, shard) for shard in (shards if placement_of(table).kind == "HASH" else shards[:1])]
+
+
+def _read_of(shard: Shard, sql: str, params: Sequence[Stored]) -> list[Row]:
+    return list(shard.autocommit_query(sql, params, inline=False))
