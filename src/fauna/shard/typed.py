@@ -368,8 +368,21 @@ def _callback(node: Op) -> str:
     return node.operation.name if isinstance(node.operation, Ours) else ""
 
 
-def same_value(one: Typed, other: Typed) -> bool:
-    """Tell whether two expressions differ at most in the type under which they are used."""
+def same_value(one: Typed, other: Typed, assumed: list[tuple[Slot, Slot]] | None = None) -> bool:
+    """Tell whether two expressions differ at most in the type under which they are used.
+
+    assumed  if given, different markers count as equal, and the pairs for which that is assumed are appended"""
+    # Each mention of an argument has its own functions that convert it, so these are not compared.
+    if isinstance(one, Slot) and isinstance(other, Slot):
+        if one.index != other.index and assumed is not None and not one.literal and not other.literal:
+            assumed.append((one, other))
+            return True
+        return one.index == other.index
+    if isinstance(one, SessionValue) and isinstance(other, SessionValue):
+        return one.name == other.name
+    if isinstance(one, Op) and isinstance(other, Op):
+        is_same_call = (one.name, one.operation, len(one.args)) == (other.name, other.operation, len(other.args))
+        return is_same_call and all(same_value(a, b, assumed) for a, b in zip(one.args, other.args, strict=True))
     if isinstance(one, Const) or type(one) is not type(other):
         return one == other
     return replace(one, type=other.type, nullable=other.nullable) == other

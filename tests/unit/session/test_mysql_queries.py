@@ -39,6 +39,10 @@ SETUP = [
 ]
 QUERIES = [
     (
+        "SELECT IFNULL(DATE_FORMAT(day, '%Y'), 'all'), SUM(n) FROM sale WHERE id < 3 GROUP BY DATE_FORMAT(day, '%Y') WITH ROLLUP",
+        "2024 30; all 30",
+    ),
+    (
         "SELECT name, l.* FROM shop s, LATERAL (SELECT id, big, raw FROM sale WHERE shop = s.id ORDER BY n DESC LIMIT 2) "
         "l ORDER BY l.id",
         "a 1 18446744073709551615 b'\\x00\\xff'; a 2 1 b''; B 4 3 b'a'; B 5 4 b'b'",

@@ -35,6 +35,7 @@ from fauna.shard.typed import (
     has_aggregate,
     has_lateral,
     has_window_call,
+    same_value,
 )
 from fauna.sql import ast
 from fauna.sql.bind.asked_last import asked_last
@@ -863,7 +864,7 @@ def _check_hints(table: Table, ref: ast.NamedTable) -> None:
 
 def _bare_column(node: Typed, keys: list[Typed | None]) -> ColumnRef | None:
     """A column used outside aggregates and group keys."""
-    if node in keys or isinstance(node, (AggregateOp, WindowOp, QueryOp)):
+    if isinstance(node, (AggregateOp, WindowOp, QueryOp)) or any(key is not None and same_value(node, key) for key in keys):
         return None
     if isinstance(node, ColumnRef):
         return None if node.outer or _dependent(node, keys) else node

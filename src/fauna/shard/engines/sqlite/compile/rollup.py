@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from fauna.shard.typed import Const, Op, Typed, same_value
+from fauna.answer import BOOL_TYPE
+from fauna.shard.operations import AND, PLAIN, Case
+from fauna.shard.typed import Const, Op, Slot, Typed, same_value
 
 
 def at_level(node: Typed, keys: Sequence[Typed], level: int) -> Typed:
@@ -20,7 +22,14 @@ def at_level(node: Typed, keys: Sequence[Typed], level: int) -> Typed:
         for arg in node.args:
             bits = bits * 2 + ((_place(arg, keys) or 0) >= level)
         return Const(node.type, False, bits)
-    return replace(node, args=tuple([at_level(arg, keys, level) for arg in node.args]))
+    result = replace(node, args=tuple([at_level(arg, keys, level) for arg in node.args]))
+    for place, key in enumerate(keys):
+        markers: list[tuple[Slot, Slot]] = []
+        if same_value(node, key, markers):  # it is this key in the runs that give these markers equal values
+            tests = tuple([Op(BOOL_TYPE, False, "<=>", pair, PLAIN["<=>"]) for pair in markers])
+            as_key = node if place < level else Const(node.type, True, None)
+            result = Op(node.type, True, "CASE", (Op(BOOL_TYPE, False, "AND", tests, AND), as_key, result), Case())
+    return result
 
 
 def _place(node: Typed, keys: Sequence[Typed]) -> int | None:
