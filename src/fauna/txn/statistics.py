@@ -21,6 +21,7 @@ LARGE_ROWS: Final = 1_000
 """A database gets statistics once one of its tables has this many rows on a shard.  Then all of its tables get them, because
 the planner takes a table without statistics for a huge one."""
 _INTERVAL_S: Final = 0.5
+_SWEEP_S: Final = 20.0  # between passes over all tables, for changes that the sample of commits has missed
 _ROUND_S: Final = 0.1  # of work on one shard, after which no further table is started
 _REST_FACTOR: Final = 10  # times as long as a round has taken
 _LOCK_WAIT_S: Final = 0.5
@@ -55,13 +56,17 @@ class _Measured:
 @dataclass(slots=True)
 class _ShardState:
     """position  of the shard when its changes were last read
-    swept     the position and the catalog's version at the start of the latest pass over all tables
-    waiting   the tables that are left of that pass
+    swept_position, swept_s  of the latest pass over all tables
+    tables    of `catalog`, by physical name
+    waiting   the tables that are yet to be looked at
     unsaved   statistics that are yet to be published
     """
 
     position: int = 0
-    swept: tuple[int, int] | None = None
+    swept_position: int = 0
+    swept_s: float = 0.0
+    catalog: Catalog | None = None
+    tables: dict[str, Table] = field(default_factory=dict)
     waiting: deque[Table] = field(default_factory=deque)
     measured: dict[str, _Measured] = field(default_factory=dict)
     unsaved: dict[str, Table] = field(default_factory=dict)
@@ -109,16 +114,20 @@ class StatisticsGatherer:
                 _LOG.debug("Statistics of shard %d were not updated: %s", shard.number, problem)
 
     def _refresh(self, shard: ChainedShard, state: _ShardState, catalog: Catalog) -> None:
-        position = shard.position
-        if not state.waiting and state.swept != (position, catalog.version):
-            state.swept = position, catalog.version
-            state.waiting.extend(catalog.tables())
-            state.measured = {t.physical: state.measured[t.physical] for t in state.waiting if t.physical in state.measured}
-        if position != state.position:
-            for name, count in shard.statistics.changed_rows(state.position).items():
-                if name in state.measured:
-                    state.measured[name].changed += count
-            state.position = position
+        position, now_s = shard.position, time.monotonic()
+        changed = shard.statistics.changed_rows(state.position) if position != state.position else {}
+        state.position = position
+        for name, count in changed.items():
+            if name in state.measured:
+                state.measured[name].changed += count
+        if not state.waiting:
+            if catalog is not state.catalog:
+                state.catalog, state.tables = catalog, {table.physical: table for table in catalog.tables()}
+                state.measured = {name: each for name, each in state.measured.items() if name in state.tables}
+                changed |= {name: 0 for name, table in state.tables.items() if not _is_measured(state, table)}
+            if position != state.swept_position and now_s >= state.swept_s + _SWEEP_S:
+                state.swept_position, state.swept_s, changed = position, now_s, dict.fromkeys(state.tables, 0)
+            state.waiting.extend([state.tables[name] for name in changed if name in state.tables])
         deadline_s = time.thread_time() + _ROUND_S
         while state.waiting and time.thread_time() < deadline_s and not self._stopping.is_set():
             self._look_at(shard, state, state.waiting.popleft())
@@ -150,6 +159,10 @@ class StatisticsGatherer:
         if news:
             shard.statistics.publish(news, _LOCK_WAIT_S)
         state.unsaved.clear()
+
+
+def _is_measured(state: _ShardState, table: Table) -> bool:
+    return table.physical in state.measured and state.measured[table.physical].indexes == table.indexes
 
 
 def _tables_of(catalog: Catalog, schema: str) -> Iterable[Table]:

@@ -69,6 +69,12 @@ def test_a_unique_one_is_enforced(session: Session) -> None:
     assert errno_of(session, "ALTER TABLE t ADD UNIQUE ((a * 0))") == 1062
 
 
+def test_replace_and_upsert_find_the_row_by_it(session: Session) -> None:
+    run_on(session, "INSERT INTO t (id, s, a) VALUES (4, 'aB', 9) ON DUPLICATE KEY UPDATE a = VALUES(a)")
+    run_on(session, "REPLACE INTO t (id, s, a) VALUES (5, 'B', 7)")
+    assert rows(session, "SELECT id, a, s FROM t ORDER BY id") == [(1, 9, "Ab"), (5, 7, "B")]
+
+
 def test_the_hidden_column_is_not_shown(session: Session) -> None:
     names = ["id", "a", "s", "j", "d", "x"]
     assert [row[0] for row in rows(session, "SHOW COLUMNS FROM t")] == names

@@ -33,7 +33,8 @@ def for_indexes(select: BoundSelect) -> BoundSelect:
     """Return `select` itself if no rewrite applies."""
     if isinstance(select.source, JoinSource) and select.where is not None:
         terms = _terms(select.where)
-        return replace(select, source=_with_narrowed_groups(select.source, terms), where=_with_selectivities(select.where, terms))
+        source, where = _with_narrowed_groups(select.source, terms), _with_selectivities(select.where, terms)
+        return select if source is select.source and where is select.where else replace(select, source=source, where=where)
     return _extremes_apart(select) if select.aggregate else select
 
 
@@ -44,11 +45,11 @@ def _terms(condition: Typed | None) -> list[Typed]:
 
 
 def _searched_column(term: Typed) -> ColumnRef | None:
-    """Return the column that a term compares with constants, in a way that an index can serve."""
+    """Return the column that a term compares with constants, in a way that an index can serve and NULL fails."""
     if not isinstance(term, Op) or not term.args:
         return None
     operation, (column, *values) = term.operation, term.args
-    serves = isinstance(operation, Comparison) and operation.operator != "<>"
+    serves = isinstance(operation, Comparison) and operation.operator not in ("<>", "<=>")
     serves = serves or isinstance(operation, (Among, Between)) and not operation.negated
     return column if serves and isinstance(column, ColumnRef) and all(map(_is_constant, values)) else None
 

@@ -289,7 +289,9 @@ class Emitter:
         """The text of a query whose output columns are named by their aliases."""
         with_ = self._ctes(query.ctes)
         if isinstance(query, BoundSelect):
-            return with_ + (self._rollup(query) if query.rollup and query.group_by else self._select(for_indexes(query)))
+            select = for_indexes(query)
+            self.whole = select if query is self.whole else self.whole
+            return with_ + (self._rollup(select) if select.rollup and select.group_by else self._select(select))
         if isinstance(query, BoundSetOperation):
             return with_ + self._set_operation(query)
         return with_ + self._values(query)
