@@ -97,6 +97,7 @@ class QueryPlan:
     count    SQL_CALC_FOUND_ROWS
     past     it reads past states alone, which are the same in every transaction
     notes    warnings of each run
+    offset   gives the value of its OFFSET, if it has one
     in_c     it may be run in C, where there is any: see `sql.bind.in_c`
     """
 
@@ -119,6 +120,14 @@ class QueryPlan:
     needs: Needs = NO_NEEDS
     in_c: bool = False
     locks: tuple[InnerLock, ...] = ()
+    offset: Callable[[Sequence[Stored], Supply], Stored] | None = None
+
+    def found_rows(self, sent: int, args: Sequence[Stored], supply: Supply) -> int:
+        """Return FOUND_ROWS() without SQL_CALC_FOUND_ROWS: the rows that were sent, and those that OFFSET skipped before them."""
+        if self.offset is None or not sent:
+            return sent
+        skipped = self.offset(args, supply)
+        return sent + skipped if isinstance(skipped, int) else sent
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from fauna.answer import Stored
 from fauna.answer.packets import PacketSource
 from fauna.errors import SqlError, error
 from fauna.plan.context import StatementContext, this_thread
+from fauna.plan.query import QueryPlan
 from fauna.shard.engine_errors import EngineError
 from fauna.sql.bind.expression_text import with_arguments
 from fauna.sql.narrow import NarrowOverflow
@@ -20,9 +21,12 @@ if TYPE_CHECKING:
 class PacketRows:
     """Implements `answer.packets.PacketSource`."""
 
-    __slots__ = ("_args", "_context", "_session", "_source", "count", "done", "sequence")
+    __slots__ = ("_args", "_context", "_plan", "_session", "_source", "count", "done", "sequence")
 
-    def __init__(self, session: State, source: PacketSource, context: StatementContext, args: Sequence[Stored]) -> None:
+    def __init__(
+        self, session: State, plan: QueryPlan, source: PacketSource, context: StatementContext, args: Sequence[Stored]
+    ) -> None:
+        self._plan = plan
         self._session = session
         self._source = source
         self._context = context
@@ -44,7 +48,7 @@ class PacketRows:
             raise with_arguments(problem, lambda: self._args) from None
         self.sequence, self.count, self.done = source.sequence, source.count, source.done
         if source.done:
-            diagnostics.found_rows = source.count
+            diagnostics.found_rows = self._plan.found_rows(source.count, self._args, self._session.supply)
             if context.insert_id is not None:
                 diagnostics.last_insert_id = context.insert_id
         return packets

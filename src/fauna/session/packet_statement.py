@@ -19,10 +19,10 @@ _NO_PARAMS: Final = ()
 
 
 def plain_query(session: State, plan: Plan | None) -> QueryPlan | None:
-    """The plan, if it has no effect and reads the only shard."""
+    """The plan, if it has no effect, reads the only shard, and finds as many rows as it sends."""
     if type(plan) is not QueryPlan or not plan.in_c or plan.distribution is not None or session.storage.gate is not None:
         return None
-    return plan
+    return plan if plan.offset is None else None
 
 
 def last_plain_query(session: State, statement: PreparedStatement) -> QueryPlan | None:

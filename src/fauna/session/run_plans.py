@@ -115,7 +115,7 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
     if plan.into:
         return _into(session, plan, rows)
     if plan.sequences or plan.needs.calls or plan.locking and not session.transactions.explicit:
-        return _all_at_once(session, plan, rows, context)
+        return _all_at_once(session, plan, rows, context, args)
     return _result(session, plan, rows, context, args, sort)
 
 
@@ -159,7 +159,7 @@ def _past_query(
     if plan.into:
         return _into(session, plan, rows)
     if plan.sequences:
-        return _all_at_once(session, plan, rows, session.diagnostics.context)
+        return _all_at_once(session, plan, rows, session.diagnostics.context, args)
     return _result(session, plan, rows, session.diagnostics.context, args, sort)
 
 
@@ -185,7 +185,7 @@ def _counted_rows(session: State, transaction: Transaction | None, plan: QueryPl
     return int(list(rows)[0][0])  # type: ignore[arg-type]
 
 
-def _all_at_once(session: State, plan: QueryPlan, rows: Rows, context: StatementContext) -> Result:
+def _all_at_once(session: State, plan: QueryPlan, rows: Rows, context: StatementContext, args: Args) -> Result:
     """Read to the end before answering: values of sequences may run out, and a lock of the statement alone must go."""
     listed: list[Row] = []
     while batch := rows.fetch(BATCH_ROWS):
@@ -194,7 +194,7 @@ def _all_at_once(session: State, plan: QueryPlan, rows: Rows, context: Statement
     durable = session.transactions.end_statement()
     session.diagnostics.row_count = -1
     if plan.count is None:
-        session.diagnostics.found_rows = len(listed)
+        session.diagnostics.found_rows = plan.found_rows(len(listed), args, session.supply)
     return Result(plan.columns, iter(listed), warnings=context.warnings_count, status=session.status, ready=True, durable=durable)
 
 
@@ -208,7 +208,7 @@ def _result(
             listed = short_sort.in_order(listed, sort)
             session.watch.add_effort(SORTED)
         if plan.count is None:
-            session.diagnostics.found_rows = len(listed)
+            session.diagnostics.found_rows = plan.found_rows(len(listed), args, session.supply)
         if context.insert_id is not None:
             session.diagnostics.last_insert_id = context.insert_id
         return Result(plan.columns, iter(listed), warnings=context.warnings_count, status=session.status, ready=True)
@@ -223,21 +223,21 @@ def _in_c(
     executor, context = session.executor, session.diagnostics.context
     if session.statement.inline:
         packets = executor.packets(transaction, step, plan, args, forms)
-        return _in_packets(session, plan, packets, context) if packets is not None else None
+        return _in_packets(session, plan, packets, context, args) if packets is not None else None
     source = executor.packet_source(transaction, step, plan, args, forms)
     if source is None:
         return None
     session.diagnostics.row_count = -1
     session.diagnostics.keep_context()  # the source's, while other statements run
     result = Result(plan.columns, None, warnings=0, status=session.status, close=source.close)
-    result.source = PacketRows(session, source, context, args)
+    result.source = PacketRows(session, plan, source, context, args)
     return result
 
 
-def _in_packets(session: State, plan: QueryPlan, packets: Packets, context: StatementContext) -> Result:
+def _in_packets(session: State, plan: QueryPlan, packets: Packets, context: StatementContext, args: Args) -> Result:
     diagnostics = session.diagnostics
     diagnostics.row_count = -1
-    diagnostics.found_rows = packets.count
+    diagnostics.found_rows = plan.found_rows(packets.count, args, session.supply)
     if context.insert_id is not None:
         diagnostics.last_insert_id = context.insert_id
     result = Result(plan.columns, None, warnings=context.warnings_count, status=session.status, ready=True)
@@ -263,7 +263,7 @@ def _stream(session: State, rows: Rows, context: StatementContext, plan: QueryPl
             count += len(batch)
             yield from batch
         if plan.count is None:
-            session.diagnostics.found_rows = count
+            session.diagnostics.found_rows = plan.found_rows(count, args, session.supply)
         if context.insert_id is not None:
             session.diagnostics.last_insert_id = context.insert_id
     finally:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fauna.answer import BIGINT_TYPE
+from fauna.plan.parameters import value_of
 from fauna.plan.query import INSIDE, SKIP_LOCKED, LockedRows, QueryPlan, accesses
 from fauna.shard.operations import Count
 from fauna.shard.typed import (
@@ -15,6 +16,8 @@ from fauna.shard.typed import (
     Const,
     DerivedSource,
     OutputColumn,
+    SessionValue,
+    Slot,
 )
 from fauna.sql import ast
 from fauna.sql.bind.access import access_rules
@@ -74,6 +77,7 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         match_distribution=match_distribution,
         in_c=is_plain and not context.notes and may_run_in_c(context, bound),
         locks=locks,
+        offset=value_of(bound.offset) if isinstance(bound.offset, (Const, Slot, SessionValue)) else None,
     )
 
 
