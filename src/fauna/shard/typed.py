@@ -111,6 +111,7 @@ class ColumnRef(Typed):
     outer: bool = False
     form: str = ""
     unmasked: bool = False
+    coercible: bool = False  # a derived column of literals, whose collation gives way to that of a table's column
 
 
 @dataclass(frozen=True, slots=True)
@@ -273,6 +274,7 @@ class OutputColumn:
     alias: str
     expr: Typed
     form: str = ""
+    coercible: bool = False  # as of a ColumnRef, where `expr` does not tell
 
 
 @dataclass(frozen=True, slots=True)

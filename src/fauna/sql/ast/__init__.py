@@ -158,7 +158,7 @@ class Call(Expr):
     DATE_ADD(d, INTERVAL n u), d + INTERVAL n u, INTERVAL n u + d -> DATE_ADD(d, n, UnitArg(u)), DATE_SUB likewise;
     TRIM(BOTH x FROM s) -> TRIM(s, x) / LTRIM / RTRIM (name says which: TRIM, TRIM_LEADING, TRIM_TRAILING);
     CHAR(n,… USING cs) -> CHAR(n,…, UnitArg(cs)); GET_FORMAT(DATE,'EUR') -> GET_FORMAT(UnitArg('DATE'),'EUR');
-    WEIGHT_STRING(s AS CHAR(n)) -> 1235; INTERVAL(a,b,c) the function -> Call('INTERVAL').
+    WEIGHT_STRING(s AS CHAR(n)) -> WEIGHT_STRING(s,n); INTERVAL(a,b,c) the function -> Call('INTERVAL').
     schema: db.func(...) -- 'database' prefix or None.
     written: the name as the statement spells it, for error 1305; no part of what the call is.
     """

@@ -294,7 +294,7 @@ def _strings_as_text(args: list[Typed], forms: list[Arg]) -> list[Typed]:
 
 def _result_collation(context: BindContext, entry: Function, args: list[Typed], collation: str) -> str:
     """Of a text.  What is taken out of a document compares as that does: letter by letter, if it is of type JSON."""
-    if entry.name == "JSON_QUOTE":
+    if entry.name in ("JSON_QUOTE", "JSON_UNQUOTE"):
         return "utf8mb4_bin"
     if entry.name in OWN_LETTERS:
         return context.scope.collation

@@ -30,8 +30,8 @@ from fauna.answer import (
 )
 from fauna.catalog.charsets import charset_of
 from fauna.errors import SqlError, error
-from fauna.shard.operations import Ours
-from fauna.shard.typed import AggregateOp, ColumnRef, Const, Op, QueryOp, SessionValue, Slot, Typed, WindowOp
+from fauna.shard.operations import Named, Ours
+from fauna.shard.typed import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, SessionValue, Slot, Typed, WindowOp
 
 _TEXT_ORDER = (Kind.VARCHAR, Kind.TINYTEXT, Kind.TEXT, Kind.MEDIUMTEXT, Kind.LONGTEXT)
 _BLOB_ORDER = (Kind.TINYBLOB, Kind.BLOB, Kind.MEDIUMBLOB)
@@ -243,7 +243,9 @@ def coercibility(node: Typed) -> int:
         return IGNORABLE
     if node.type.kind not in STRINGS:
         return NUMERIC_
-    if isinstance(node, ColumnRef) or isinstance(node, Slot) and node.declared:
+    if isinstance(node, ColumnRef):
+        return LITERAL if node.coercible else IMPLICIT
+    if isinstance(node, Slot) and node.declared:
         return IMPLICIT
     if isinstance(node, (Slot, Const)):
         return LITERAL
@@ -268,8 +270,15 @@ def coercibility(node: Typed) -> int:
         strings = [coercibility(a) for a in node.args if a.type.kind in STRINGS]
         return min(strings) if strings else IMPLICIT
     if isinstance(node, QueryOp):
-        return IMPLICIT
+        return LITERAL if is_coercible(node.query.outputs[0]) else IMPLICIT
     return LITERAL
+
+
+def is_coercible(output: OutputColumn) -> bool:
+    """Whether a query's column keeps the weak collation of a literal."""
+    if isinstance(output.expr, Op) and isinstance(output.expr.operation, Named):  # of a set operation
+        return output.coercible
+    return coercibility(output.expr) >= LITERAL
 
 
 def aggregate_collation(nodes: Sequence[Typed], operation: str, default: str) -> str:

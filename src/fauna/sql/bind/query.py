@@ -55,7 +55,7 @@ from fauna.sql.bind.instants import column_in_session_zone, ordered_by_instants,
 from fauna.sql.bind.joins import expand_star, merge_columns
 from fauna.sql.bind.json_table import bind_json_table
 from fauna.sql.bind.lateral import by_position, check_reach, is_lateral, lateral_scope, lateral_source, packed_rows
-from fauna.sql.bind.merge import aggregate_collation
+from fauna.sql.bind.merge import aggregate_collation, is_coercible
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.number_rows import number_rows
 from fauna.sql.bind.operators import all_of, compare
@@ -394,11 +394,13 @@ class QueryBinder:
             raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
         types = []
         forms = []
+        coercible = []
         conversions: list[Callable[[Typed], Typed]] = []
         for column in zip(*[b.outputs for b in bound], strict=True):
             exprs = [output.expr for output in column]
             word = common_word(exprs, [output_form(output) for output in column], "UNION")
             forms.append(word or common_form(column))
+            coercible.append(all(map(is_coercible, column)))
             if word:
                 types.append(DECLARED[word.upper()])
                 conversions.append(partial(as_declared, word=word, quiet=True))
@@ -417,7 +419,8 @@ class QueryBinder:
                 for a, o, left, right, t in zip(aliases, bound[0].outputs, result.outputs, member.outputs, types, strict=True)
             )
             result = BoundSetOperation(operator, result, member, outputs)
-        result = replace(result, outputs=tuple([replace(o, form=form) for o, form in zip(result.outputs, forms, strict=True)]))
+        described = zip(result.outputs, forms, coercible, strict=True)
+        result = replace(result, outputs=tuple([replace(o, form=form, coercible=weak) for o, form, weak in described]))
         assert isinstance(result, BoundSetOperation)
         scope = Scope(parent=parent, clause="ORDER")
         binder = ExpressionBinder(self.context, scope, self.subquery)
@@ -651,7 +654,7 @@ class QueryBinder:
                     output.name,
                     ColumnRef(
                         output.expr.type, output.expr.nullable, alias, output.alias, output.name, name, None, column,
-                        form=output_form(output),
+                        form=output_form(output), coercible=is_coercible(output),
                     ),
                 )
             )

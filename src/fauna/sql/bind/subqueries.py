@@ -30,6 +30,7 @@ from fauna.sql.bind.coerce import before_rounding, unrounded
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
+from fauna.sql.bind.merge import is_coercible
 from fauna.sql.bind.operators import any_of, compare, is_test, not_
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.terms import conjuncts, mentions
@@ -60,7 +61,12 @@ def only_value(query: BoundQuery) -> Typed:
 
 def columns_of(query: BoundQuery, alias: str) -> list[Typed]:
     """Return the columns of the query as those of a derived table."""
-    return [ColumnRef(o.expr.type, True, alias, o.alias, o.name, form=output_form(o)) for o in query.outputs]
+    return [_column_of(output, alias, nullable=True) for output in query.outputs]
+
+
+def _column_of(output: OutputColumn, alias: str, *, nullable: bool) -> ColumnRef:
+    form, coercible = output_form(output), is_coercible(output)
+    return ColumnRef(output.expr.type, nullable, alias, output.alias, output.name, form=form, coercible=coercible)
 
 
 def value_over(query: BoundQuery, alias: str, value: Typed) -> Typed:
@@ -100,7 +106,7 @@ def in_query(binder: Binder, node: ast.InQuery) -> Typed:
     collations: list[str] = []
     plain = True
     for given, output in zip(operands, query.outputs, strict=True):
-        column = ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name)
+        column = _column_of(output, alias, nullable=output.expr.nullable)
         value = in_session_zone(binder.context, column) if output.form == INSTANT else column
         must_not_have("IN (SELECT …)", [given, output.expr])
         test = compare(binder.context, "=", given, value)
@@ -126,7 +132,7 @@ def quantified(binder: Binder, node: ast.Quantified) -> Typed:
         raise error("OPERAND_COLUMNS", 1)
     alias = binder.context.new_alias()
     output = query.outputs[0]
-    column = ColumnRef(output.expr.type, True, alias, output.alias, output.name)
+    column = _column_of(output, alias, nullable=True)
     given = as_subquery_operand(binder.context, binder.scope, binder.scalar(node.left))
     must_not_have(node.quantifier, [given, output.expr])
     value = in_session_zone(binder.context, column) if output.form == INSTANT else column
