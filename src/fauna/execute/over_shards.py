@@ -256,7 +256,7 @@ def _put_together(
 
     try:
         for placed in gathers:
-            scratch.make(placed.gather.table, placed.gather.columns)
+            scratch.make(placed.gather.table, placed.gather.columns, placed.gather.looked_up)
         fetches = _fetches(gathers, run, scratch)
         if run.locking or run.context.in_one_thread:
             for fetch in fetches:

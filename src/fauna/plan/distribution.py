@@ -20,6 +20,7 @@ class Gather:
     statement  runs on each of the shards that `route` names
     shows      for EXPLAIN: what is done on the shards
     past       it reads rows as they were, and no others
+    looked_up  the columns by which a correlated subquery finds its rows; the table gets an index on them
     """
 
     table: str
@@ -28,6 +29,7 @@ class Gather:
     route: Route
     shows: str
     past: bool = False
+    looked_up: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,8 +13,8 @@ from fauna.shard.watch import Watch
 class Scratch(Protocol):
     """Several threads may add rows; one asks, when they are done.  A large intermediate result takes disk, not memory."""
 
-    def make(self, table: str, columns: Sequence[str]) -> None:
-        """A table of these columns, as CREATE TABLE has them."""
+    def make(self, table: str, columns: Sequence[str], index: Sequence[str] = ()) -> None:
+        """A table of these columns, as CREATE TABLE has them, with an index on the columns named in `index`."""
         ...
 
     def add(self, table: str, rows: Sequence[Row]) -> None: ...

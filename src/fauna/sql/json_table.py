@@ -145,9 +145,12 @@ def _matches(value: Any, steps: tuple[Step, ...]) -> list[Any]:
     """Return what the path finds.  Unlike in JSON_EXTRACT, `[*]` finds nothing in a value that is not an array."""
     found = [value]
     for place, step in enumerate(steps):
-        if step[0] == "any":
+        if step[0] == "key" and len(found) == 1:
+            item = json_text.find_one(found[0], (step,))
+            found = [] if item is json_text.NOTHING else [item]
+        elif step[0] == "any":
             return [hit.value for each in found for hit in json_text.find_all(each, steps[place:])]
-        if step[0] == "items":
+        elif step[0] == "items":
             found = [item for each in found if isinstance(each, list) and not isinstance(each, json_text.Obj) for item in each]
         elif json_text.is_wild((step,)):
             found = [hit.value for each in found for hit in json_text.find_all(each, (step,))]

@@ -90,7 +90,7 @@ class _Unpacker:
             if info.get_aConstraint_iColumn(place) == self._width and info.get_aConstraint_usable(place):
                 info.set_aConstraintUsage_argvIndex(place, 1)
                 info.set_aConstraintUsage_omit(place, True)
-                info.estimatedCost, info.estimatedRows = 100.0, 10
+                info.estimatedCost, info.estimatedRows = 1000.0, 100
                 return True
         return False
 

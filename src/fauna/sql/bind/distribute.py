@@ -179,6 +179,7 @@ class _Distributor:
         self.query = query
         self.gathers: list[Gather] = []
         self.fetched: dict[str, GatheredSource] = {}
+        self.correlated: set[tuple[str, str]] = set()
         self.by_row = False
         self.ordered = not _is_indifferent(query)
         self.pushed = isinstance(query, BoundSelect) and not query.ctes and self._is_pushed(query)
@@ -410,6 +411,7 @@ class _Distributor:
     # ── a query that is run at the query node, on what it reads ──
 
     def _query(self, query: BoundQuery) -> BoundQuery:
+        self.correlated = set(_correlated_columns(query))
         replaced: BoundQuery = self._with_tables(query, self._needed(query))
         return replaced
 
@@ -467,9 +469,21 @@ class _Distributor:
         name = f"g{len(self.gathers)}"
         route = route_of_source(self.catalog, source, terms)
         past = source.past is not None
-        self.gathers.append(Gather(name, tuple(definitions), self.compiler.statement(part), route, _shown(part), past))
+        index = tuple([c.physical for c in chosen if (alias, c.physical) in self.correlated and not c.secret])
+        self.gathers.append(Gather(name, tuple(definitions), self.compiler.statement(part), route, _shown(part), past, index))
         self.fetched[alias] = GatheredSource(name, alias)
         return self.fetched[alias]
+
+
+def _correlated_columns(query: BoundQuery) -> Iterator[tuple[str, str]]:
+    """Yield the columns, as (SQL alias, physical name), that a subquery's WHERE equates with a value of an outer query."""
+    for part in everything(query):
+        for term in conjuncts(part.where) if isinstance(part, BoundSelect) and part.where is not None else ():
+            if isinstance(term, Op) and term.name == "=" and len(term.args) == 2:
+                for column, value in (term.args, term.args[::-1]):
+                    is_outer = [node.outer for node in _nodes(value) if isinstance(node, ColumnRef)]
+                    if isinstance(column, ColumnRef) and not column.outer and is_outer and all(is_outer):
+                        yield column.source, column.physical
 
 
 def _with_bound_keys(table: Table, columns: Collection[str]) -> Collection[str]:

@@ -59,14 +59,23 @@ def packed_rows(context: BindContext, query: BoundQuery) -> Typed:
 
 
 def lateral_source(scope: Scope, packed: Typed, width: int, alias: str) -> Source:
-    """Return the row source of packed rows.  They are not computed for rows that a row policy hides: errors could leak."""
+    """Return the row source of packed rows, whose columns are the last that were added to `scope`.
+
+    The rows are not computed for rows that a row policy hides, because an error or a warning could quote their values."""
     if width > UNPACKED_WIDTHS[-1]:
         raise error("TOO_MANY_FIELDS")
     read = sources_read(packed)
     guards = [allowed_or_none(each) for each in (*scope.pending, *scope.allowed) if each.alias in read]
     if guards:
         packed = Op(PACKED_TYPE, True, "CASE", (all_of(guards), packed), Case())
-    return DerivedSource(BoundSelect((OutputColumn("", "k1", packed),)), alias, materialized=True, unpacked=width)
+    source = DerivedSource(BoundSelect((OutputColumn("", "k1", packed),)), alias, materialized=True, unpacked=width)
+    if not read.isdisjoint(scope.aliases() - {alias}):
+        return source
+    # The same rows for every row of the join: they are stored once, and SQLite may index them.
+    columns = [(name, node) for name, node in scope.sources[-1].columns if isinstance(node, ColumnRef)]
+    inner = f"{alias}u"
+    outputs = tuple([OutputColumn(name, node.physical, replace(node, source=inner)) for name, node in columns])
+    return DerivedSource(BoundSelect(outputs, replace(source, alias=inner)), alias, materialized=True)
 
 
 def by_position(outputs: tuple[OutputColumn, ...]) -> tuple[OutputColumn, ...]:

@@ -45,9 +45,11 @@ class SqliteScratch:
         self._lock = threading.Lock()
         self._tables: list[str] = []
 
-    def make(self, table: str, columns: Sequence[str]) -> None:
+    def make(self, table: str, columns: Sequence[str], index: Sequence[str] = ()) -> None:
         self._run(f"CREATE TEMP TABLE {table} ({', '.join(columns)}) STRICT")
         self._tables.append(table)
+        if index:
+            self._run(f"CREATE INDEX {table}_index ON {table} ({', '.join(index)})")
 
     def add(self, table: str, rows: Sequence[Row]) -> None:
         if not rows:
