@@ -64,7 +64,7 @@ EFFECTS = {
     "max_statement_time": ("= 0.001", SLOW),
     "note_verbosity": ("= ''", NOTE),
     "pseudo_thread_id": ("= 123456", "SELECT CONNECTION_ID() = 123456"),
-    "session_track_state_change": ("= 1", "SET @a = 1"),
+    "session_track_state_change": ("= 1", "SET sql_notes = 0"),
     "sql_big_selects": ("= 1, max_join_size = 1", "SELECT SUM(u) FROM t"),
     "sql_if_exists": ("= 1", "DROP TABLE missing"),
     "sql_mode": ("= ''", "INSERT INTO t (s) VALUES ('abc')"),

@@ -369,7 +369,17 @@ class Siblings(Hashable, Protocol):
 
 
 class Snapshot(Protocol):
-    """What a branch reads from REPEATABLE READ on."""
+    """What a branch reads from REPEATABLE READ on.
+
+    conditions   of the writes and locking reads before the first plain read
+    provisional  it was opened for these conditions, and nothing has been read from it"""
+
+    conditions: list[MatchCheck]
+    provisional: bool
+
+    def confirm(self) -> None:
+        """Make a provisional snapshot final."""
+        ...
 
     def may_move(self) -> bool:
         """Whether nothing that it has read is different now."""

@@ -65,6 +65,7 @@ class SpreadTransaction:
         self._savepoints: list[str] = []
         self._bracketed: list[list[int]] = []  # of each statement that is going on: shards whose branch knows of it
         self._has_snapshot = False
+        self._is_provisional = False  # see `engines.sqlite.snapshot`
         self.published: Callable[[], None] | None = None  # it has DDL, on every shard: see `shard.atomic_ddl`
         self._shown: Shown | None = None
         self._ended = False
@@ -73,7 +74,7 @@ class SpreadTransaction:
 
     def reader(self, shard: int) -> Statements:
         """From REPEATABLE READ on the snapshot of all shards is there on return."""
-        if self._isolation >= Isolation.REPEATABLE_READ and not self._has_snapshot:
+        if self._isolation >= Isolation.REPEATABLE_READ and (not self._has_snapshot or self._is_provisional):
             self.open_snapshot()
         return self._branch(shard).statements
 
@@ -97,6 +98,11 @@ class SpreadTransaction:
 
     def open_snapshot(self) -> None:
         """Fix the state of all shards that is read from now on."""
+        if self._is_provisional:
+            self._is_provisional = False
+            self.moved()
+            for branch in self._branches.values():
+                branch.snapshot.confirm()
         if self._has_snapshot:
             return
         branches = [self._branch(shard) for shard in range(len(self._shards()))]
@@ -191,8 +197,17 @@ class SpreadTransaction:
     def pause(self) -> None:
         if any(branch.waiting.for_lock for branch in self._branches.values()):
             return  # the statement is not over: it waits for one more lock, and would never have all if it let the others go
+        if self._isolation is Isolation.REPEATABLE_READ and not self._has_snapshot and self._has_conditions:
+            self.open_snapshot()
+            self._is_provisional = True
+            for branch in self._branches.values():
+                branch.snapshot.provisional = True
         for branch in self._branches.values():
             branch.pause()
+
+    @property
+    def _has_conditions(self) -> bool:
+        return any(branch.snapshot.conditions for branch in self._branches.values())
 
     def retreat(self) -> None:
         self.published = None

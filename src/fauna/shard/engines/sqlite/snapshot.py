@@ -3,20 +3,25 @@
 A snapshot *moves* to the state of now when nothing that the transaction has read is different there.  A row that others have
 changed since may be written only after such a move; else the transaction ends with error 1213.  The rules are `shard.conflict`.
 
-As in InnoDB, the first plain read opens the snapshot; writes and locking reads do not.  A transaction that *overwrites*
-(innodb_snapshot_isolation=OFF) checks nothing: it writes the latest rows, and reads its snapshot with its own rows over it.
+As in InnoDB, the first plain read fixes the snapshot.  There are no gap locks, so a write or locking read with a condition opens
+a *provisional* one, which stays behind only if another transaction has since committed a matching row (a phantom).
+
+A transaction that *overwrites* (innodb_snapshot_isolation=OFF) checks nothing: it writes the latest rows, and reads its snapshot
+with its own rows over it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 import apsw
 
 from fauna.answer.packets import PacketQuery
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.shard.conflict import Place, ReadSet, SnapshotFate, decide, is_changed, place_of
+from fauna.shard.engine_errors import EngineError
 from fauna.shard.engines.sqlite.connection import Handle
 from fauna.shard.engines.sqlite.errors import translate
 from fauna.shard.engines.sqlite.mixed import MixedMode
@@ -31,6 +36,7 @@ if TYPE_CHECKING:
 # How often opening a snapshot is tried again when a commit falls into it.
 _TRIES: Final = 4
 _LATER_MAX: Final = 256
+_CONDITIONS_MAX: Final = 64
 _RESTORED_ROWS_MAX: Final = 1000
 _NO_TABLES: Final[frozenset[str]] = frozenset()
 
@@ -40,12 +46,14 @@ class Snapshot:
     reads       what the transaction has read, at whatever time; None: nothing
     mixed       set when it had to stay behind while the write lock is held to the end
     found_rows  by conditions, at the latest state, to write or lock them
+    conditions  of those that came before the first plain read
+    provisional it was opened for these conditions, and nothing has been read from it
     queues      tables of which it has passed over locked rows: what it finds there depends on the moment, whatever the snapshot
     """
 
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
-        "_overwrites", "queues", "reader", "_reads", "_read_later", "_starts",
+        "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts",
     )  # fmt: skip
 
     def __init__(
@@ -65,6 +73,8 @@ class Snapshot:
         self._read_later: list[tuple[PacketQuery, bytes]] = []  # what is in `reads` once somebody asks for it
         self.mixed: MixedMode | None = None
         self.found_rows = False
+        self.conditions: list[MatchCheck] = []
+        self.provisional = False
         self.queues = _NO_TABLES
         self._position = 0
         self._changed: dict[str, set[int] | None] = {}  # by others, from `_position` up to `_changed_to`
@@ -90,10 +100,38 @@ class Snapshot:
         return reader
 
     def open_all(self) -> Handle:
-        """With siblings, whose snapshots are of the same moment."""
+        """Fix the snapshot for a plain read, with those of the siblings."""
+        if self.reader is not None and not self.provisional:
+            return self.reader
         if self._siblings is not None:
             self._siblings.open_snapshot()
+        elif self.provisional:
+            self._moved()
+            self.confirm()
         return self.reader or self.open()
+
+    def note_condition(self, match: MatchCheck) -> None:
+        """Record the condition of a write or locking read that has succeeded."""
+        if (self.reader is None or self.provisional) and len(self.conditions) < _CONDITIONS_MAX and not self.overwrites:
+            self.conditions.append(match)
+
+    def confirm(self) -> None:
+        """A plain read makes a provisional snapshot final."""
+        self.provisional = False
+        self._pinned = self._pinned or bool(self.conditions)
+        self.conditions = []
+
+    def _has_phantoms(self) -> bool:
+        if not self._catch_up():
+            return False
+        for match in self.conditions:
+            changed = self._changed.get(match.table)
+            if changed:
+                with suppress(SqlError, EngineError):  # the table may have been altered since
+                    with closing(self._shard.autocommit_query(match.sql, match.params, inline=False)) as rows:
+                        if any(row[0] in changed for row in rows):
+                            return True
+        return False
 
     def is_latest(self) -> bool:
         """Whether nobody has committed since it was opened, or has begun to: what any connection has read by now is of it."""
@@ -120,8 +158,11 @@ class Snapshot:
         self._read_later = []
 
     def pin(self) -> None:
-        """Keep an open snapshot from moving: rows that a write has found by a condition must not gain phantoms."""
-        self._pinned = self.reader is not None
+        """Before others write again, keep the rows that were found by a condition from gaining phantoms."""
+        if self.reader is None and self.conditions and self._siblings is None:
+            self.open()
+            self.provisional = True
+        self._pinned = self.reader is not None and not self.provisional
 
     @property
     def overwrites(self) -> bool:
@@ -179,6 +220,8 @@ class Snapshot:
 
     def may_move(self) -> bool:
         """Whether nothing that it has read is different now."""
+        if self.provisional:
+            return not self._pinned and not self._has_phantoms()
         return not self._pinned and (self.reads is None or not self.reads.touched_by(self.changed_by_others()))
 
     def move(self) -> None:

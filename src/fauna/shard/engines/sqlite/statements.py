@@ -77,7 +77,7 @@ class SqliteStatements:
         if work.locked and not branch.pausable:
             snapshot.remember(reads)
             return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
-        reader = snapshot.reader or snapshot.open_all()
+        reader = snapshot.open_all()
         mixed = snapshot.mix(reads) if work.locked else None
         snapshot.remember(reads)
         if mixed is not None:
@@ -90,7 +90,7 @@ class SqliteStatements:
             return None
         if branch.reads_latest:
             return self._shard.packets(sql, params, form, branch.terms.watch)
-        reader = branch.snapshot.reader or branch.snapshot.open_all()
+        reader = branch.snapshot.open_all()
         if reader.in_c is None:
             return None
         branch.snapshot.remember(reads)
@@ -106,7 +106,7 @@ class SqliteStatements:
             return None
         if branch.reads_latest:
             return self._shard.answer(query, packet, branch.terms.watch)
-        reader = branch.snapshot.reader or branch.snapshot.open_all()
+        reader = branch.snapshot.open_all()
         if reader.in_c is None:
             return None
         if branch.snapshot.is_latest():  # as in `packets`
@@ -128,7 +128,7 @@ class SqliteStatements:
             return None
         if branch.reads_latest:
             return self._shard.packet_source(sql, params, form, branch.terms.watch)
-        reader = branch.snapshot.reader or branch.snapshot.open_all()
+        reader = branch.snapshot.open_all()
         branch.snapshot.remember(reads)
         return branch.results.stream(reader, sql, params, form)
 
@@ -206,6 +206,8 @@ class SqliteStatements:
             branch.work.make_room(held.locks.count(held.owner) - had, worker=False)
         if pausable and snapshot.checks_writes:
             snapshot.check_rows(match.table, rowids)
+        if pausable and match.chosen is None and not branch.reads_latest:
+            snapshot.note_condition(match)
 
     def _lock_free(self, sql: str, params: Params, match: MatchCheck, *, shared: bool, inline: bool) -> AnyRows:
         """Lock the matching rows that nobody else has, and read those."""
@@ -343,7 +345,10 @@ class SqliteStatements:
                     branch.deadlock()
             elif branch.pausable and snapshot.checks_writes:
                 snapshot.check_meant(match, inline=inline)
-        return self._write(sql, params, branch.terms.watch, inline=inline)
+        written = self._write(sql, params, branch.terms.watch, inline=inline)
+        if match is not None and branch.pausable and not branch.reads_latest:
+            snapshot.note_condition(match)
+        return written
 
     def _write_and_rely(self, sql: str, params: Params, table: str, *, inline: bool) -> Written:
         """Which of its rows match is known when the statement has an outcome: until then it can give way and wait for a row."""
