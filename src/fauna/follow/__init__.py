@@ -17,5 +17,5 @@ Known limits
   - Retention at the source does not wait for a follower; one that was away for too long begins anew.
   - The copied file has what SQLite has not overwritten yet, also of rows that are deleted.
   - A circle of followers is not noticed, only a server that follows itself.
-  - What ANALYZE TABLE finds is in no block; on a follower it answers with a note.
+  - Statistics are in no block.  A follower gathers its own when a table grows; ANALYZE TABLE answers with a note there.
 """

@@ -21,7 +21,9 @@ LARGE_ROWS: Final = 1_000
 """A database gets statistics once one of its tables has this many rows on a shard.  Then all of its tables get them, because
 the planner takes a table without statistics for a huge one."""
 _INTERVAL_S: Final = 0.5
-_SWEEP_S: Final = 20.0  # between passes over all tables, for changes that the sample of commits has missed
+_SWEEP_S: Final = 0.02
+"""For each table, the time between passes over all tables.  They find growth that the sample of commits has missed, and that on
+a follower, whose commits do not list their rows."""
 _ROUND_S: Final = 0.1  # of work on one shard, after which no further table is started
 _REST_FACTOR: Final = 10  # times as long as a round has taken
 _LOCK_WAIT_S: Final = 0.5
@@ -125,7 +127,7 @@ class StatisticsGatherer:
                 state.catalog, state.tables = catalog, {table.physical: table for table in catalog.tables()}
                 state.measured = {name: each for name, each in state.measured.items() if name in state.tables}
                 changed |= {name: 0 for name, table in state.tables.items() if not _is_measured(state, table)}
-            if position != state.swept_position and now_s >= state.swept_s + _SWEEP_S:
+            if position != state.swept_position and now_s >= state.swept_s + _SWEEP_S * len(state.tables):
                 state.swept_position, state.swept_s, changed = position, now_s, dict.fromkeys(state.tables, 0)
             state.waiting.extend([state.tables[name] for name in changed if name in state.tables])
         deadline_s = time.thread_time() + _ROUND_S
