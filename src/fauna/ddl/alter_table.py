@@ -250,11 +250,14 @@ def _enforce_check(alteration: Alteration, action: ast.EnforceCheck) -> None:
 
 
 def _rename_key(alteration: Alteration, action: ast.RenameKey) -> None:
+    for name in (action.old_name, action.new_name):
+        if name.upper() == "PRIMARY":
+            raise error("WRONG_NAME_FOR_INDEX", name)
     found = next((key for key in alteration.draft.keys if key.name.lower() == action.old_name.lower()), None)
     if found is None and action.if_exists:
         alteration.work.notes.add("KEY_DOES_NOT_EXIST", action.old_name, alteration.old.name)
         return
-    if found is None or found.kind == "PRIMARY":
+    if found is None:
         raise error("KEY_DOES_NOT_EXIST", action.old_name, alteration.old.name)
     if any(key is not found and key.name.lower() == action.new_name.lower() for key in alteration.draft.keys):
         raise error("DUP_KEYNAME", action.new_name)

@@ -50,7 +50,9 @@ def define_column(
     if definition.secret.startswith("ENCRYPTED"):
         context.rights.must_have_master_key()
     if len(definition.comment) > COMMENT_MAX:
-        raise error("TOO_LONG_FIELD_COMMENT", definition.name, COMMENT_MAX)
+        if context.strict:
+            raise error("TOO_LONG_FIELD_COMMENT", definition.name, COMMENT_MAX)
+        notes.add("TOO_LONG_FIELD_COMMENT", definition.name, COMMENT_MAX, level="Warning")
     sql_type = define_type(definition.type, definition.name, table_collation, context, notes)
     serial = definition.type.name == "SERIAL"
     auto_increment = definition.auto_increment or serial
@@ -60,7 +62,7 @@ def define_column(
     if auto_increment and definition.nullable is None:
         nullable = False
     column = Column(
-        definition.name, number, sql_type, nullable, auto_increment=auto_increment, comment=definition.comment,
+        definition.name, number, sql_type, nullable, auto_increment=auto_increment, comment=definition.comment[:COMMENT_MAX],
         invisible=definition.invisible, declared_json=definition.type.name == "JSON",
         declared=definition.type.name.lower() if definition.type.name in DECLARED else "", secret=definition.secret,
     )

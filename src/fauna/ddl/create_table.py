@@ -9,7 +9,7 @@ from typing import Final
 from fauna.answer import BYTES, BYTES_MAX, CHARS, DEFAULT_COLLATION, Kind, SqlType, decimal_type
 from fauna.catalog.policies import RowSecurity
 from fauna.catalog.retention import FOREVER, retention_of
-from fauna.catalog.schema import Check, Column, Table
+from fauna.catalog.schema import Check, Column, Table, View
 from fauna.catalog.sqlite_secrets import json_check
 from fauna.ddl import drop, foreign_keys, hashed_columns, keys, partitions, policies, sqlite_tables
 from fauna.ddl.column_definition import NAME_MAX, define_column
@@ -51,7 +51,8 @@ def _check_replacement(work: DdlWork, statement: ast.CreateTable, schema: str) -
     if statement.if_not_exists:
         raise error("WRONG_USAGE", "OR REPLACE", "IF NOT EXISTS")
     existing = work.temporaries.get((schema, name)) if statement.temporary else work.catalog.relation(schema, name)
-    if statement.like is not None and existing is not None and work.find(statement.like) is existing:
+    like = statement.like
+    if like is not None and (work.schema_of(like), like.name) == (schema, name) and work.find(like) is existing:
         raise error("NONUNIQ_TABLE", name)
     for node in walk(statement.query) if existing is not None else ():
         if isinstance(node, ast.NamedTable) and node.table.name == name and work.find(node.table) is existing:
@@ -70,6 +71,8 @@ def _make_room(work: DdlWork, statement: ast.CreateTable, schema: str) -> bool:
     if not statement.or_replace or existing is None:
         raise error("TABLE_EXISTS", name)
     if not isinstance(existing, Table):
+        if isinstance(existing, View):
+            raise error("IT_IS_A_VIEW", f"{schema}.{name}")
         raise error("TABLE_NAME_NOT_BASE", schema, name)
     drop.check_unreferenced(work, existing, ())
     work.drop(existing)

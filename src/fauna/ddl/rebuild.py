@@ -132,11 +132,22 @@ def _in_place(work: DdlWork, old: Table, new: Table, renames: Mapping[str, str])
     for column in new.columns:
         previous = before.get(column.number)
         if previous is None:
-            if not _addable(column) or _may_fail_check(new, column):
+            if not _addable(column):
                 return False
         elif not _same_storage(work, previous, column, renames):
             return False
-    return _same_checks(work, old, new, renames)
+    # SQLite does not say which CHECK of an added column the old rows fail.
+    return len(added_checks(old, new)) <= 1 and _same_checks(work, old, new, renames)
+
+
+def added_checks(old: Table, new: Table) -> list[Check]:
+    """Return the checks of added columns that old rows may fail."""
+    numbers = {column.number for column in old.columns}
+    owned = [(check, new.by_name[check.column.lower()]) for check in new.checks if check.column]
+    return [
+        check for check, column in owned
+        if column.number not in numbers and (check.text != json_check(column.name) or column.default is not None)
+    ]  # fmt: skip
 
 
 def _keeps_places(old: Table, new: Table) -> bool:
@@ -155,12 +166,6 @@ def _addable(column: Column) -> bool:
     if column.is_encrypted and not (column.nullable and column.default is None and not column.default_expr):
         return False  # each row has a value of its own
     return not column.auto_increment and (not column.default_expr or column.default_expr.startswith(_NOW))
-
-
-def _may_fail_check(table: Table, column: Column) -> bool:
-    """Return whether an added column has a CHECK that old rows may fail.  Only a copy tells which constraint that is."""
-    checks = [check.text for check in table.checks if check.column.lower() == column.name.lower()]
-    return bool(checks) and (checks != [json_check(column.name)] or column.default is not None)
 
 
 def _same_storage(work: DdlWork, old: Column, new: Column, renames: Mapping[str, str]) -> bool:

@@ -19,6 +19,7 @@ from fauna.plan.context import StatementContext, using
 from fauna.sql import ast
 from fauna.sql.collation_callbacks import register_collations
 from fauna.sql.convert import Mode, StoreLabel, register_conversions, spec, store_conversion
+from fauna.sql.convert.whole_numbers import leading_integer
 from fauna.sql.parse import parse, parse_expression
 from fauna.sql.parse.deparse import deparse
 
@@ -80,6 +81,7 @@ class Server:
         self.connection.create_scalar_function("fk_checks", lambda: int(self.foreign_key_checks), 0)
         self.connection.create_scalar_function("fauna_replaying", lambda: 0, 0)
         self.connection.create_scalar_function("fauna_hold", lambda table, rowid: 1, 2)
+        self.connection.create_scalar_function("leading_integer", leading_integer, 1)
         register_collations(self.connection)
         register_conversions(self.connection)
         self.connection.execute("PRAGMA recursive_triggers = ON")

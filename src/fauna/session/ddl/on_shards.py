@@ -11,8 +11,9 @@ from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, ScriptLine
 from fauna.catalog.store import save_statements
-from fauna.catalog.violations import altering_error, duplicate_queries, explain_violation
+from fauna.catalog.violations import Violation, altering_error, duplicate_queries, explain_violation
 from fauna.ddl.planned import DdlPlan
+from fauna.ddl.rebuild import added_checks
 from fauna.errors import SqlError
 from fauna.plan.context import current, using
 from fauna.session.ddl import changed_shard_key
@@ -75,12 +76,23 @@ def _run_script(
         raise altering_error(problem) from None
     except EngineError as problem:
         violation = explain_violation(after, problem.text) or explain_violation(before, problem.text)
+        if violation is None and problem.text == "CHECK constraint failed":
+            violation = _added_check(before, after)
         if violation is None:
             raise problem.sql_error() from None
         values: list[Stored] = []
         if violation.index is not None:
             values = _duplicate(writer, duplicate_queries(violation, before))
         raise violation.to_error(values, altering=True) from None
+
+
+def _added_check(before: Catalog, after: Catalog) -> Violation | None:
+    """Return the violation of the CHECK that a column brings which is added in place."""
+    for table in difference.made_tables(before, after):
+        old = before.table_by_id(table.id)
+        for check in added_checks(old, table) if old is not None else ():
+            return Violation("check", table, check=check)
+    return None
 
 
 def _duplicate(writer: Statements, queries: list[str]) -> list[Stored]:

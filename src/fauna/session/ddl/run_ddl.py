@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from fauna.access.hashes import HashesWanted
 from fauna.answer import MustMove, MustWait
 from fauna.answer.result import Result
+from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Sequence as SqlSequence
 from fauna.catalog.schema import Table
@@ -65,6 +66,7 @@ def run(session: State, statement: ast.Statement) -> Result:
             raise error("READ_ONLY_TRANSACTION")
     transaction = session.transactions.for_writing() if temporary else session.transactions.for_statement()
     transaction.lock_wait_timeout_s = min(transaction.lock_wait_timeout_s, float(session.variables.values["lock_wait_timeout"]))
+    may_be_reading = session.transactions.within > 0 and transaction.holds_lock
     transaction.lock()
     lost_temporary_tables.make_missing(session, transaction.writer(SINGLE_SHARD))
     context = session.new_context(storing=True)
@@ -76,6 +78,8 @@ def run(session: State, statement: ast.Statement) -> Result:
         columns_of = partial(view_columns, session)
         planning = replace(planning, user=definer_of(session, statement.definer), select_columns=columns_of)
     plan = plan_ddl(statement, session.storage.catalog, planning)
+    if may_be_reading and not plan.commits:
+        plan = _dropping_later(session, plan)
     if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent)) and statement.definer is not None:
         note_missing(session, "@".join(planning.user))
     if isinstance(statement, ast.CreateProcedure) and statement.returns and is_native(statement.procedure.name.upper()):
@@ -135,6 +139,15 @@ def run(session: State, statement: ast.Statement) -> Result:
     result = session.done(affected=affected, info=info if _counts_records(statement) else "")
     result.durable = durable
     return result
+
+
+def _dropping_later(session: State, plan: DdlPlan) -> DdlPlan:
+    """Empty the temporary tables that a function drops, and leave their removal to `drop_temporaries`.  SQLite drops no table
+    while the statement that called the function is reading on the same connection."""
+    drops = {f"DROP TABLE {table.physical}": table for table in session.temporaries.by_name.values()}
+    session.node.sessions.temporaries_left += [drops[sql] for sql, _ in plan.script if sql in drops]
+    script = [(f"DELETE FROM {drops[sql].physical} WHERE 1" if sql in drops else sql, params) for sql, params in plan.script]
+    return replace(plan, script=tuple(script))
 
 
 def _count(transaction: Transaction, sql: str, shards: Sequence[int]) -> int:
@@ -220,13 +233,20 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
     run = replace(run, explain=partial(run_plans.explain, session, catalog=catalog))
     if locks:
         run = locking_reads.with_parts_locked(session, run, locks, ())
-    with session.hashes.at_once():
-        return session.executor.insert(run, [(insert, ((),))], ()).affected
+    try:
+        with session.hashes.at_once():
+            return session.executor.insert(run, [(insert, ((),))], ()).affected
+    except SqlError as problem:
+        # A function has used the table that OR REPLACE has just dropped.
+        for table in difference.lost_tables(session.storage.catalog, plan.catalog):
+            if problem.message == f"no such table: {table.physical}":
+                raise error("UPDATE_TABLE_USED", table.name, "CREATE") from None
+        raise
 
 
 def drop_temporaries(session: State) -> None:
     """At the session's end its temporary tables go; those that cannot, because others write for too long, go with the next."""
-    if not session.temporaries.by_name or session.node.sessions.closing:
+    if not (session.temporaries.by_name or session.node.sessions.temporaries_left) or session.node.sessions.closing:
         return
     left, session.node.sessions.temporaries_left = session.node.sessions.temporaries_left, []
     tables = [*session.temporaries.by_name.values(), *left]

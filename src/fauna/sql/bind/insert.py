@@ -86,6 +86,8 @@ class InsertBinder:
 
     def bind(self) -> InsertPlan:
         statement, table = self.statement, self.table
+        if statement.columns and statement.rows and len(statement.rows[0]) != len(statement.columns):
+            raise error("WRONG_VALUE_COUNT_ON_ROW", 1)
         named = self._named_columns()
         # In the order of the statement: values are converted, and warned about, in that order.
         given = [c for c in named if not c.generated]
@@ -220,7 +222,7 @@ class InsertBinder:
         """What a column means inside VALUES before it has been given: its default."""
         if column.has_default and not column.default_expr:
             return Const(column.sql_type, column.nullable, column.default)
-        return Const(column.sql_type, True, None)
+        return Const(column.sql_type, column.nullable, None if column.nullable else implicit_default(column))
 
     def _default(self, column: Column, asked: bool = False, row: Given | None = None) -> Typed:
         """Return the default of a column.  Without `row`, one that names other columns is left to `_checked`."""

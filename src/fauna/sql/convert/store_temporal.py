@@ -66,8 +66,8 @@ def store_datetime(source: SqlType, target: SqlType, reporter: Reporter) -> Conv
 
 def _allowed(year: int, month: int, day: int, timestamp: bool) -> bool:
     """Zero dates and zero parts, as sql_mode and TIMESTAMP have it."""
-    if year and month and day:
-        return True
+    if month and day:
+        return bool(year) or not timestamp
     if not (year or month or day):
         return not current().dates.no_zero_date
     return not timestamp and not current().dates.no_zero_in_date
