@@ -391,8 +391,6 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "JSON_TABLE_MULTIPLE_MATCHES": (
         4179, "HY000", "Can't store multiple matches of the path in the column '{}' of JSON_TABLE '{}'."
     ),
-    "NON_GROUPING_FIELD_USED": (1463, "42000", "Non-grouping field '{}' is used in {} clause"),
-    "AGGREGATE_ORDER_FOR_UNION": (3028, "HY000", "Expression #{} of ORDER BY contains aggregate function and applies to a UNION"),
     "FUNCTIONAL_INDEX_ON_JSON": (3753, "42000", "Cannot create a functional index on a function that returns a JSON value."),
     "FUNCTIONAL_INDEX_AUTO_INCREMENT": (3754, "HY000", "Functional index '{}' cannot refer to an auto-increment column."),
     "FUNCTIONAL_INDEX_PRIMARY_KEY": (3756, "HY000", "The primary key cannot be a functional index"),

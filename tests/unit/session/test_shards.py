@@ -182,6 +182,12 @@ def test_rows_are_kept_in_order_only_where_that_matters(plan_of: Callable[[str],
     assert any(column.endswith("INTEGER PRIMARY KEY") for column in columns) == numbered
 
 
+def test_gathered_rows_are_indexed_for_a_correlated_subquery(plan_of: Callable[[str], QueryPlan]) -> None:
+    distribution = plan_of("SELECT x.n FROM orders o, LATERAL (SELECT n FROM line WHERE n = o.total LIMIT 2) x").distribution
+    assert distribution is not None
+    assert [len(gather.looked_up) for gather in distribution.gathers] == [0, 1]
+
+
 def test_explain_names_the_shards_and_what_is_pushed(node: Node) -> None:
     session = connect(node, "shop")
 

@@ -206,8 +206,11 @@ class QueryBinder:
         scope.clause = "ORDER"
         order = ExpressionBinder(self.context, scope, self.subquery, aliases=columns, aggregates=aggregates, windows=windows)
         order_by = tuple(self._order_key(item, order, outputs, columns) for item in select.order_by)
-        if not order_by and not select.rollup and any(key.descending for key in group_by):
-            order_by = tuple([replace(key, position=_position(key.expr, outputs)) for key in group_by])  # GROUP BY a DESC
+        if group_by and not order_by and not select.rollup:
+            # Groups are returned in the order of their keys, which SQLite gives only ascending and without windows.
+            is_windowed = not select.distinct and any(has_window_call(output.expr) for output in outputs)
+            if is_windowed or any(key.descending for key in group_by):
+                order_by = tuple([replace(key, position=_position(key.expr, outputs)) for key in group_by])
         limit, offset = self._limit(select.limit, scope)
         aggregate = bool(aggregates) or bool(group_by)
         self._check_group_mode(select, outputs, group_by, aggregates)
