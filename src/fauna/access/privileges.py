@@ -91,6 +91,14 @@ class Rights:
         named = [item for each in self.of for item in each.columns.items()]
         return not any(key[:2] == (database, table) and privilege in held for key, held in named)
 
+    def within_pattern(self, pattern: str) -> Rights:
+        """Return the rights that hold in every database which the pattern matches, as if they were server-wide."""
+        found = []
+        for each in self.of:
+            covering = [own for own in each.databases if covers(own, pattern)]
+            found.append(Grants(each.server | each.databases[max(covering, key=says)] if covering else each.server))
+        return Rights(tuple(found))
+
     def first_lacking(self, needs: Iterable[Need]) -> Need | None:
         for need in needs:
             if self.lacks(need):
@@ -123,6 +131,19 @@ def matches(pattern: str, name: str) -> bool:
         else:
             return False
     return not pattern[p:].strip("%")
+
+
+def covers(own: str, other: str) -> bool:
+    """Tell whether the pattern `own` matches every name that the pattern `other` matches."""
+    parts = [each if each in ("%", "_") else "=" + each[-1] for each in _CHARACTERS.findall(other)]
+    reached = {0}  # how many of its parts the beginning of `own` can stand for
+    for each in _CHARACTERS.findall(own):
+        if each == "%":
+            reached = set(range(min(reached, default=len(parts) + 1), len(parts) + 1))
+        else:
+            fitting = [at for at in reached if at < len(parts) and parts[at] != "%"]
+            reached = {at + 1 for at in fitting if each == "_" or parts[at] == "=" + each[-1]}
+    return len(parts) in reached
 
 
 def says(pattern: str) -> tuple[int, int, int, int, int]:

@@ -85,7 +85,7 @@ def drop_event(work: DdlWork, statement: DropEvent) -> None:
 
 def _must_be_runnable(body: ast.Statement, name: str) -> None:
     must_be_definable(body)
-    compile_body(body, Place("EVENT", name))
+    compile_body(body, Place("EVENT", name), is_new=True)
 
 
 def _checked(name: str) -> str:

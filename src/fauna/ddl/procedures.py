@@ -23,8 +23,8 @@ Kind = OneOf["PROCEDURE", "FUNCTION"]
 def create_routine(work: DdlWork, statement: ast.CreateProcedure) -> None:
     database = work.catalog.databases[work.writable_schema(statement.procedure)]
     name = statement.procedure.name
-    if not name or len(name) > NAME_MAX:
-        raise error("TOO_LONG_IDENT" if name else "SP_WRONG_NAME", name)
+    if not name or name.endswith(" ") or len(name) > NAME_MAX:
+        raise error("TOO_LONG_IDENT" if len(name) > NAME_MAX else "SP_WRONG_NAME", name)
     kind, existing = statement.kind, database.routines(statement.kind)
     seen: set[str] = set()
     for parameter in statement.parameters:
@@ -34,7 +34,7 @@ def create_routine(work: DdlWork, statement: ast.CreateProcedure) -> None:
     names = [(each.name, each.type if isinstance(each.type, ast.RowType) else None) for each in statement.parameters]
     must_be_definable(statement.body)
     place = Place(kind, f"{database.name}.{name}")
-    code = compile_body(statement.body, place, names, must_be_setting=work.context.must_be_setting)
+    code = compile_body(statement.body, place, names, must_be_setting=work.context.must_be_setting, is_new=True)
     if code.is_aggregate != statement.aggregate:
         raise error("INVALID_AGGREGATE_FUNCTION" if statement.aggregate else "NOT_AGGREGATE_FUNCTION")
     if name.lower() in existing and not statement.or_replace:

@@ -35,7 +35,7 @@ def create_trigger(work: DdlWork, statement: CreateTrigger) -> None:
     if existing is not None and existing[0].name != table.name:
         raise error("TRG_ALREADY_EXISTS", f"{table.schema}.{name}")
     must_be_definable(statement.body)
-    check_columns(table, compiled(name, statement.time, statement.event, statement.body))
+    check_columns(table, compiled(name, statement.time, statement.event, statement.body, is_new=True))
     others = tuple([each for each in table.triggers if each.name != name])
     if len(others) >= TRIGGERS_MAX:
         raise error("UNKNOWN_ERROR", f"A table has at most {TRIGGERS_MAX} triggers")

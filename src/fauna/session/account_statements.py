@@ -14,7 +14,7 @@ from fauna.access.privileges import Need
 from fauna.access.roster import USER_CHARACTERS_MAX, Name, Option, Roster, StoredAccount
 from fauna.answer.result import Result
 from fauna.errors import SqlError, error
-from fauna.session.accounts_named import account_of, existing, lacks
+from fauna.session.accounts_named import account_of, current_account, existing, lacks
 from fauna.session.changed_accounts import cannot, change, must_administer, told
 from fauna.session.new_passwords import NewPasswords
 from fauna.session.policy_grantees import following, must_be_unnamed
@@ -87,7 +87,7 @@ def alter_user(session: State, statement: AlterUser) -> Result:
     """A new password for oneself needs no privilege; a second one does."""
     specs = {existing(session, account_of(session, spec.name)): spec for spec in statement.users}
     second = any(spec.discards or (spec.authentication is not None and spec.authentication.retains) for spec in statement.users)
-    if statement.options or second or any(name != session.security.account for name in specs):
+    if statement.options or second or any(name != current_account(session) for name in specs):
         must_administer(session)
     passwords, notes = NewPasswords(session), list[SqlError]()
 
@@ -121,7 +121,7 @@ def alter_user(session: State, statement: AlterUser) -> Result:
 
 def _must_know(session: State, account: StoredAccount, current: str | None) -> None:
     """Errors 3891 to 3893: whether one's old password has to be given for a new one, as PASSWORD REQUIRE CURRENT says."""
-    own = account.name == session.security.account
+    own = account.name == current_account(session)
     if current is not None and not own:
         raise error("CURRENT_PASSWORD_NOT_REQUIRED")
     if current is not None and not verify_password(account.authentication_string, current):
@@ -188,10 +188,10 @@ def _check_name(name: Name) -> None:
 
 def change_password(session: State, statement: ast.SetPassword) -> Result:
     """SET PASSWORD.  Open sessions of the account go on."""
-    name = session.security.account
+    name = current_account(session)
     if statement.user is not None:
         name = existing(session, Name(statement.user, (statement.host or "%").lower()))
-    if name != session.security.account and lacks(session, Need("UPDATE", "mysql")):
+    if name != current_account(session) and lacks(session, Need("UPDATE", "mysql")):
         raise error("DBACCESS_DENIED", *session.security.account, "mysql")
     if statement.retains:
         must_administer(session)

@@ -16,10 +16,16 @@ ROOT_EVERYWHERE: Final = Name(ROOT, "%")
 ROOT_HERE: Final = Name(ROOT, "localhost")
 
 
+def current_account(session: State) -> Name:
+    """Return CURRENT_USER: the definer inside a definer's routine, else the session's own account."""
+    user, _, host = session.security.definer.rpartition("@")
+    return existing(session, Name(user, host)) if session.security.definer else session.security.account
+
+
 def account_of(session: State, name: AccountName) -> Name:
     """An account, whether it exists or not; no role."""
     if name in (CURRENT_USER, CURRENT_ROLE):
-        return session.security.account
+        return current_account(session)
     return Name(name[0], "%" if name[1] == UNSAID else name[1])
 
 

@@ -64,7 +64,7 @@ def _planned(session: State, statement: PreparedStatement, rows: Sequence[BulkRo
         args = [value for _, value in pairs]  # type: ignore[misc]
         plan = plans.get((types, absent))
         if plan is None or statement.past_plans or statement.deciding:  # it may depend on the arguments
-            variant = _variant(statement, dict(absent)) if absent else statement
+            variant = without_absent(statement, dict(absent)) if absent else statement
             if variant is None:
                 continue
             plan = plans[types, absent] = session.plan_prepared(variant, types, args)
@@ -89,7 +89,7 @@ def _grouped(planned: list[tuple[Plan, Args]]) -> list[tuple[InsertPlan, list[Ar
 # ── absent values ──
 
 
-def _variant(statement: PreparedStatement, absent: dict[int, Absent]) -> PreparedStatement | None:
+def without_absent(statement: PreparedStatement, absent: dict[int, Absent]) -> PreparedStatement | None:
     """The statement with DEFAULT, or nothing, where a value is absent.  None: an UPDATE that is left nothing to set."""
     key = frozenset(absent.items())
     if key not in statement.variants:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from fauna.access.roster import NO_RIGHTS, ROOT, Roster
 from fauna.errors import SqlError, error
-from fauna.session.accounts_named import account_of
+from fauna.session.accounts_named import account_of, current_account
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -18,7 +18,7 @@ def definer_of(session: State, given: tuple[str, str] | None) -> tuple[str, str]
     """User and host that are kept with a view or a procedure.  given: by DEFINER =
 
     root is written as every MySQL and MariaDB has it: a dump can be loaded there."""
-    user, host = session.security.account if given is None else account_of(session, given)
+    user, host = current_account(session) if given is None else account_of(session, given)
     return user, "localhost" if user == ROOT else host
 
 

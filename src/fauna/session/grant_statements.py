@@ -15,7 +15,7 @@ from fauna.answer.result import Result
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, error
 from fauna.session.account_statements import with_options
-from fauna.session.accounts_named import account_of, account_or_role, existing, lacks
+from fauna.session.accounts_named import account_of, account_or_role, current_account, existing, lacks
 from fauna.session.call import system_procedures
 from fauna.session.changed_accounts import change
 from fauna.session.new_passwords import NewPasswords
@@ -38,6 +38,8 @@ def grant(session: State, statement: Grant) -> Result:
         privileges = {**privileges, GRANT_OPTION: ()}
     privileges = _existing(session, level, privileges)
     _may_grant(session, level, privileges)
+    if statement.options and lacks(session, Need("CREATE USER")) and lacks(session, Need("UPDATE", "mysql")):
+        raise error("DBACCESS_DENIED", *current_account(session), "mysql")
     passwords = NewPasswords(session)
 
     def changed(roster: Roster) -> Roster:
@@ -113,7 +115,7 @@ def revoke_proxy(session: State, statement: RevokeProxy) -> Result:
 
 def _may_grant_proxy(session: State, on: Name) -> None:
     """Who may do everything, who is it himself, and who has it WITH GRANT OPTION: for the account, or for all."""
-    own = session.security.account
+    own = current_account(session)
     proxies = (session.node.accounts.roster.document(own) or Document()).proxies
     if not (session.security.rights is None or on == own or proxies.get(on) or proxies.get(_ANYBODY)):
         raise error("ACCESS_DENIED_HERE", own.user, session.client.host)
@@ -248,6 +250,8 @@ def _may_grant(session: State, level: Level, privileges: Granted) -> None:
     names = sorted(privileges, key=_ORDER.index)
     needs = [Need(name, level.database, table, privileges[name] or None, level.routine) for name in names]
     needs.append(Need(GRANT_OPTION, level.database, table, None, level.routine))
+    if rights is not None and level.database and not table:
+        rights = rights.within_pattern(level.database)
     lacking = rights.first_lacking(needs) if rights is not None else None
     if rights is None or lacking is None:
         return

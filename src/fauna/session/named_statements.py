@@ -5,14 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from fauna.answer import CHARS
+from fauna.answer import CHARS, NULL_TYPE
 from fauna.answer.result import LocalInfile, Result
 from fauna.errors import error
+from fauna.session import bulk
+from fauna.session.arguments import Absent
 from fauna.session.evaluation import evaluate, evaluated_text
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.state import State
 from fauna.session.statement import Params
 from fauna.sql import ast
+from fauna.sql.ast.routines import NoArgument
 
 
 @contextmanager
@@ -38,6 +41,15 @@ def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmedia
         else:
             prepared = session.named.must_named(statement.name, "EXECUTE")
         arguments = _arguments(session, prepared, statement.using)
+        absent = {
+            place: Absent.IGNORE if each.ignore else Absent.DEFAULT
+            for place, each in enumerate(statement.using) if isinstance(each, NoArgument)
+        }  # fmt: skip
+        if absent:
+            variant = bulk.without_absent(prepared, absent)
+            if variant is None:
+                return session.done()
+            prepared = variant
     session.calls.using = statement.using
     try:
         return session.run_named(prepared, arguments)
@@ -50,7 +62,7 @@ def _arguments(session: State, prepared: PreparedStatement, using: Sequence[ast.
     if len(using) != prepared.param_count:
         raise error("WRONG_ARGUMENTS", "EXECUTE")
     collation = (prepared.home or session.scope.home).literal_collation
-    values = [evaluate(session, each) for each in using]
+    values = [(NULL_TYPE, None) if isinstance(each, NoArgument) else evaluate(session, each) for each in using]
     return [(t.with_(collation=collation) if t.kind in CHARS else t, value) for t, value in values]
 
 

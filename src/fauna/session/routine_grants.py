@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.access.granting import Level, granted, held, revoked
 from fauna.access.privileges import Need
 from fauna.access.roster import Name, Roster
+from fauna.session.accounts_named import current_account
 from fauna.sql import ast
 
 if TYPE_CHECKING:
@@ -25,7 +26,7 @@ def routine_made(session: State, statement: ast.CreateProcedure) -> None:
         return
 
     def changed(roster: Roster) -> Roster:
-        account = roster.accounts[session.security.account]
+        account = roster.accounts[current_account(session)]
         grants = granted(account.document.grants, level, dict.fromkeys(_GIVEN, ()))
         return roster.with_document(account.name, replace(account.document, grants=grants))
 

@@ -9,7 +9,7 @@ from fauna.access.roster import PUBLIC, Document, Name, Roster, StoredAccount
 from fauna.answer import ResultColumn, varchar
 from fauna.answer.result import Result
 from fauna.errors import error
-from fauna.session.accounts_named import account_of, account_or_role, existing, must_see_accounts
+from fauna.session.accounts_named import account_of, account_or_role, current_account, existing, must_see_accounts
 from fauna.sql import ast
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ def show(session: State, statement: ast.Show) -> Result:
 
 
 def _grants(session: State, statement: ast.Show, roster: Roster) -> tuple[Name, list[str]]:
-    own = session.security.account
+    own = current_account(session)
     if statement.user is None:
         if own not in roster.accounts and session.client.account is None:
             return own, [f"GRANT ALL PRIVILEGES ON *.* TO `{own.user}`@`{own.host}` WITH GRANT OPTION"]
@@ -47,7 +47,7 @@ def _grants(session: State, statement: ast.Show, roster: Roster) -> tuple[Name, 
 
 
 def _create_user(session: State, statement: ast.Show, roster: Roster) -> tuple[Name, list[str]]:
-    own = session.security.account
+    own = current_account(session)
     name = own if statement.user is None else existing(session, account_of(session, statement.user))
     if name != own:
         must_see_accounts(session)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from fauna.access.privileges import ANY_OF_ROWS, Need
 from fauna.access.readers import GOVERNING
 from fauna.errors import error
-from fauna.session.accounts_named import account_of, lacks
+from fauna.session.accounts_named import account_of, current_account, lacks
 from fauna.sql import ast
 from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.sql.ast.partitions import DropPartitions, ExchangePartition, PartitionToTable, TableToPartition, TruncatePartitions
@@ -172,7 +172,7 @@ def create_routine(session: State, statement: ast.CreateProcedure) -> Iterator[N
 
 def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[Need]:
     """What is made in another's name has his rights."""
-    if definer is not None and account_of(session, definer) != session.security.account:
+    if definer is not None and account_of(session, definer) != current_account(session):
         yield Need("SUPER", instead=("SET USER",))
 
 

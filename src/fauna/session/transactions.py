@@ -335,27 +335,41 @@ class Transactions:
     # ── savepoints ──
 
     def savepoint(self, name: str) -> None:
-        if not self.explicit and self.autocommit:
+        if not self.explicit and self.autocommit and not self.within:
             return
-        transaction = self._begun()
-        if name.lower() in self.savepoints:
-            self.savepoints.remove(name.lower())  # set anew: the old one is out of reach
-        transaction.savepoint(name.lower())
-        self.savepoints.append(name.lower())
+        transaction, name = self.for_writing() if self.within else self._begun(), self._scoped(name)
+        if name in self.savepoints:
+            self.savepoints.remove(name)  # set anew: the old one is out of reach
+        transaction.savepoint(name)
+        self.savepoints.append(name)
 
     def rollback_to(self, name: str) -> None:
         position = self._position(name)
         assert self.current is not None
-        self.current.rollback_to(name.lower())
+        self.current.rollback_to(self.savepoints[position])
         del self.savepoints[position + 1 :]
 
     def release(self, name: str) -> None:
-        position = self._position(name)
-        assert self.current is not None
-        self.current.release(name.lower())
+        self._release_from(self._position(name))
+
+    def leave_body(self) -> None:
+        """End a function or trigger, and release its savepoints."""
+        if self.savepoints:
+            own = [place for place, name in enumerate(self.savepoints) if name.startswith(self._scoped(""))]
+            if own:
+                self._release_from(own[0])
+        self.within -= 1
+
+    def _release_from(self, position: int) -> None:
+        if self.current is not None and self.current.is_open:
+            self.current.release(self.savepoints[position])
         del self.savepoints[position:]
 
+    def _scoped(self, name: str) -> str:
+        """Each running function or trigger has a namespace of its own."""
+        return f"{self.within} {name.lower()}"
+
     def _position(self, name: str) -> int:
-        if name.lower() not in self.savepoints or self.current is None:
+        if self._scoped(name) not in self.savepoints or self.current is None:
             raise error("SAVEPOINT_DOES_NOT_EXIST", name)
-        return len(self.savepoints) - 1 - self.savepoints[::-1].index(name.lower())
+        return self.savepoints.index(self._scoped(name))

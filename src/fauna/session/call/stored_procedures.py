@@ -58,7 +58,7 @@ def run_compound(session: State, statement: Compound) -> Result:
         raise MustMove
     pending = _pending(session, params)
     if pending is None:
-        code = compile_body(statement.body, Place("PROCEDURE"))
+        code = compile_body(statement.body, Place("PROCEDURE"), is_new=True)
         if not any(isinstance(each, Diagnose) for each in code.instructions):
             session.new_context(storing=False)
         collation = str(session.variables.values["collation_database"])

@@ -2,15 +2,24 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
+from fauna.access.privileges import Need
 from fauna.answer import SqlType
-from fauna.catalog.schema import Catalog, Table, View
+from fauna.catalog.schema import Table, View
 from fauna.errors import error
+from fauna.session.rights import must_hold
 from fauna.sql.bind.stored_functions import variable_type
 
+if TYPE_CHECKING:
+    from fauna.session.state import State
 
-def column_types(catalog: Catalog, schema: str, table: str) -> dict[str, SqlType]:
-    """Of a table or a view, by lower-case name."""
-    relation = catalog.relation(schema, table)
+
+def column_types(session: State, schema: str, table: str) -> dict[str, SqlType]:
+    """Of a table or a view, by lower-case name.  It requires SELECT on some column."""
+    relation = session.catalog.relation(schema, table)
+    if not (isinstance(relation, Table) and relation.temporary):
+        must_hold(session, (Need("SELECT", schema, table, ()),))
     if isinstance(relation, View):
         return {column.name.lower(): variable_type(column.sql_type) for column in relation.result_columns}
     if not isinstance(relation, Table):
@@ -18,10 +27,10 @@ def column_types(catalog: Catalog, schema: str, table: str) -> dict[str, SqlType
     return {column.name.lower(): variable_type(column.sql_type, column.declared) for column in relation.declared_columns}
 
 
-def column_type(catalog: Catalog, database: str, name: tuple[str, ...]) -> SqlType:
+def column_type(session: State, database: str, name: tuple[str, ...]) -> SqlType:
     """name: [database.]table.column"""
     *schema, table, column = name
-    found = column_types(catalog, schema[0] if schema else database, table).get(column.lower())
+    found = column_types(session, schema[0] if schema else database, table).get(column.lower())
     if found is None:
         raise error("BAD_FIELD", column, table)
     return found

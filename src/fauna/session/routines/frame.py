@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from fauna.answer import NULL_TYPE, SqlType, Stored
 from fauna.answer.result import Result
@@ -19,10 +19,19 @@ Value = tuple[SqlType, Stored]
 _NOTHING: Value = (NULL_TYPE, None)
 
 
+class Handling(NamedTuple):
+    """A running handler: where the body continues after it, its condition, and its first instruction."""
+
+    goes_on: int
+    caught: Caught
+    entry: int
+
+
 class Frame:
     """at       the instruction that is next, or under way
     values    of the variables, by slot, each with its type
-    handled   the conditions whose handlers are running, with where each goes on
+    handled   the handlers that are running
+    invoker   the definer of the view that calls it, whose rights an INVOKER function has; "": the session's
     fields    of variables that have those of a table or a query: all, in that order; one that has a slot has its value there
     typed     those of them whose fields are a table's, whatever is fetched into them
     leaves    what the caller does when it is over
@@ -34,8 +43,8 @@ class Frame:
     """
 
     __slots__ = (
-        "around", "at", "caller", "code", "cursors", "fields", "group", "handled", "inner", "leaves", "linked", "typed",
-        "values", "waiting",
+        "around", "at", "caller", "code", "cursors", "fields", "group", "handled", "inner", "invoker", "leaves", "linked",
+        "typed", "values", "waiting",
     )  # fmt: skip
 
     def __init__(self, linked: Linked, given: list[Value]) -> None:
@@ -46,9 +55,10 @@ class Frame:
         self.at = 0
         self.values: list[Value] = [*given, *[_NOTHING] * (len(code.names) - len(given))]
         self.cursors: list[OpenCursor | None] = [None] * code.cursors
-        self.handled: list[tuple[int, Caught]] = []
+        self.handled: list[Handling] = []
         self.fields: dict[Row, dict[str, Value]] = {}
         self.typed: set[Row] = set()
+        self.invoker = ""
         self.leaves: Any = None
         self.around: Statement | None = None
         self.caller: Frame | None = None

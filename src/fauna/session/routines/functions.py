@@ -6,11 +6,11 @@ import json
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from itertools import chain
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fauna.answer import Row, SqlType, Stored
 from fauna.catalog.schema import Procedure
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.session.definers import must_exist
 from fauna.session.routines import program
 from fauna.session.routines.frame import Frame, Value
@@ -26,6 +26,9 @@ from fauna.sql.statement_callbacks import type_of_key
 if TYPE_CHECKING:
     from fauna.session.state import State
 
+# Errors that would name a view's underlying objects: missing columns, tables and routines, and refused access to them.
+_HIDDEN_BY_VIEWS: Final = frozenset({1054, 1142, 1143, 1146, 1305, 1370})
+
 
 def _at_once(found: Linked, given: list[Value]) -> Any:
     """What a function gives that is no more than RETURN of some arithmetic."""
@@ -38,30 +41,43 @@ def _at_once(found: Linked, given: list[Value]) -> Any:
 
 
 class _Signature(NamedTuple):
-    """Of a call: its arguments' types, and where each parameter's value goes afterwards; none: no parameter has one."""
+    """Of a call: its arguments' types, and where each parameter's value goes afterwards; none: no parameter has one.
+
+    view: the schema and name of the view that makes the call, and its definer; None: no view does."""
 
     types: tuple[SqlType, ...]
     targets: tuple[Target | None, ...]
+    view: tuple[str, ...] | None
 
 
 @lru_cache(maxsize=1024)
 def _signature(text: str) -> _Signature:
-    keys, targets = json.loads(text)
+    keys, targets, view = json.loads(text)
     gives_back = any(target is not None for target in targets)
-    return _Signature(tuple([type_of_key(key) for key in keys]), tuple(targets) if gives_back else ())
+    return _Signature(tuple([type_of_key(key) for key in keys]), tuple(targets) if gives_back else (), view and tuple(view))
 
 
 def value_of(session: State, schema: str, name: str, label: str, signature: str, values: tuple[Any, ...]) -> Stored:
     """Run it.  Errors and waits are the whole statement's."""
-    types, targets = _signature(signature)
+    call = _signature(signature)
     if not schema:
-        return program.value_of(session.node.functions.by_name[name.upper()], list(zip(types, values, strict=True)))
+        return program.value_of(session.node.functions.by_name[name.upper()], list(zip(call.types, values, strict=True)))
+    try:
+        return _stored_value(session, schema, name, label, call, values)
+    except SqlError as problem:
+        if call.view is not None and problem.errno in _HIDDEN_BY_VIEWS:
+            raise error("VIEW_INVALID", *call.view[:2]) from None
+        raise
+
+
+def _stored_value(session: State, schema: str, name: str, label: str, call: _Signature, values: tuple[Any, ...]) -> Stored:
+    types, targets, invoker = call.types, call.targets, call.view[2] if call.view is not None else ""
     function = session.catalog.routine("FUNCTION", schema, name)
     if function is None:
         raise error("SP_DOES_NOT_EXIST", "FUNCTION", f"{schema}.{name}")
     found = linked(session, function)
     if found.code.is_aggregate:
-        return _of_group(session, function, types, rows_in(values[0]), label)
+        return _of_group(session, function, types, rows_in(values[0]), label, invoker)
     first = _parameters(session, found, function, types, values)
     if len(found.code.instructions) == 1 and not targets:
         value = _at_once(found, first)
@@ -69,7 +85,9 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
             if found.surroundings.definer:
                 must_exist(session.node.accounts.roster, found.surroundings.definer)
             return value  # type: ignore[no-any-return]
-    over, returned = run_within(session, Frame(found, first), "function", with_values(label, values, types))
+    frame = Frame(found, first)
+    frame.invoker = invoker
+    over, returned = run_within(session, frame, "function", with_values(label, values, types))
     if targets:
         give_back(session, session.bodies.frame, Called(found, first, function.parameters, targets).given_back(over))
     assert returned is not None
@@ -85,12 +103,15 @@ def _parameters(
     ]
 
 
-def _of_group(session: State, function: Procedure, types: Sequence[SqlType], rows: Iterator[Row], label: str) -> Stored:
+def _of_group(
+    session: State, function: Procedure, types: Sequence[SqlType], rows: Iterator[Row], label: str, invoker: str
+) -> Stored:
     """An aggregate function: it has the parameters of the first row from its beginning.  Of no rows it is NULL."""
     found, first = linked(session, function), next(rows, None)
     if first is None:
         return None
     frame = Frame(found, _parameters(session, found, function, types, first))
+    frame.invoker = invoker
     frame.group = (_parameters(session, found, function, types, row) for row in chain([first], rows))
     _, returned = run_within(session, frame, "function", with_values(label, first, types))
     assert returned is not None

@@ -10,6 +10,7 @@ from fauna.answer import NULL_TYPE
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.errors import error
+from fauna.session.definers import in_the_name_of
 from fauna.session.rights import must_hold
 from fauna.session.routines import rows
 from fauna.session.routines.anchors import column_type
@@ -129,7 +130,8 @@ def parameter_value(session: State, found: Linked, parameter: Parameter, value: 
     if parameter.is_row or rows.is_packed(value):
         raise error("OPERAND_COLUMNS", 1)
     if parameter.type_of:
-        sql_type = column_type(session.catalog, found.surroundings.database or "", parameter.type_of)
+        with in_the_name_of(session, found.surroundings.definer or session.security.definer):
+            sql_type = column_type(session, found.surroundings.database or "", parameter.type_of)
     else:
         sql_type = variable_type(parameter.sql_type, parameter.text)
     return sql_type, None if parameter.mode == "OUT" else found.stored(value[0], sql_type, parameter.name, value[1])

@@ -7,9 +7,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fauna.answer import Kind, ResultColumn, SqlType, Stored
 from fauna.errors import error
+from fauna.plan.query import QueryPlan
 from fauna.session.routines.anchors import column_types
 from fauna.session.routines.frame import Frame, Value
-from fauna.session.routines.values import assign, evaluated
+from fauna.session.routines.values import arguments, assign, begin_statement, evaluated, types_of
+from fauna.sql import ast
+from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.routines import code
 
 if TYPE_CHECKING:
@@ -29,9 +32,26 @@ def is_packed(value: Value) -> bool:
 
 
 def declare_row(session: State, frame: Frame, it: code.DeclareRow) -> None:
-    columns = column_types(session.catalog, it.like.schema or session.database or "", it.like.name)
+    if isinstance(it.like, ast.TableName):
+        columns = column_types(session, it.like.schema or session.database or "", it.like.name)
+    else:
+        columns = _query_types(session, frame, it.like, it.slots)
     _give_fields(frame, it.row, {name: (sql_type, None) for name, sql_type in columns.items()})
     frame.typed.add(it.row)
+
+
+def _query_types(session: State, frame: Frame, query: ast.QueryStatement, slots: tuple[code.Target, ...]) -> dict[str, SqlType]:
+    """Plan a cursor's query without running it."""
+    given = arguments(session, frame, slots)
+    begin_statement(session, frame, given)
+    plan = session.plan_prepared(frame.linked.statement(query, len(slots)), types_of(given), [value for _, value in given])
+    assert isinstance(plan, QueryPlan)
+    types: dict[str, SqlType] = {}
+    for column in plan.columns:
+        if column.name.lower() in types:
+            raise error("DUP_FIELDNAME", column.name)
+        types[column.name.lower()] = variable_type(column.sql_type)
+    return types
 
 
 def _give_fields(frame: Frame, row: code.Row, fields: dict[str, Value]) -> None:
@@ -48,13 +68,16 @@ def _fields(frame: Frame, row: code.Row) -> dict[str, Value]:
     return frame.fields.get(row, {}) | named
 
 
-def fill_row(session: State, frame: Frame, row: code.Row, columns: Sequence[ResultColumn], values: Sequence[Stored]) -> None:
+def fill_row(
+    session: State, frame: Frame, row: code.Row, columns: Sequence[ResultColumn], values: Sequence[Stored],
+    mismatch: str = "SP_WRONG_NO_OF_FETCH_ARGS",
+) -> None:  # fmt: skip
     """In the order of its fields; one that has none of its own takes those of the columns."""
     given = [(column.sql_type, value) for column, value in zip(columns, values, strict=True)]
     if not row.fixed and row not in frame.typed:
         _give_fields(frame, row, {column.name.lower(): value for column, value in zip(columns, given, strict=True)})
     elif len(given) != len(_fields(frame, row)):
-        raise error("SP_WRONG_NO_OF_FETCH_ARGS")
+        raise error(mismatch)
     else:
         _assign_fields(session, frame, row, given)
 

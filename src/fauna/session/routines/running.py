@@ -14,7 +14,7 @@ from fauna.session.routines import rows, signals
 from fauna.session.routines.anchors import column_type
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
 from fauna.session.routines.cursors import OpenCursor
-from fauna.session.routines.frame import Frame, Value
+from fauna.session.routines.frame import Frame, Handling, Value
 from fauna.session.routines.instants import keep_instant, repeated_times
 from fauna.session.routines.own_warnings import OwnWarnings
 from fauna.session.routines.surroundings import Inside, exchange, inside
@@ -69,7 +69,7 @@ class Running:
         """Begin a body."""
         if len(self._frames) >= FRAMES_MAX:
             raise error("STACK_OVERRUN_NEED_MORE", FRAMES_MAX)
-        self._outside.append(exchange(self.session, inside(self.session, frame.linked.surroundings)))
+        self._outside.append(exchange(self.session, inside(self.session, frame.linked.surroundings, frame.invoker)))
         frame.caller = self.session.bodies.frame
         frame.around = self._frames[0].around if self._frames else self.session.statement
         self._frames.append(frame)
@@ -192,9 +192,11 @@ class Running:
         handler = handler_for(caught, instruction.handlers)
         if handler is None:
             return False
-        del frame.handled[handler.depth :]
+        handled = frame.handled
+        while not handler.goes_on and handled and handler.entry < handled[-1].entry < handler.block_end:
+            handled.pop()  # an EXIT handler abandons the running handlers of the block that it ends
         goes_on = (instruction.after_error or frame.at + 1) if handler.goes_on else handler.block_end
-        frame.handled.append((goes_on, caught))
+        handled.append(Handling(goes_on, caught, handler.entry))
         frame.at = handler.entry
         self.answered = self.session.diagnostics.context
         self.session.diagnostics.reusable = None
@@ -228,7 +230,7 @@ def _type_of(session: State, frame: Frame, it: code.Declare) -> SqlType:
     if isinstance(it.type, int):
         return frame.values[it.type][0]
     if isinstance(it.type, TypeOf):
-        return column_type(session.catalog, session.database or "", it.type.name)
+        return column_type(session, session.database or "", it.type.name)
     assert isinstance(it.type, ast.TypeName)
     return frame.linked.type(session, it.type, it.name)
 
@@ -391,7 +393,7 @@ def _into(run: Running, frame: Frame, into: tuple[code.Target, ...] | code.Row, 
         return
     session.diagnostics.context.row = 0
     if isinstance(into, code.Row):
-        rows.fill_row(run.session, frame, into, result.columns, row)
+        rows.fill_row(run.session, frame, into, result.columns, row, "WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
     else:
         for target, column, value in zip(into, result.columns, row, strict=True):
             assign(session, frame, target, _name(frame, target), (column.sql_type, value))
@@ -481,7 +483,7 @@ def _close(run: Running, frame: Frame, it: code.Close) -> None:
 
 
 def _end_handler(run: Running, frame: Frame, it: code.EndHandler) -> int:
-    goes_on, caught = frame.handled.pop()
+    goes_on, caught, _ = frame.handled.pop()
     signals.forget(run.session, caught)
     return goes_on
 

@@ -30,7 +30,7 @@ class Signalled(SqlError):
 
 def signal(session: State, frame: Frame, it: Signal, values: Mapping[str, Value]) -> None:
     """Raise what it says; a warning is added to the list."""
-    handled = frame.handled[-1][1] if frame.handled else None
+    handled = frame.handled[-1].caught if frame.handled else None
     if it.again and handled is None:
         raise error("RESIGNAL_WITHOUT_ACTIVE_HANDLER")
     if it.condition is not None:
@@ -43,8 +43,7 @@ def signal(session: State, frame: Frame, it: Signal, values: Mapping[str, Value]
     caught = _said(session, caught, values)
     if caught.level != "Error":
         context = session.diagnostics.context if it.again else session.new_context(storing=False)
-        context.warnings.append(Warning_(caught.level, caught.errno, caught.message, caught.sqlstate))
-        context.warnings_count += 1
+        context.add(Warning_(caught.level, caught.errno, caught.message, caught.sqlstate))
         return
     problem = Signalled(caught.errno, caught.sqlstate, caught.message)
     problem.items = caught.items
@@ -104,10 +103,12 @@ def diagnosed(session: State, frame: Frame, number: Stored, it: Diagnose) -> Ite
         raise error("DA_INVALID_CONDITION_NUMBER")
     else:
         caught = of_warning(warnings[number - 1])
-        handled = frame.handled[-1][1] if frame.handled else None
+        handled = frame.handled[-1].caught if frame.handled else None
         if handled is not None and (handled.errno, handled.message) == (caught.errno, caught.message):
             caught = handled
         found = {name: (_TEXT, value) for name, value in caught.items}
+        row = dict(caught.items).get("ROW_NUMBER", "")
+        found["ROW_NUMBER"] = UBIGINT_TYPE, int(row) if row.isdecimal() else warnings[number - 1].row
         found |= {
             "RETURNED_SQLSTATE": (_TEXT, caught.sqlstate), "MYSQL_ERRNO": (UBIGINT_TYPE, caught.errno),
             "MESSAGE_TEXT": (_MESSAGE, caught.message),

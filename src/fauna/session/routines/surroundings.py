@@ -27,11 +27,11 @@ class Inside(NamedTuple):
     definer: str
 
 
-def inside(session: State, surroundings: Surroundings) -> Inside:
+def inside(session: State, surroundings: Surroundings, invoker: str = "") -> Inside:
     """Of a body that begins now."""
     values = session.variables.values
     settings = surroundings.settings or tuple([values[name] for name in OWN[:-1]])
-    return Inside(surroundings.database, (*settings, _ALL_ROWS), surroundings.definer or session.security.definer)
+    return Inside(surroundings.database, (*settings, _ALL_ROWS), surroundings.definer or invoker or session.security.definer)
 
 
 class Hop(NamedTuple):

@@ -64,7 +64,7 @@ def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
         if tells and diagnostics.context.warnings_count:
             _pass_on(diagnostics.context, context)
     finally:
-        transactions.within -= 1
+        transactions.leave_body()
         diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows = told
         diagnostics.reusable = None
         this_thread.context = context

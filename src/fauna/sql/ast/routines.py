@@ -210,3 +210,10 @@ class AlterRoutine(Statement):
     comment: str | None = None
     security: str | None = None
     data_access: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class NoArgument(Expr):
+    """DEFAULT or IGNORE in EXECUTE … USING."""
+
+    ignore: bool

@@ -108,7 +108,7 @@ def _called(
     targets: Sequence[Target | None] = (),
 ) -> Typed:
     """schema: "" for a function of the program."""
-    signature = json.dumps([[type_key(each) for each in args.types], targets])
+    signature = json.dumps([[type_key(each) for each in args.types], targets, binder.context.needed.view])
     operation = Ours("routine_", first=(schema, name, call_text(node, binder.context.slots), signature))
     return Op(returns, True, name, args.operands, operation, deterministic=False)
 

@@ -30,6 +30,7 @@ from fauna.sql.ast import (
     Use,
     UserVariable,
 )
+from fauna.sql.ast.routines import NoArgument
 from fauna.sql.parse.clauses import unsupported_statement
 from fauna.sql.parse.core import OR, Stream
 from fauna.sql.parse.expressions import operation
@@ -128,10 +129,21 @@ def execute(p: Stream) -> Statement:
     if p.at("IMMEDIATE"):
         p.advance()
         source = operation(p, OR)
-        return ExecuteImmediate(source, p.list_of(lambda: operation(p, OR)) if p.accept("USING") else ())
+        return ExecuteImmediate(source, _using(p))
     name = identifier(p)
-    using = p.list_of(lambda: operation(p, OR)) if p.accept("USING") else ()
+    using = _using(p)
     return ExecuteStatement(name, using)
+
+
+def _using(p: Stream) -> tuple[Expr, ...]:
+    """[USING {expression | DEFAULT | IGNORE}, …]"""
+
+    def argument() -> Expr:
+        if p.at("IGNORE") or p.at("DEFAULT") and p.peek().key != "(":
+            return NoArgument(p.advance().key == "IGNORE")
+        return operation(p, OR)
+
+    return p.list_of(argument) if p.accept("USING") else ()
 
 
 def deallocate(p: Stream) -> DeallocateStatement:

@@ -313,7 +313,14 @@ _MARKERS: Final = re.compile(
 
 
 def without_executable_marks(source: str) -> str:
-    """Source text without the marks of executable comments, as MariaDB names an expression that contains one."""
-    if "/*!" in source or "/*M!" in source or "*/" in source:
-        return _MARKERS.sub(lambda found: found[1] or "", source)
-    return source
+    """Remove the marks of executable comments, and whole ones that this version skips, as MariaDB does in names and bodies."""
+    if "*/" not in source and "/*!" not in source and "/*M!" not in source:
+        return source
+    kept: list[str] = []
+    position = 0
+    while found := _MARKERS.search(source, position):
+        kept += [source[position : found.start()], found[1] or ""]
+        position = found.end()
+        if found[1] is None and found[0] != "*/" and not _is_executed(found[0]):
+            position = max(_skip_comment(source, position), position)
+    return "".join([*kept, source[position:]])

@@ -157,7 +157,7 @@ def _condition(p: Stream, *, named: bool) -> Condition:
     if p.token.kind == INTEGER:
         number = p.integer()
         if number == 0:
-            raise error("WRONG_VALUE", "CONDITION", "0")
+            raise error("WRONG_TEMPORAL_LITERAL", "CONDITION", "0")
         return Condition("ERROR", number)
     if p.at("SQLSTATE") and p.peek().kind == STRING or p.at_words("SQLSTATE", "VALUE"):
         return _sqlstate(p)

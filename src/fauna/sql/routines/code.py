@@ -29,15 +29,13 @@ class Expression:
 class Handler:
     """conditions   what it is for; names are replaced by what they stand for
     entry        its first instruction
-    goes_on      CONTINUE; else it ends the block, at `block_end`
-    depth        how many handlers' bodies it stands in"""
+    goes_on      CONTINUE; else it ends the block, at `block_end`"""
 
-    __slots__ = ("block_end", "conditions", "depth", "entry", "goes_on")
+    __slots__ = ("block_end", "conditions", "entry", "goes_on")
 
-    def __init__(self, conditions: tuple[Condition, ...], goes_on: bool, depth: int) -> None:
+    def __init__(self, conditions: tuple[Condition, ...], goes_on: bool) -> None:
         self.conditions = conditions
         self.goes_on = goes_on
-        self.depth = depth
         self.entry = self.block_end = 0
 
 
@@ -96,12 +94,13 @@ class Declare(Instruction):
 
 
 class DeclareRow(Instruction):
-    """The fields of a ROW TYPE OF a table, as far as the body names them."""
+    """The fields of a ROW TYPE OF a table or a cursor's query, as far as the body names them."""
 
-    __slots__ = ("like", "row")
+    __slots__ = ("like", "row", "slots")
 
-    def __init__(self, row: Row, like: ast.TableName) -> None:
+    def __init__(self, row: Row, like: ast.TableName | ast.QueryStatement, slots: tuple[Target, ...] = ()) -> None:
         super().__init__()
+        self.slots = slots
         self.row = row
         self.like = like
 

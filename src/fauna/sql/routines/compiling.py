@@ -9,6 +9,7 @@ from typing import Any, Final
 from fauna.errors import error
 from fauna.sql import ast
 from fauna.sql.ast import routines as tree
+from fauna.sql.parse.trees import walk
 from fauna.sql.routines import code as to
 from fauna.sql.routines.allowed import Place, must_be_allowed
 from fauna.sql.routines.code import Code, Expression, Handler, Handlers, Instruction, Row, Target
@@ -22,13 +23,15 @@ _NULL: Final = Expression(ast.Literal(ast.LiteralKind.NULL), ())
 def compile_body(
     body: ast.Statement, place: Place, parameters: Sequence[tuple[str, ast.RowType | None]] = (),
     rows: Mapping[str, Row] | None = None, must_be_setting: Callable[[str], object] = lambda name: None,
+    *, is_new: bool = False,
 ) -> Code:  # fmt: skip
     """parameters: of a routine, in the first slots; one that has fields comes packed, and is in `Code.rows`.
     rows: others with fields, as NEW and OLD of a trigger; each gets a slot for every field that the body names.
-    must_be_setting: error 1193 for what is no system variable."""
+    must_be_setting: error 1193 for what is no system variable.
+    is_new: it is being defined, so mistakes are refused that a body stored by an earlier release may have."""
     code = Code()
     names = Names(code)
-    compiler = _Compiler(code, place, must_be_setting)
+    compiler = _Compiler(code, place, must_be_setting, is_new)
     compiler.parameters(parameters, names)
     for row in (rows or {}).values():
         names.declare_row(row)
@@ -40,14 +43,15 @@ def compile_body(
 
 
 class _Compiler:
-    """handlers: that hold for what is added.  depth: how many handlers' bodies it stands in."""
+    """handlers: that hold for what is added."""
 
-    def __init__(self, code: Code, place: Place, must_be_setting: Callable[[str], object]) -> None:
+    def __init__(self, code: Code, place: Place, must_be_setting: Callable[[str], object], is_new: bool) -> None:
+        self._is_new = is_new
         self._code = code
         self._must_be_setting = must_be_setting
         self._place = place
         self._handlers: Handlers | None = None
-        self._depth = 0
+        self._row_types: dict[Row, ast.RowType] = {}
         self._defaults: dict[int, Expression] = {}
 
     def parameters(self, parameters: Sequence[tuple[str, ast.RowType | None]], names: Names) -> None:
@@ -83,7 +87,11 @@ class _Compiler:
     # ── expressions ──
 
     def _expression(self, node: ast.Expr, names: Names) -> Expression:
-        return Expression(*with_markers(node, names))
+        marked, slots = with_markers(node, names)
+        for part in walk(marked, without=(ast.Query,)) if self._is_new else ():
+            if isinstance(part, ast.Name) and names.row(part) is None:
+                raise error("SP_UNDECLARED_VAR", part.parts[0])
+        return Expression(marked, slots)
 
     def _target(self, name: str, names: Names) -> Target:
         return names.must_find(name) if isinstance(name, tree.LocalName) else "@" + name
@@ -138,6 +146,7 @@ class _Compiler:
                     continue
                 if len(parts) > 1:
                     raise error("UNKNOWN_STRUCTURED_VARIABLE", parts[0])
+            if isinstance(item, ast.SetSystemVariable):
                 self._must_be_setting(item.name)
             alone = ast.SetStatement((item,))
             must_be_allowed(alone, self._place)
@@ -225,10 +234,12 @@ class _Compiler:
         self._land(*label.leaving)
 
     def _variables(self, node: tree.DeclareVariables, names: Names) -> None:
-        if isinstance(node.type, ast.RowType):
+        model = self._row_named(ast.Name(node.type.name), names) if isinstance(node.type, tree.TypeOf) else None
+        type_ = self._row_types.get(model, node.type) if model is not None else node.type
+        if isinstance(type_, ast.RowType):
             packed = self._packed(node.default, names) if node.default is not None else None
             for name in node.names:
-                row = self._row(name, node.type, names)
+                row = self._row(name, type_, names)
                 if packed is not None:
                     self._add(to.Unpack(row, packed))
             return
@@ -254,15 +265,22 @@ class _Compiler:
 
     def _row(self, name: str, type_: ast.RowType, names: Names) -> Row:
         row = Row(name, fixed=not type_.like)
+        self._row_types[row] = type_
         for field, field_type in type_.fields:
             if field.lower() in row.fields:
                 raise error("DUP_FIELDNAME", field)
             slot = row.fields[field.lower()] = names.new_slot(field)
             self._add(to.Declare(slot, field, field_type, None))
-        is_cursor = type_.like is not None and type_.like.schema is None and names.has_cursor(type_.like.name)
+        like = type_.like
+        cursor = names.cursor(like.name) if like is not None and like.schema is None and names.has_cursor(like.name) else None
         names.declare_row(row)
-        if type_.like is not None and not is_cursor:
-            self._add(to.DeclareRow(row, type_.like))
+        if cursor is not None:
+            seen = cursor.seen.inner()
+            for parameter, parameter_type in cursor.declared.parameters:
+                self._add(to.Declare(seen.declare(parameter), parameter, parameter_type, None))
+            self._add(to.DeclareRow(row, *with_markers(ast.QueryStatement(cursor.declared.query), seen)))
+        elif like is not None:
+            self._add(to.DeclareRow(row, like))
         return row
 
     def _cursor(self, node: tree.DeclareCursor, names: Names) -> None:
@@ -272,16 +290,17 @@ class _Compiler:
 
     def _handler(self, node: tree.DeclareHandler, names: Names, around: Handlers | None) -> Handler:
         """Its body stands where it is declared, and is jumped over.  Of its own block no handler holds in it."""
-        handler = Handler(tuple([names.condition(each) for each in node.conditions]), node.goes_on, self._depth)
+        handler = Handler(tuple([names.condition(each) for each in node.conditions]), node.goes_on)
         over = self._add(to.Jump())
         own = self._handlers if self._handlers is not around else None
         self._handlers = around
-        self._depth += 1
         handler.entry = self._here
         self.statement(node.body, names.inner(in_handler=True))
         self._add(to.EndHandler())
-        self._depth -= 1
         self._handlers = own or Handlers(around)
+        conditions = [*handler.conditions, *[each for other in self._handlers.own for each in other.conditions]]
+        if self._is_new and len(set(conditions)) < len(conditions):
+            raise error("SP_DUP_HANDLER")
         self._handlers.own.append(handler)
         self._land(over)
         return handler

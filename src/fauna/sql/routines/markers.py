@@ -36,10 +36,10 @@ class _Marking:
         """As `replaced` asks."""
         if isinstance(part, ast.Name):
             slot = self._names.slot(part.parts)
-            return part if slot is None else self._variable(".".join(part.parts), slot)
-        if isinstance(part, ast.Binary) and (self._listed(part.left) or self._listed(part.right)):
-            left, right = self._listed(part.left) or part.left, self._listed(part.right) or part.right
-            return replace(part, left=self._inside(left), right=self._inside(right))
+            if slot is None:
+                listed = self._listed(part)
+                return part if listed is None else replaced(listed, self.marked)
+            return self._variable(".".join(part.parts), slot)
         if isinstance(part, self._also):
             return self._variable("@" + part.name, "@" + part.name.lower())
         if isinstance(part, ast.SelectItem) and part.alias is None and isinstance(part.expr, ast.Name):
@@ -58,7 +58,7 @@ class _Marking:
         return replaced(node, self.marked)
 
     def _listed(self, node: ast.Expr) -> ast.RowExpr | None:
-        """A variable that lists its fields is compared as the row of them."""
+        """A variable that lists its fields stands for the row of them."""
         row = self._names.row(node)
         if row is None or not row.fixed:
             return None

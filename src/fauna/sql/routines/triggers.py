@@ -31,10 +31,10 @@ class Body(NamedTuple):
     calls: tuple[ast.Call, ...]
 
 
-def compiled(name: str, time: Time, event: RowEvent, body: ast.Statement) -> Body:
+def compiled(name: str, time: Time, event: RowEvent, body: ast.Statement, *, is_new: bool = False) -> Body:
     """With a slot for each column of NEW and OLD that is named; error 1362 or 1363 where the row is not there, or not set."""
     rows = {row: Row(row, refusal=_refusal(row, time, event)) for row in ("NEW", "OLD")}
-    found = compile_body(body, Place("TRIGGER", name), (), rows)
+    found = compile_body(body, Place("TRIGGER", name), (), rows, is_new=is_new)
     for row, fields in rows.items():
         if fields.fields and row not in _HAS[event]:
             raise error("TRG_NO_SUCH_ROW_IN_TRG", row, event)
