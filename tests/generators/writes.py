@@ -228,9 +228,13 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("--json", action="store_true", help="print the report as JSON")
     options = parser.parse_args(argv)
     started = shown = time.monotonic()
+    told = 0
 
     def progress(report: Report) -> None:
-        nonlocal shown
+        nonlocal shown, told
+        for difference in report.differences[told:]:  # at once, in case the run is interrupted
+            print(difference, end="\n\n", file=sys.stderr if options.json else sys.stdout, flush=True)
+        told = len(report.differences)
         if time.monotonic() - shown > 10:
             shown = time.monotonic()
             rate = report.writes / (shown - started)
@@ -247,8 +251,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     if options.json:
         print(json.dumps({"seed": options.seed, "seconds": seconds, **asdict(report)}, indent=1))
     else:
-        for difference in report.differences:
-            print(difference, end="\n\n")
         print(
             f"{report.writes} writes on {report.schemas} schemas in {seconds} s ({report.changing} changed rows, "
             f"{report.refused} were refused): {len(report.differences)} differences"

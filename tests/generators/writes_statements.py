@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from random import Random
 
-from tests.generators.writes_schema import LOG, NUMBERS, Column, Table, names
+from tests.generators.writes_schema import LOG, NUMBERS, WORDS, Column, Table, names
 
 Contents = Mapping[str, Sequence[Sequence[str | None]]]
 """The rows of each table, as text."""
@@ -147,6 +147,9 @@ class Statements:
         sets = []
         for column in columns:
             other = self._new_n(table, own) if column.name == "n" else row[column.name]
+            if column.name == "n" and self.random.random() < 0.3:
+                sets.append(f"n = IF(VALUES(s) = {self.values.choice(WORDS)}, 1, 2)")
+                continue
             sets.append(f"{column.name} = {f'VALUES({column.name})' if self.random.random() < 0.7 else other}")
         return "INSERT" + self._chance(0.35, " IGNORE"), f" ON DUPLICATE KEY UPDATE {', '.join(sets)}"
 

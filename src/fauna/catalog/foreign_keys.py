@@ -214,8 +214,13 @@ def _parent_triggers(
     )
     updated = ", ".join(column.physical for column in columns)
     nothing = ", ".join(f"{column.physical} = NULL" for column in child)
-    deleting = _parent_action(table, key.on_delete, nothing, matching, label, "")
-    updating = _parent_action(table, on_update, nothing, matching, label, following)
+    # As in InnoDB, a row that refers to itself restricts its own deletion.
+    own = " AND ".join(
+        f"OLD.{mine.physical} = {referred((parent, column), f'OLD.{column.physical}', (table, mine))}" for mine, column in pairs
+    )
+    also = f" OR {own}" if self_reference else ""
+    deleting = _parent_action(table, key.on_delete, nothing, matching, label, "", also)
+    updating = _parent_action(table, on_update, nothing, matching, label, following, also)
     return [
         ("pd", f"AFTER DELETE ON {parent.physical} WHEN {present} AND {_GUARD} BEGIN {deleting}; END"),
         (
@@ -234,15 +239,16 @@ def _followed(parent: Table, column: Column, mine: Column, width: int) -> str:
     return f"iif(OLD.{column.physical} IS {new} COLLATE BINARY, {mine.physical}, {new})"
 
 
-def _parent_action(table: Table, action: str, nothing: str, matching: str, label: str, following: str) -> str:
-    """nothing, following: what sets the child's columns to NULL, and to what the parent has now: "" when it is gone."""
+def _parent_action(table: Table, action: str, nothing: str, matching: str, label: str, following: str, also: str) -> str:
+    """nothing, following: what sets the child's columns to NULL, and to what the parent has now: "" when it is gone.
+    also: a further condition under which RESTRICT refuses."""
     if action == "SET NULL":
         return f"UPDATE {table.physical} SET {nothing} WHERE {matching}"
     if action == "CASCADE" and not following:
         return f"DELETE FROM {table.physical} WHERE {matching}"
     if action == "CASCADE":
         return f"UPDATE {table.physical} SET {following} WHERE {matching}"
-    return f"SELECT RAISE(ABORT, 'fk:parent:{label}') WHERE EXISTS (SELECT 1 FROM {table.physical} WHERE {matching})"
+    return f"SELECT RAISE(ABORT, 'fk:parent:{label}') WHERE EXISTS (SELECT 1 FROM {table.physical} WHERE {matching}){also}"
 
 
 def _column(table: Table, name: str) -> Column:

@@ -11,7 +11,9 @@ from typing import Final
 
 from fauna.answer import Stored
 from fauna.catalog.schema import Table
+from fauna.catalog.sqlite_schema import column_collation
 from fauna.errors import error
+from fauna.execute.engine import equal_key
 from fauna.execute.row_moves import move_row
 from fauna.execute.run import Run, row_if_there, whole_row
 from fauna.execute.unique_keys import claim
@@ -58,7 +60,7 @@ def parents_went(run: Run, children: Sequence[ChildAction], row: Values, depth: 
             for shard, rowid in _children(run, child, values, depth):
                 _change(run, child, shard, rowid, [None] * len(child.columns), depth)
         else:
-            _restrict(run, child, values)
+            _restrict(run, child, values, row)
 
 
 def parents_changed(run: Run, children: Sequence[ChildAction], old: Values, new: Values, depth: int = 0) -> None:
@@ -72,15 +74,27 @@ def parents_changed(run: Run, children: Sequence[ChildAction], old: Values, new:
             for shard, rowid in _children(run, child, before, depth):
                 _change(run, child, shard, rowid, values, depth, before if child.on_update == "CASCADE" else ())
         else:
-            _restrict(run, child, before)
+            _restrict(run, child, before, old)
 
 
-def _restrict(run: Run, child: ChildAction, values: Sequence[Stored]) -> None:
+def _restrict(run: Run, child: ChildAction, values: Sequence[Stored], parent: Values) -> None:
+    """Refuse if a row refers to `values`.  As in InnoDB, the parent row as it was counts if it referred to itself."""
+    if child.is_own and _folded(child, [parent[name] for name in child.columns]) == _folded(child, values):
+        raise RaisedByTrigger(child.problem)
     match = MatchCheck(child.match, values, child.table.physical)
     for shard in _all(child.shards(values), run.shards):
         writer = run.transaction.writer(shard)
         if writer.lock_query(child.match, values, (), match=match, inline=False, shared=True).fetch(1):
             raise RaisedByTrigger(child.problem)
+
+
+def _folded(child: ChildAction, values: Sequence[Stored]) -> list[Stored]:
+    """Return values that are equal where the collations of the child's columns call them so."""
+    collations = [column_collation(child.table.by_name[name]).removeprefix(" COLLATE ") for name in child.columns]
+    return [
+        equal_key(collation, value) if collation and isinstance(value, str) else value
+        for collation, value in zip(collations, values, strict=True)
+    ]
 
 
 def _children(run: Run, child: ChildAction, values: Sequence[Stored], depth: int) -> list[tuple[int, Stored]]:

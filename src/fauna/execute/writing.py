@@ -391,7 +391,7 @@ def _delete_plainly(run: Run, target: TargetDelete, shards: Sequence[int], rowid
     transaction, children = run.transaction, target.children if run.context.foreign_key_checks else ()
     old: Mapping[str, Stored] = {}
     if children:
-        names = list(dict.fromkeys(name for child in children for name in child.ref_columns))
+        names = list(dict.fromkeys(name for child in children for name in child.ref_columns + child.columns * child.is_own))
         columns = tuple([target.table.by_name[name].physical for name in names])
         text = COMPILER.row_statement(ReadRow(target.table, columns))
         rows = list(transaction.writer(shards[0]).query(text, (rowid,), (), inline=False))

@@ -39,6 +39,7 @@ class ChildAction:
     delete, update         one of them by rowid; update: with new values for `columns`
     move                   when the update may send it to another shard
     keys, parents          the child's unique keys over shards, and its other foreign keys, that an update concerns
+    is_own                 the key refers to its own table
     children               what refers to the child in turn
     """
 
@@ -56,4 +57,5 @@ class ChildAction:
     move: RowMove | None
     keys: tuple[SpreadKey, ...]
     parents: tuple[ParentCheck, ...]
+    is_own: bool
     children: Callable[[], tuple[ChildAction, ...]]

@@ -100,7 +100,8 @@ DIRECT_MAX: Final = 32_000
 class ColumnRef(Typed):
     """source: the SQL alias of the row source; physical: the column's name there.  table, column: the base table's,
     when the reference goes straight to one.  source_name, name: as the user sees them.  form: see `bind.forms`, where no
-    column tells.  unmasked: a row policy asks, which knows what an ENCRYPTED column holds, whoever reads."""
+    column tells.  unmasked: a row policy asks, which knows what an ENCRYPTED column holds, whoever reads.
+    unwritten: it is the column's value in a row that is not in the table yet, so the engine does not know its collation."""
 
     source: str
     physical: str
@@ -111,6 +112,7 @@ class ColumnRef(Typed):
     outer: bool = False
     form: str = ""
     unmasked: bool = False
+    unwritten: bool = False
     coercible: bool = False  # a derived column of literals, whose collation gives way to that of a table's column
 
 

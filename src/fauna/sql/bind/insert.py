@@ -351,7 +351,7 @@ class InsertBinder:
                 raise error("BAD_FIELD", name, "field list")
             return ColumnRef(
                 column.sql_type, column.nullable, "excluded", column.physical, column.name, table.name, table, column,
-                unmasked=True,  # who runs the statement has given it
+                unwritten=True, unmasked=True,  # who runs the statement has given it
             )  # fmt: skip
 
         if self.statement.row_alias:
@@ -451,7 +451,7 @@ class InsertBinder:
         if isinstance(expr, ast.DefaultValue) and expr.column is None:
             return self._default(column, asked=True, row=row)
         binder = ExpressionBinder(self.context, scope, self.queries.subquery)
-        binder.inserted = inserted
+        binder.inserted = scope.inserted = inserted
         binder.default_of = lambda name: self._default_of(name, row)
         if column.is_hashed:
             return stored(self.context, binder.scalar(expr), self.table, column, insert=True)

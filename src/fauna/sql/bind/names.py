@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fauna.answer import NULL_TYPE, Kind
 from fauna.shard.typed import ColumnRef, Const, Typed
 from fauna.sql import ast
@@ -37,6 +39,12 @@ def as_stored(context: BindContext, node: Typed) -> Typed | None:
 
 
 def inserted_value(binder: Binder, node: ast.InsertedValue) -> Typed:
-    if binder.inserted is None:
-        return Const(NULL_TYPE, True, None)
-    return loaded(binder.context, binder.inserted(node.column.parts[-1]))
+    if binder.inserted is not None:
+        return loaded(binder.context, binder.inserted(node.column.parts[-1]))
+    scope = binder.scope  # of a subquery, whose own columns hide those of the new row
+    while scope.inserted is None:
+        if scope.parent is None or scope.lookup_here(node.column.parts) is not None:
+            return Const(NULL_TYPE, True, None)
+        scope = scope.parent
+    value = scope.inserted(node.column.parts[-1])
+    return loaded(binder.context, replace(value, outer=True) if isinstance(value, ColumnRef) else value)

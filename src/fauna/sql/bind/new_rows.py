@@ -126,7 +126,8 @@ def as_column(node: Typed, table: Table, column: Column) -> Typed:
     """A value that is stored as one of the column, which it is to be: not encrypted yet, but hashed."""
     assert isinstance(node, ColumnRef)
     plain = replace(column, secret="") if column.is_encrypted else column
-    return replace(node, type=column.sql_type, name=column.name, source_name=table.name, table=table, column=plain)
+    named = replace(node, type=column.sql_type, name=column.name, source_name=table.name)
+    return replace(named, table=table, column=plain, unwritten=True)
 
 
 def _in_the_way(context: BindContext, table: Table, given: Given) -> Typed | None:

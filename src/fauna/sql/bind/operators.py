@@ -484,7 +484,7 @@ def _number_operands(operands: list[Typed], operation: str) -> list[Typed]:
 def collation_beside(node: Typed, collation: str) -> str:
     """What has to be said for `node` to be compared under `collation`: "" when it is a column that has it."""
     if isinstance(node, ColumnRef) and node.table is not None and node.type.collation == collation and node.type.kind in CHARS:
-        return ""
+        return collation if node.unwritten else ""
     return collation
 
 

@@ -73,6 +73,7 @@ def _child_action(compiler: Compiler, catalog: Catalog, parent: Table, child: Ta
             if other is not key and at_query_node(catalog, child, other)
             and not changing.isdisjoint(map(str.lower, other.columns))
         ]),
+        parent.id == child.id,
         lambda: children_of(compiler, catalog, child),
     )  # fmt: skip
 

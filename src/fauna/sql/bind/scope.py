@@ -97,6 +97,7 @@ class Scope:
     allowed: what row policies ask of its rows
     outer: the same of rows that an outer join may not have, where it is asked by ON
     pending: the same of the tables before the item of FROM that is being bound, until their join is finished
+    inserted: finds the value of VALUES(column), in ON DUPLICATE KEY UPDATE
     select: of a SELECT's own scope
     selected: finds a column of the select list for a subquery, given the name and the clause of the subquery"""
 
@@ -109,6 +110,7 @@ class Scope:
     commands: tuple[Literal["SELECT", "INSERT", "UPDATE", "DELETE"], ...] = ("SELECT",)
     allowed: list[Allowed] = field(default_factory=list)
     outer: list[Typed] = field(default_factory=list)
+    inserted: Callable[[str], Typed] | None = field(default=None, kw_only=True)
     pending: tuple[Allowed, ...] = ()
     select: SelectState | None = None
     selected: Callable[[str, str], Typed | None] | None = None

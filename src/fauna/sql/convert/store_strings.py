@@ -61,6 +61,8 @@ def store_enum(source: SqlType, target: SqlType, reporter: Reporter) -> Converte
         read = _member_text_reader(source, target, lambda text: find(text.rstrip(" ")) is not None)
 
         def of_text(value: Any) -> int:
+            if source.kind is Kind.ENUM and value == 0:
+                return 0  # the error value is no member, not even an empty one
             text = read(value)
             found = find(text.rstrip(" "))
             if found is not None:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 from fauna.sql.parse.core import Stream
+from fauna.sql.parse.keywords import RESERVED
+from fauna.sql.parse.lexer import QUOTED, WORD
 
 _QUERY_GOES_ON: Final = frozenset(
     {"UNION", "EXCEPT", "INTERSECT", "MINUS", "ORDER", "LIMIT", "OFFSET", "FETCH", "FOR", "LOCK", "INTO"}
@@ -23,7 +25,7 @@ def at_query(p: Stream) -> bool:
     while p.tokens[innermost].key == "(":
         innermost += 1
     opener = p.tokens[innermost].key
-    if opener not in _OPENERS or (opener == "VALUES" and innermost == first):
+    if opener not in _OPENERS or (opener == "VALUES" and (innermost == first or _is_values_function(p, innermost))):
         return False
     closing = _closing(p)
     for position in range(innermost - 1, first, -1):
@@ -34,6 +36,19 @@ def at_query(p: Stream) -> bool:
         if following != ")" and following not in _QUERY_GOES_ON:
             return False
     return True
+
+
+def _is_values_function(p: Stream, position: int) -> bool:
+    """Return whether the VALUES at `position` is VALUES(column) of an upsert, rather than a list of rows."""
+    ahead = position - p.position + 2
+    name = p.peek(ahead)
+    if p.peek(ahead - 1).key != "(" or not (name.kind == QUOTED or name.kind == WORD and name.key not in RESERVED):
+        return False
+    while p.peek(ahead + 1).key == ".":
+        ahead += 2
+    following = p.peek(ahead + 2).key
+    is_rows = following in _QUERY_GOES_ON or following == "," and p.peek(ahead + 3).key == "("
+    return p.peek(ahead + 1).key == ")" and not is_rows
 
 
 def _closing(p: Stream) -> dict[int, int]:
