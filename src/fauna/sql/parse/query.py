@@ -70,8 +70,8 @@ def nested_query(p: Stream) -> Query:
 
 
 def _without_target(p: Stream, found: Query, start: int) -> Query:
-    """Refuse INTO in a part of a statement, which began at the token `start`."""
-    if isinstance(found, Select) and found.into_variables:
+    """Refuse INTO in a subquery that began at the token `start`.  A cursor's query has an error of its own for INTO."""
+    if isinstance(found, Select) and found.into_variables and p.tokens[start - 1].key == "(":
         p.position = next(place for place in range(start, p.position) if p.tokens[place].key == "INTO")
         p.fail()
     return found
