@@ -217,6 +217,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "WRONG_VALUE_FOR_VAR": (1231, "42000", "Variable '{}' can't be set to the value of '{}'"),
     "WRONG_TYPE_FOR_VAR": (1232, "42000", "Incorrect argument type to variable '{}'"),
     "CANT_USE_OPTION_HERE": (1234, "42000", "Incorrect usage/placement of '{}'"),
+    "WRONG_SPVAR_TYPE_IN_LIMIT": (1691, "HY000", "A variable of a non-integer based type in LIMIT clause"),
     "TABLE_NOT_LOCKED": (1100, "HY000", "Table '{}' was not locked with LOCK TABLES"),
     "TOO_BIG_SELECT": (
         1104, "42000",

@@ -20,13 +20,14 @@ from fauna.errors import CONDITIONS, SqlError
 class Warning_:
     """One row of SHOW WARNINGS; level is 'Note', 'Warning' or 'Error'.  sqlstate: "" for that of the number.
 
-    row: of the statement's rows, the one that was being stored; 0 for none."""
+    row: of the statement's rows, the one that was being stored; 0 for none.  items: what SIGNAL has set."""
 
     level: str
     errno: int
     message: str
     sqlstate: str = ""
     row: int = field(default=0, compare=False)
+    items: tuple[tuple[str, str], ...] = ()
 
 
 class SequenceValues(Protocol):
@@ -137,7 +138,8 @@ class StatementContext:
         self.add(Warning_(level, errno, template.format(*args), row=self.row if self.storing else 0))
 
     def warn_error(self, err: SqlError, level: str = "Warning") -> None:
-        self.add(Warning_(level, err.errno, err.message, err.sqlstate if level == "Error" else "", self.row * self.storing))
+        sqlstate = err.sqlstate if level == "Error" else ""
+        self.add(Warning_(level, err.errno, err.message, sqlstate, self.row * self.storing, getattr(err, "items", ())))
 
     def add(self, warning: Warning_) -> None:
         if warning.level != "Note" or self.notes:

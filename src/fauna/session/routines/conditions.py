@@ -29,7 +29,7 @@ def of_error(problem: SqlError) -> Caught:
 
 def of_warning(warning: Warning_) -> Caught:
     sqlstate = warning.sqlstate or _STATES.get(warning.errno, "HY000")
-    return Caught(warning.level, warning.errno, sqlstate, warning.message)
+    return Caught(warning.level, warning.errno, sqlstate, warning.message, warning.items)
 
 
 def handler_for(caught: Caught, handlers: Handlers | None) -> Handler | None:

@@ -9,6 +9,7 @@ from fauna.access.privileges import Need
 from fauna.answer import NULL_TYPE
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Parameter, Procedure
+from fauna.ddl.column_definition import NAME_MAX
 from fauna.errors import error
 from fauna.session.definers import in_the_name_of
 from fauna.session.rights import must_hold
@@ -96,6 +97,8 @@ def called(
     schema = name[0] if len(name) > 1 else session.database
     if schema is None:
         raise error("NO_DB")
+    if len(name[-1]) > NAME_MAX or len(schema) > NAME_MAX:
+        raise error("WRONG_DB_NAME", schema) if len(schema) > NAME_MAX else error("TOO_LONG_IDENT", name[-1])
     must_hold(session, (Need("EXECUTE", schema, name[-1].lower(), None, "PROCEDURE"),))
     procedure = session.catalog.procedure(schema, name[-1])
     if procedure is None:
@@ -127,7 +130,9 @@ def parameter_value(session: State, found: Linked, parameter: Parameter, value: 
     """Converted as an assignment would; an OUT parameter begins as NULL."""
     if parameter.is_row and (parameter.mode == "IN" or rows.is_packed(value)):
         return (NULL_TYPE, None) if parameter.mode == "OUT" else value
-    if parameter.is_row or rows.is_packed(value):
+    if rows.is_packed(value):
+        raise error("ILLEGAL_PARAMETER_DATA_TYPES", parameter.text.lower(), "row", "SET")
+    if parameter.is_row:
         raise error("OPERAND_COLUMNS", 1)
     if parameter.type_of:
         with in_the_name_of(session, found.surroundings.definer or session.security.definer):

@@ -499,7 +499,7 @@ def _diagnose(run: Running, frame: Frame, it: code.Diagnose) -> None:
     session = run.session
     number = evaluated(session, frame, it.number)[1] if it.number is not None else None
     try:
-        for target, value in signals.diagnosed(session, frame, number, it):
+        for target, value in signals.diagnosed(session, number, it):
             assign(session, frame, target, _name(frame, target), value)
     except SqlError as problem:  # it is no failure: the next one tells of it
         session.diagnostics.context.warn_error(problem, "Error")

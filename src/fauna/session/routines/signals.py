@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
@@ -16,6 +17,7 @@ from fauna.sql.routines.code import Diagnose, Signal, Target
 if TYPE_CHECKING:
     from fauna.session.state import State
 
+_AT_ROW: Final = re.compile(r" at row (\d+)$")
 _ERRNO_MAX: Final = 65535
 _BY_CLASS: Final = {"01": "SIGNAL_WARN", "02": "SIGNAL_NOT_FOUND"}
 _TEXT: Final = varchar(64, "utf8mb3_general_ci")
@@ -43,7 +45,7 @@ def signal(session: State, frame: Frame, it: Signal, values: Mapping[str, Value]
     caught = _said(session, caught, values)
     if caught.level != "Error":
         context = session.diagnostics.context if it.again else session.new_context(storing=False)
-        context.add(Warning_(caught.level, caught.errno, caught.message, caught.sqlstate))
+        context.add(Warning_(caught.level, caught.errno, caught.message, caught.sqlstate, items=caught.items))
         return
     problem = Signalled(caught.errno, caught.sqlstate, caught.message)
     problem.items = caught.items
@@ -92,7 +94,14 @@ def forget(session: State, caught: Caught | None) -> None:
     context.warnings[:] = left
 
 
-def diagnosed(session: State, frame: Frame, number: Stored, it: Diagnose) -> Iterator[tuple[Target, Value]]:
+def _row_number(warning: Warning_) -> int:
+    """Return the row that SIGNAL has set, or that the message names, or that was being stored."""
+    named = _AT_ROW.search(warning.message)
+    row = dict(warning.items).get("ROW_NUMBER", named[1] if named and not warning.row else "")
+    return int(row) if row.isdecimal() and len(row) < 20 else warning.row
+
+
+def diagnosed(session: State, number: Stored, it: Diagnose) -> Iterator[tuple[Target, Value]]:
     """What each item gets."""
     warnings = session.diagnostics.context.warnings
     if it.number is None:
@@ -103,12 +112,8 @@ def diagnosed(session: State, frame: Frame, number: Stored, it: Diagnose) -> Ite
         raise error("DA_INVALID_CONDITION_NUMBER")
     else:
         caught = of_warning(warnings[number - 1])
-        handled = frame.handled[-1].caught if frame.handled else None
-        if handled is not None and (handled.errno, handled.message) == (caught.errno, caught.message):
-            caught = handled
         found = {name: (_TEXT, value) for name, value in caught.items}
-        row = dict(caught.items).get("ROW_NUMBER", "")
-        found["ROW_NUMBER"] = UBIGINT_TYPE, int(row) if row.isdecimal() else warnings[number - 1].row
+        found["ROW_NUMBER"] = UBIGINT_TYPE, _row_number(warnings[number - 1])
         found |= {
             "RETURNED_SQLSTATE": (_TEXT, caught.sqlstate), "MYSQL_ERRNO": (UBIGINT_TYPE, caught.errno),
             "MESSAGE_TEXT": (_MESSAGE, caught.message),

@@ -96,8 +96,8 @@ def _limit_value(p: Stream) -> Expr:
 
 
 def unsupported_statement(p: Stream, what: str) -> Unsupported:
-    """Leave the rest unread."""
-    while p.token.kind != "end":
+    """Skip the rest of the statement."""
+    while p.token.kind != "end" and not (p.in_body and p.token.key == ";"):
         p.advance()
     return Unsupported(what)
 

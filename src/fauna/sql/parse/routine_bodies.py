@@ -379,6 +379,8 @@ def get_diagnostics(p: Stream) -> GetDiagnostics:
 def _diagnosed(p: Stream, allowed: tuple[str, ...]) -> tuple[str, str]:
     """The target, a user variable with its @, and what it gets."""
     target = "@" + str(p.advance().value) if p.token.kind == VARIABLE else identifier(p)
+    if not target.startswith("@") and not p.in_body:
+        raise error("SP_UNDECLARED_VAR", target)
     p.expect("=")
     return target, p.expect_any(*allowed)
 

@@ -83,6 +83,10 @@ def must_be_definable(body: ast.Statement) -> None:
             raise error("EVENT_RECURSION_FORBIDDEN")
         if isinstance(statement, ast.AdminTables) and statement.action == "CHECK":
             raise error("SP_BADSTATEMENT", "CHECK")
+        if isinstance(statement, ast.Unsupported) and statement.what == "HANDLER":
+            raise error("SP_BADSTATEMENT", statement.what)
+        if isinstance(statement, ast.CreateView) and statement.alter:
+            raise error("SP_BADSTATEMENT", "ALTER VIEW")
 
 
 def must_fit_within(statement: ast.Statement) -> None:

@@ -17,6 +17,7 @@ from fauna.sql.routines.markers import with_markers
 from fauna.sql.routines.names import Label, Names
 
 INSTRUCTIONS_MAX: Final = 100_000
+_NOT_INTEGERS: Final = frozenset("CHAR VARCHAR TEXT BLOB DATE TIME DATETIME TIMESTAMP DECIMAL FLOAT DOUBLE".split())
 _NULL: Final = Expression(ast.Literal(ast.LiteralKind.NULL), ())
 
 
@@ -51,6 +52,7 @@ class _Compiler:
         self._must_be_setting = must_be_setting
         self._place = place
         self._handlers: Handlers | None = None
+        self._not_integers: set[Target] = set()
         self._row_types: dict[Row, ast.RowType] = {}
         self._defaults: dict[int, Expression] = {}
 
@@ -70,6 +72,9 @@ class _Compiler:
     def _add(self, instruction: Instruction) -> int:
         if self._here >= INSTRUCTIONS_MAX:
             raise error("STACK_OVERRUN_NEED_MORE", INSTRUCTIONS_MAX)
+        if isinstance(instruction, to.Declare) and isinstance(instruction.type, ast.TypeName):
+            if instruction.type.name in _NOT_INTEGERS:
+                self._not_integers.add(instruction.slot)
         instruction.handlers = self._handlers
         self._code.instructions.append(instruction)
         return self._here - 1
@@ -86,12 +91,22 @@ class _Compiler:
 
     # ── expressions ──
 
-    def _expression(self, node: ast.Expr, names: Names) -> Expression:
+    def _expression(self, node: ast.Expr, names: Names, *, checked: bool = True) -> Expression:
         marked, slots = with_markers(node, names)
-        for part in walk(marked, without=(ast.Query,)) if self._is_new else ():
+        for part in walk(marked, without=(ast.Query,)) if self._is_new and checked else ():
             if isinstance(part, ast.Name) and names.row(part) is None:
                 raise error("SP_UNDECLARED_VAR", part.parts[0])
+        self._check_new(marked)
         return Expression(marked, slots)
+
+    def _check_new(self, marked: object) -> None:
+        """Refuse unknown system variables, and a LIMIT by a variable that is declared as something else than an integer."""
+        for part in walk(marked) if self._is_new else ():
+            if isinstance(part, ast.SystemVariable):
+                self._must_be_setting(part.name)
+            for value in (part.count, part.offset) if isinstance(part, ast.Limit) else ():
+                if isinstance(value, ast.Variable) and value.target in self._not_integers:
+                    raise error("WRONG_SPVAR_TYPE_IN_LIMIT")
 
     def _target(self, name: str, names: Names) -> Target:
         return names.must_find(name) if isinstance(name, tree.LocalName) else "@" + name
@@ -109,6 +124,7 @@ class _Compiler:
             into = self._targets(node.query.into_variables, names)
             node = ast.QueryStatement(replace(node.query, into_variables=()), is_into=True)
         bound, slots = with_markers(node, names)
+        self._check_new(bound)
         self._add(to.Run(bound, slots, into))
 
     def _targets(self, given: Sequence[str], names: Names) -> tuple[Target, ...] | Row:
@@ -127,7 +143,7 @@ class _Compiler:
         """Each item by itself, as MariaDB does."""
         for item in node.items:
             if isinstance(item, ast.SetUserVariable):
-                self._add(to.AssignUser("@" + item.name, self._expression(item.value, names)))
+                self._add(to.AssignUser("@" + item.name, self._expression(item.value, names, checked=False)))
                 continue
             if isinstance(item, ast.SetSystemVariable) and item.scope is None:
                 parts = tuple(item.name.split("."))
@@ -463,7 +479,7 @@ class _Compiler:
         self._add(to.Signal(condition, items, node.again))
 
     def _diagnose(self, node: tree.GetDiagnostics, names: Names) -> None:
-        number = self._expression(node.number, names) if node.number is not None else None
+        number = self._expression(node.number, names, checked=False) if node.number is not None else None
         items = [(name if name.startswith("@") else names.must_find(name), what) for name, what in node.items]
         self._add(to.Diagnose(number, tuple(items)))
 
