@@ -15,6 +15,7 @@ Left out, because SQL does not define the result or MariaDB's depends on its que
 - A statement with IGNORE that MariaDB refuses with 1761, because InnoDB cascades a key before it sees that the key is a duplicate.
   FaunaDB skips the duplicate.  Such a statement runs on MariaDB only.
 - DELETE IGNORE with RETURNING: MariaDB also returns the rows that it has not deleted.
+- UPDATE IGNORE with LIMIT on a table with a CHECK: whether a skipped row counts depends on MariaDB's plan.
 - AUTO_INCREMENT, because a failed insert uses up any number of values.
 """
 

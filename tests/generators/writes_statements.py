@@ -185,14 +185,15 @@ class Statements:
             derived = f"UPPER({column.name})" if column.text else f"{column.name} % 12 + 1"
             value = self._new_n(table, table.name) if column.name == "n" else random.choice([row[column.name], derived])
             sets.append(f"{column.name} = {value}")
+        ignore = self._chance(0.3, " IGNORE")
         keyed = [column for key in (table.key, *table.unique) for column in key]
         if random.random() < 0.5:
             tail = f" WHERE {self._one_row(table)}"
         else:
             tail = self._chance(0.8, f" WHERE {self._condition(table)}")
             if any(column in keyed or column.name == "boss" for column in columns) or random.random() < 0.2:
-                tail += self._order(table) + self._chance(0.3, " LIMIT 2")
-        return Step(f"UPDATE{self._chance(0.3, ' IGNORE')} {table.name} SET ", tuple(sets), tail)
+                tail += self._order(table) + self._chance(0 if ignore and table.check else 0.3, " LIMIT 2")
+        return Step(f"UPDATE{ignore} {table.name} SET ", tuple(sets), tail)
 
     def _delete(self, table: Table) -> Step:
         head = f"DELETE{self._chance(0.3, ' IGNORE')} FROM {table.name}"

@@ -34,7 +34,8 @@ class TriggeredInserter(Inserter):
         run.fire(plan.table, "BEFORE", "INSERT", None, new)
         if auto and new[auto] == 0:
             new[auto] = None
-        settle_nulls(run.context, run.supply, plan.table, new, names, plan.undefaulted)
+        required = [name for position, name in enumerate(names) if position != plan.auto]
+        settle_nulls(run.context, run.supply, plan.table, new, required, plan.undefaulted)
         return [*[new[name] for name in names], *row[width:]]
 
     def _after_insert(self, shard: int, rowid: int) -> None:

@@ -48,7 +48,7 @@ def settle_nulls(
     not given and have no default."""
     for name in names:
         column = table.by_name[name]
-        if row[name] is not None or column.nullable or column.auto_increment:
+        if row[name] is not None or column.nullable:
             continue
         if column.sql_type.kind is Kind.TIMESTAMP and name not in undefaulted:
             row[name] = cut_to(column, supply("utc_now"))

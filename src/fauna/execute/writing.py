@@ -354,6 +354,8 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
         for target in plan.targets:
             seen: set[Stored] = set()
             for row in rows:
+                if plan.limit_at >= 0 and counts.affected == row[plan.limit_at]:
+                    break
                 rowid = row[target.position]
                 if rowid is None or rowid in seen:
                     continue

@@ -303,6 +303,7 @@ class RowwiseDeletePlan:
 
     match, found_alone, reads_others   as above
     returning    of a DELETE from one table; from `returned_from` on the rows have its values
+    limit_at     where the rows have the LIMIT, which counts only rows that IGNORE does not skip; -1: `select` applies it
     """
 
     select: ShardStatement
@@ -315,6 +316,7 @@ class RowwiseDeletePlan:
     match: ShardStatement | None = None
     returning: tuple[ResultColumn, ...] | None = None
     returned_from: int = 0
+    limit_at: int = -1
     found_alone: bool = False
     reads_others: bool = False
     locks: tuple[InnerLock, ...] = ()

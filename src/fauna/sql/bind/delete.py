@@ -81,6 +81,11 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         place = place_of_rows(context, target, outputs)
         children = children_of(context.compiler, context.catalog, target.table)
         deletes.append(TargetDelete(target.table, sql, position, place, children, meets_triggers(target.table, "DELETE")))
+    limit_at = -1
+    if limit is not None and statement.ignore and context.catalog.references_to(targets[0].table.schema, targets[0].table.name):
+        limit_at = len(outputs)
+        outputs.append(OutputColumn("", f"k{limit_at + 1}", limit))
+        limit = None
     returned_from = len(outputs)
     outputs += [OutputColumn("", f"r{number}", value) for number, value in enumerate(returned)]
     if context.guards and where is not None and not is_silent(where):
@@ -97,6 +102,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         returning=returning,
         is_multi=bool(statement.targets),
         returned_from=returned_from,
+        limit_at=limit_at,
         found_alone=locks_found_alone(context, targets),
         reads_others=reads_others(context, select, targets),
     )

@@ -455,7 +455,10 @@ class InsertBinder:
         binder.default_of = lambda name: self._default_of(name, row)
         if column.is_hashed:
             return stored(self.context, binder.scalar(expr), self.table, column, insert=True)
-        return assigned(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "UPDATE"))
+        value = binder.scalar(expr)
+        if column.auto_increment and value.type.kind is Kind.NULL:  # as in MariaDB; an update takes no new number
+            return Const(column.sql_type, False, implicit_default(column))
+        return assigned(self.context, value, self.table, as_given(self.table, column, "UPDATE"))
 
     def _replacement(self, written: list[Column]) -> Replacement | None:
         """Of the rows that share a unique key with the new one; None without such keys.
