@@ -124,7 +124,8 @@ def answer(session: Session, sql: str) -> object:
             more = more.then(inline=False)
             list(more.rows)
     except SqlError as problem:
-        return problem.errno, problem.message if problem.errno != 1064 else ""
+        # A syntax error quotes the text; of several values that do not fit their columns, either may be named.
+        return problem.errno, problem.message if problem.errno != 1064 and " at row " not in problem.message else ""
     warnings = {row[1] for row in session.execute("SHOW WARNINGS", inline=False).rows} if result.warnings else set()
     columns = [(c.name, c.sql_type, c.form) for c in result.columns or ()]
     return columns, rows, result.affected_rows, result.insert_id, warnings
