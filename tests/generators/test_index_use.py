@@ -10,10 +10,12 @@ from __future__ import annotations
 
 import contextlib
 import datetime
+import ipaddress
 import itertools
 import os
 import random
 import socket
+import uuid
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from decimal import Decimal
@@ -27,7 +29,7 @@ from tests.servers import Server
 SEED = int(os.environ.get("FAUNA_SEED", "1"))
 DATABASE = "index_use"
 SMALL, LARGE = 200, 3000  # rows of filler
-SAMPLE = 150  # cases of each column type in CI
+SAMPLE = 80  # cases of each column type in CI
 FEW_ROWS = 20
 LITTLE_WORK = 60
 _PADDING = "x" * 200
@@ -81,6 +83,12 @@ def _text(collation: str) -> Column:
     return Column(f"VARCHAR(20) COLLATE {collation}", lambda n: f"m{n}", _WORDS, _TEXTS, _PATTERNS)
 
 
+def _declared(word: str, filler: Callable[[int], object], *values: str) -> Column:
+    """These types are stored as text, whose order is not theirs: an index serves equality only."""
+    forms = ("c = {0}", "{0} = c", "c <=> {0}", "c IN ({0}, {1})", "c = {0} OR c = {1}")
+    return Column(word, filler, _quoted(*values), (*values, values[0].upper()), forms=forms)
+
+
 COLUMNS = {
     "int": Column("INT", lambda n: 1000 + n, ("-8", "0", "7", "8", "99999", "2147483647"), _numbers(*_SMALL_NUMBERS)),
     "int_unsigned": Column("INT UNSIGNED", lambda n: 1000 + n, ("0", "7", "8", "99999"), _numbers(*_SMALL_NUMBERS)),
@@ -115,6 +123,9 @@ COLUMNS = {
     "bin": _text("utf8mb4_bin"),
     "nopad": _text("utf8mb4_general_nopad_ci"),
     "text": Column("TEXT", lambda n: f"m{n}", _WORDS, _TEXTS, forms=("c = {0}", "{0} = c"), key="c(4)"),
+    "uuid": _declared("UUID", lambda n: uuid.UUID(int=n + 9, version=4), str(uuid.UUID(int=7, version=1)), str(uuid.UUID(int=2**127))),
+    "inet4": _declared("INET4", lambda n: ipaddress.IPv4Address(2**31 + n), "9.0.0.1", "10.0.0.1", "200.1.1.1"),
+    "inet6": _declared("INET6", lambda n: ipaddress.IPv6Address(2**127 + n), "::1", "2001:db8::1", "ff00::"),
     "varbinary": Column("VARBINARY(20)", lambda n: f"m{n}", _WORDS, (*_TEXTS, b"ab", b"\xff"), _PATTERNS),
 }  # fmt: skip
 

@@ -35,7 +35,7 @@ CASES = [
     ),
     (
         "SELECT id FROM item WHERE name = 'x' AND code = 'y' COLLATE utf8mb4_bin",
-        "SELECT a1.id AS k1 FROM item AS a1 WHERE ((a1.name = 'x') AND (a1.code = 'y' COLLATE utf8mb4_bin COLLATE utf8mb4_bin))",
+        "SELECT a1.id AS k1 FROM item AS a1 WHERE ((a1.name = 'x') AND ((a1.code = 'y' COLLATE utf8mb4_unicode_ci) AND (a1.code = 'y' COLLATE utf8mb4_bin COLLATE utf8mb4_bin)))",
     ),
     (
         "SELECT id FROM item WHERE kind = 'b' AND d >= '2024-01-01' AND price < 2.5",

@@ -70,6 +70,7 @@ def declared_word(node: Typed) -> str:
 def _formed(node: Typed, word: str) -> Typed:
     if declared_word(node) == word or node.type.kind not in CHARS | BYTES:
         return node
-    target = node.type if node.type.kind in CHARS else DECLARED[word.upper()]
+    own = DECLARED[word.upper()]  # in another collation the comparison could not use the column's index
+    target = node.type.with_(collation=own.collation) if node.type.kind in CHARS else own
     formed = mapped(node, target, compared(word), "DECLARED", Ours("declared_form", (word, 0)))
     return replace(formed, nullable=True) if isinstance(formed, Op) else formed
