@@ -16,6 +16,7 @@ Left out, because SQL does not define the result or MariaDB's depends on its que
   FaunaDB skips the duplicate.  Such a statement runs on MariaDB only.
 - DELETE IGNORE with RETURNING: MariaDB also returns the rows that it has not deleted.
 - UPDATE IGNORE with LIMIT on a table with a CHECK: whether a skipped row counts depends on MariaDB's plan.
+- Changing the case of a row's key and making the row refer to itself in one statement: InnoDB allows it, FaunaDB refuses.
 - AUTO_INCREMENT, because a failed insert uses up any number of values.
 """
 

@@ -35,6 +35,12 @@ class Step:
             yield replace(self, rows=self.rows[:index] + self.rows[index + 1 :])
 
 
+def _assignable(table: Table, columns: list[Column]) -> list[Column]:
+    """Leave out a self reference if the text key that it refers to is assigned too."""
+    both = table.key[0].text and table.key[0] in columns
+    return [column for column in columns if not (both and column.name == "boss")]
+
+
 class Statements:
     """A source of statements.  It looks at the current rows, so that most statements find rows and parents.
 
@@ -145,7 +151,7 @@ class Statements:
         row, own = self._row(table), table.name
         columns = table.columns if self.random.random() < 0.2 else self.random.sample(table.columns, self.random.randint(1, 2))
         sets = []
-        for column in columns:
+        for column in _assignable(table, columns):
             other = self._new_n(table, own) if column.name == "n" else row[column.name]
             if column.name == "n" and self.random.random() < 0.3:
                 sets.append(f"n = IF(VALUES(s) = {self.values.choice(WORDS)}, 1, 2)")
@@ -181,7 +187,7 @@ class Statements:
         random, row = self.random, self._row(table)
         columns = random.sample(table.columns, random.choice([1, 1, 2, 3]))
         sets = []
-        for column in columns:
+        for column in _assignable(table, columns):
             derived = f"UPPER({column.name})" if column.text else f"{column.name} % 12 + 1"
             value = self._new_n(table, table.name) if column.name == "n" else random.choice([row[column.name], derived])
             sets.append(f"{column.name} = {value}")
