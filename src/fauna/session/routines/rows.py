@@ -10,7 +10,8 @@ from fauna.errors import error
 from fauna.plan.query import QueryPlan
 from fauna.session.routines.anchors import column_types
 from fauna.session.routines.frame import Frame, Value
-from fauna.session.routines.values import arguments, assign, begin_statement, evaluated, types_of
+from fauna.session.routines.linked import types_of
+from fauna.session.routines.values import arguments, assign, begin_statement, evaluated
 from fauna.sql import ast
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.routines import code

@@ -13,7 +13,7 @@ from functools import partial
 from typing import Final
 
 from fauna.answer import CHARS, Kind, SqlType
-from fauna.shard.operations import Case, Ours
+from fauna.shard.operations import Ours
 from fauna.shard.typed import (
     AggregateOp,
     BoundQuery,
@@ -29,17 +29,15 @@ from fauna.shard.typed import (
     Slot,
     Typed,
     WindowOp,
-    has_query,
     has_window,
 )
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.selectors import value_places
 from fauna.sql.convert.timestamp import instant_of_shown
 
 INSTANT: Final = "instant"
 """The form of a derived table's TIMESTAMP column that holds UTC, as a base table's does."""
 _TO_LOCAL: Final = "tsl"
-_EXTREMES: Final = frozenset({"MIN", "MAX", "ANY_VALUE"})
-_ROW_VALUES: Final = frozenset({"FIRST_VALUE", "LAST_VALUE", "NTH_VALUE", "LAG", "LEAD"})
 
 
 def in_session_zone(context: BindContext, node: Typed) -> Typed:
@@ -71,7 +69,7 @@ def instant_of(context: BindContext, node: Typed) -> Typed | None:
         return stored
     if isinstance(node, Slot) and node.declared and not node.convert:  # a trigger's OLD or NEW
         return replace(node, convert=(partial(instant_of_shown, context.scope.time_zone),))
-    if isinstance(node, QueryOp) and node.name == "SUBQUERY":
+    if isinstance(node, QueryOp) and node.name == "SUBQUERY" and node.query.outputs[0].form != INSTANT:
         query = with_instants(context, node.query)
         return replace(node, query=query) if query.outputs[0].form == INSTANT else None
     if isinstance(node, WindowOp):
@@ -79,24 +77,12 @@ def instant_of(context: BindContext, node: Typed) -> Typed | None:
         return None if function is None else replace(node, function=function)
     if not isinstance(node, (Op, AggregateOp)):
         return None
-    places = _value_places(node)
+    places = value_places(node)
     instants = all_instants(context, [node.args[place] for place in places])
     if instants is None:
         return None
     found = dict(zip(places, instants, strict=True))
     return replace(node, args=tuple([found.get(place, arg) for place, arg in enumerate(node.args)]))
-
-
-def _value_places(node: Op | AggregateOp) -> range:
-    """Return the positions of the arguments of which `node` returns one."""
-    count = len(node.args)
-    if isinstance(node.operation, Case):
-        return range(count // 2, count)
-    if node.name in ("IF", "NULLIF", "NVL2"):
-        return range(1, count)
-    if node.name in _ROW_VALUES:
-        return range(0, count, 2)
-    return range(count if node.name in _EXTREMES or node.name in ("COALESCE", "IFNULL", "CONVERT") else 0)
 
 
 def all_instants(context: BindContext, nodes: Sequence[Typed]) -> list[Typed] | None:
@@ -147,6 +133,8 @@ def ordered_by_instants(context: BindContext, query: BoundQuery) -> BoundQuery:
     if not isinstance(query, BoundSelect):
         return query
     select = _distinct_as_groups(context, query)
+    if select.rollup:
+        select = _keys_from_instants(context, select)
     return replace(
         select,
         outputs=tuple([replace(output, expr=_aggregated(context, output.expr)) for output in select.outputs]),
@@ -154,6 +142,20 @@ def ordered_by_instants(context: BindContext, query: BoundQuery) -> BoundQuery:
         having=None if select.having is None else _aggregated(context, select.having),
         order_by=select.order_by if select.distinct else instant_keys(context, select.order_by),
     )
+
+
+def _keys_from_instants(context: BindContext, select: BoundSelect) -> BoundSelect:
+    """Compute each mention of a group key from its instant, because ROLLUP replaces only that with NULL."""
+    keys = [(key.expr, instant_of(context, key.expr)) for key in select.group_by if key.expr is not None]
+
+    def rewritten(node: Typed) -> Typed:
+        for key, instant in keys:
+            if instant is not None and node == key:
+                return in_session_zone(context, instant)
+        return replace(node, args=tuple(map(rewritten, node.args))) if isinstance(node, Op) else node
+
+    outputs = tuple([replace(output, expr=rewritten(output.expr)) for output in select.outputs])
+    return replace(select, outputs=outputs, having=select.having and rewritten(select.having))
 
 
 def instant_keys(context: BindContext, keys: Sequence[OrderKey]) -> tuple[OrderKey, ...]:
@@ -168,7 +170,7 @@ def instant_keys(context: BindContext, keys: Sequence[OrderKey]) -> tuple[OrderK
 def _distinct_as_groups(context: BindContext, select: BoundSelect) -> BoundSelect:
     """DISTINCT would compare the local times; GROUP BY can compare what is not an output."""
     exprs = [output.expr for output in select.outputs]
-    if not select.distinct or select.aggregate or has_window(select) or any(map(has_query, exprs)):
+    if not select.distinct or select.aggregate or has_window(select):
         return select
     if all(instant_of(context, expr) is None for expr in exprs):
         return select

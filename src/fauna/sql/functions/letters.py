@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fauna.answer import BOOL_TYPE, CHARS
+from fauna.answer import CHARS, Kind
 from fauna.shard.typed import AggregateOp, Const, Op, QueryOp, Typed
 from fauna.sql.bind.forms import form_of
-from fauna.sql.functions.registry import FUNCTIONS
+from fauna.sql.bind.selectors import value_places
 from fauna.sql.functions.results import type_letter
 
-_BOOLEAN_FUNCTIONS: Final = frozenset({
+_PREDICATES: Final = frozenset({
+    "=", "<=>", "<>", "<", "<=", ">", ">=", "AND", "OR", "XOR", "NOT", "IN", "NOT IN", "LIKE", "NOT LIKE", "BETWEEN",
+    "NOT BETWEEN", "EXISTS", "ANY", "ALL", "ISNULL",
     "JSON_VALID", "JSON_EXISTS", "JSON_CONTAINS", "JSON_CONTAINS_PATH", "JSON_OVERLAPS", "JSON_EQUALS", "REGEXP_LIKE", "IS_IPV4",
     "IS_IPV6", "IS_IPV4_COMPAT", "IS_IPV4_MAPPED", "IS_FREE_LOCK", "JSON_MEMBER_OF",
 })  # fmt: skip
@@ -34,10 +36,14 @@ def _letter(node: Typed) -> str:
 
 
 def _is_boolean(node: Typed) -> bool:
-    if isinstance(node, Op) and node.name in FUNCTIONS:
-        return node.name in _BOOLEAN_FUNCTIONS
-    if isinstance(node, AggregateOp):
-        return node.name in ("MIN", "MAX") and _is_boolean(node.args[0])
+    """Tell a truth value from a number of one digit, which has the same type."""
     if isinstance(node, Const):
         return node.boolean
-    return node.type == BOOL_TYPE and isinstance(node, (Op, QueryOp))
+    if isinstance(node, QueryOp) and node.name == "SUBQUERY":
+        return _is_boolean(node.query.outputs[0].expr)
+    if not isinstance(node, (Op, AggregateOp, QueryOp)):
+        return False
+    if node.name in _PREDICATES or node.name.startswith("IS "):
+        return True
+    values = [node.args[place] for place in value_places(node)] if not isinstance(node, QueryOp) else []
+    return bool(values) and all(_is_boolean(value) for value in values if value.type.kind is not Kind.NULL)

@@ -1,0 +1,23 @@
+"""Expressions that return one of their arguments, and so pass on what is known of those."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fauna.shard.operations import Case
+from fauna.shard.typed import AggregateOp, Op
+
+_ANY_ARGUMENT: Final = frozenset({"MIN", "MAX", "ANY_VALUE", "COALESCE", "IFNULL", "GREATEST", "LEAST", "CONVERT"})
+_ROW_VALUES: Final = frozenset({"FIRST_VALUE", "LAST_VALUE", "NTH_VALUE", "LAG", "LEAD"})
+
+
+def value_places(node: Op | AggregateOp) -> range:
+    """Return the positions of the arguments of which `node` returns one."""
+    count = len(node.args)
+    if isinstance(node.operation, Case):
+        return range(count // 2, count)
+    if node.name in ("IF", "NULLIF", "NVL2"):
+        return range(1, count)
+    if node.name in _ROW_VALUES:
+        return range(0, count, 2)
+    return range(count if node.name in _ANY_ARGUMENT else 0)
