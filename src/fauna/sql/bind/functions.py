@@ -82,6 +82,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, compared_word, in_bytes
 from fauna.sql.bind.extracted import json_typed
 from fauna.sql.bind.fixed_floats import real_type
+from fauna.sql.bind.instants import all_instants, in_session_zone
 from fauna.sql.bind.merge import (
     AS_BINARY,
     NOT_FIXED,
@@ -409,6 +410,10 @@ def _greatest(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
         values, sql_type = unified(binder.context, args, node.name)
         chosen = Op(sql_type, True, node.name, tuple(values), Ours("declared_outermost", first=(word, int(greatest))))
         return Op(sql_type, True, word.upper(), (chosen,), SAME)
+    instants = all_instants(binder.context, args)
+    if instants is not None and all(each.type.kind is Kind.TIMESTAMP for each in instants):
+        extreme = _greatest(binder, [retyped(each, each.type.with_(kind=Kind.DATETIME)) for each in instants], node)
+        return in_session_zone(binder.context, retyped(extreme, extreme.type.with_(kind=Kind.TIMESTAMP)))
     given = list(args)
     if not any(a.type.kind in NUMERIC for a in given):  # else members count as their numbers
         given = [to_text(a, a.type.collation) if a.type.kind in (Kind.ENUM, Kind.SET) else a for a in given]
