@@ -24,6 +24,7 @@ if [ "$purpose" = apps ]; then
   need "phpmyadmin dbconfig-no-thanks" test -e /usr/share/phpmyadmin/index.php
   need "zookeeper default-jre-headless" test -e /usr/share/java/zookeeper.jar
   need "roundcube-core roundcube-mysql dbconfig-no-thanks" test -e /usr/share/roundcube/index.php
+  need "redmine redmine-mysql dbconfig-no-thanks" test -e /usr/share/doc/redmine-mysql
   need dovecot-imapd have dovecot
   need "wordpress wordpress-theme-twentytwentythree" test -e /usr/share/wordpress/wp-login.php
 elif [ "$purpose" != bench ]; then

@@ -18,6 +18,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.apps.programs import unprivileged_user
 from tests.servers import free_port
 
 START_TIMEOUT_S = 20.0
@@ -67,7 +68,7 @@ def site(source: Path, files: dict[str, str]) -> Iterator[Site]:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.unlink(missing_ok=True)
             path.write_text(text.replace("{directory}", str(directory)))
-        user = _unprivileged_user()
+        user = unprivileged_user()
         if user is not None:
             subprocess.run(["chown", "-R", f"{user.pw_uid}:{user.pw_gid}", str(directory)], check=True)
         with _served(directory, root, user) as url:
@@ -107,8 +108,3 @@ def _wait_for(url: str, process: subprocess.Popen[bytes]) -> None:
         else:
             return
     raise RuntimeError(f"PHP's server did not start at {url}")
-
-
-def _unprivileged_user() -> pwd.struct_passwd | None:
-    """Whom to serve as: the tests' own user, or nobody when that is root."""
-    return pwd.getpwnam("nobody") if os.geteuid() == 0 else None
