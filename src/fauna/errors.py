@@ -42,9 +42,11 @@ class SqlError(FaunaError):
     message   what was wrong, in MariaDB's words
     retryable the same transaction may succeed when it is tried again
     tables    (database, name) of those that the message names behind its first bracket: not everybody may know of them
+    in_row    the number of the row of VALUES that could not be parsed or bound; 0 for other errors
     """
 
     retryable: bool = False
+    in_row: int = 0
     tables: tuple[tuple[str, str], ...] = ()
 
     def __init__(self, errno: int, sqlstate: str, message: str) -> None:

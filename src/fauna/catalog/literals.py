@@ -9,6 +9,9 @@ from fauna.catalog.values import ESCAPES, text_of
 
 _UNQUOTED: Final = INTEGERS | FLOATS | {Kind.DECIMAL, Kind.YEAR}
 
+NAME_MAX: Final = 64
+"""The longest name, in characters."""
+
 
 def quote_name(*parts: str) -> str:
     """`schema`.`name`, with backticks inside them doubled."""

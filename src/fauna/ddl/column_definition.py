@@ -13,7 +13,7 @@ from fauna.answer import (
     Stored,
 )
 from fauna.catalog.expressions import expression_default_text
-from fauna.catalog.literals import constant_text
+from fauna.catalog.literals import NAME_MAX, constant_text
 from fauna.catalog.schema import Column
 from fauna.ddl import hashed_columns
 from fauna.ddl.planned import DdlContext, Notes
@@ -23,7 +23,6 @@ from fauna.sql import ast
 from fauna.sql.column_types import column_type
 from fauna.sql.declared import DECLARED
 
-NAME_MAX: Final = 64
 COMMENT_MAX: Final = 1024
 
 

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
 from fauna.answer import BYTES, BYTES_MAX, CHARS, DEFAULT_COLLATION, Kind, SqlType, decimal_type
+from fauna.catalog.literals import NAME_MAX, constant_text
 from fauna.catalog.policies import RowSecurity
 from fauna.catalog.retention import FOREVER, retention_of
 from fauna.catalog.schema import Check, Column, Table, View
 from fauna.catalog.sqlite_secrets import json_check
+from fauna.catalog.values import implicit_default
 from fauna.ddl import drop, foreign_keys, hashed_columns, keys, partitions, policies, sqlite_tables
-from fauna.ddl.column_definition import NAME_MAX, define_column
+from fauna.ddl.column_definition import define_column
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.draft import Draft, finish
 from fauna.ddl.placement_clause import place
@@ -28,6 +31,7 @@ from fauna.sql.parse.trees import walk
 # What other engines' names are taken for: tables are ours in any case, and SHOW CREATE TABLE says what was asked for.
 ENGINES: Final = {"innodb": "InnoDB", "myisam": "MyISAM", "aria": "Aria", "memory": "MEMORY", "heap": "MEMORY"}
 TABLE_COMMENT_MAX: Final = 2048
+_CURRENT_TIME: Final = re.compile(r"current_timestamp\(\d?\)")
 
 
 def create_table(work: DdlWork, statement: ast.CreateTable) -> None:
@@ -205,10 +209,10 @@ def _add_selected(work: DdlWork, draft: Draft, statement: ast.CreateTable) -> No
             raise error("DUP_FIELDNAME", each.name)
     columns = [column for column in draft.columns if column.name.lower() not in folded]
     number = draft.next_number()
-    for name, sql_type, nullable, form, secret in selected:
+    for name, sql_type, nullable, form, secret, origin in selected:
         column = defined.get(name.lower())
         if column is None:
-            column = selected_column(name, number, sql_type, nullable, form)
+            column = inheriting(selected_column(name, number, sql_type, nullable, form), origin)
             if secret and not column.secret:
                 column = replace(column, secret=secret)
             number += 1
@@ -219,6 +223,31 @@ def _add_selected(work: DdlWork, draft: Draft, statement: ast.CreateTable) -> No
         target, tuple(names), query=statement.query, replace=statement.query_duplicates == "REPLACE",
         ignore=statement.query_duplicates == "IGNORE",
     )
+
+
+def inheriting(column: Column, origin: Column | None) -> Column:
+    """Give a selected column the default and the comment of the table's column that it copies.
+
+    AUTO_INCREMENT becomes DEFAULT 0.  A default expression other than the current time may name other columns, and is dropped."""
+    if origin is None or origin.secret or origin.sql_type != column.sql_type:
+        return column
+    column = replace(column, comment=origin.comment)
+    if origin.auto_increment:
+        return with_implicit_default(column)
+    if origin.generated or origin.default_expr and not _CURRENT_TIME.fullmatch(origin.default_expr):
+        return column
+    if origin.default is None and not origin.default_expr:
+        return column
+    return replace(
+        column, has_default=True, default=origin.default, default_expr=origin.default_expr, default_text=origin.default_text,
+        on_update_now=origin.on_update_now,
+    )  # fmt: skip
+
+
+def with_implicit_default(column: Column) -> Column:
+    """Make zero, or the empty string, the column's default."""
+    value = implicit_default(column.sql_type)
+    return replace(column, has_default=True, default=value, default_text=constant_text(value, column.sql_type))
 
 
 def selected_column(name: str, number: int, sql_type: SqlType, nullable: bool, form: str) -> Column:

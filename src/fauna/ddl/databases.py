@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Database, Table, is_reserved
 from fauna.ddl import foreign_keys
-from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
 from fauna.sql import ast

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fauna.catalog import foreign_keys
+from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.number_table import is_fixed, numbers_of
 from fauna.catalog.schema import Catalog, Database, Relation, ScriptLine, Sequence, Table, is_reserved
 from fauna.ddl import partitions_in_engine, sqlite_tables
-from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.planned import DdlContext, DdlPlan, Notes, OrderedCopy
 from fauna.errors import SqlError, error
 from fauna.sql import ast
@@ -49,7 +49,7 @@ class DdlWork:
             self.catalog = self.catalog.with_database(Database(schema))
         self._must_be_users(schema)
         if self.catalog.database(schema) is None:
-            raise error("BAD_DB", schema)
+            raise error("WRONG_DB_NAME" if len(schema) > NAME_MAX or schema.endswith(" ") else "BAD_DB", schema)
         return schema
 
     def _must_be_users(self, schema: str) -> None:

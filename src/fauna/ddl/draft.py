@@ -15,9 +15,9 @@ from fauna.catalog.expressions import (
     names_in,
     with_bare_columns,
 )
+from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Catalog, Check, Column, ForeignKey, Index, Table
 from fauna.ddl import encrypted_columns, foreign_keys, fulltext_keys, functional_keys, hashed_columns, keys
-from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.keys import Key
 from fauna.ddl.planned import DdlContext, Notes
 from fauna.errors import error

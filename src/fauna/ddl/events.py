@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import Any
 
 from fauna.catalog.events import Event
+from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Database
-from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
 from fauna.sql import ast

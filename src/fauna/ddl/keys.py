@@ -10,8 +10,8 @@ from dataclasses import dataclass, field, replace
 from typing import Final, Literal
 
 from fauna.answer import BLOBS, BYTES, CHARS, FLOATS, INT_BYTES, TEXTS, Kind, SqlType
+from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Column, Index, IndexPart
-from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.planned import Notes
 from fauna.errors import error, unsupported
 from fauna.sql import ast

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple, Protocol
 
 from fauna.answer import DEFAULT_COLLATION, SqlType, Stored
-from fauna.catalog.schema import TEMPORARY_IDS, Catalog, ScriptLine, Secret, Table
+from fauna.catalog.schema import TEMPORARY_IDS, Catalog, Column, ScriptLine, Secret, Table
 from fauna.errors import CONDITIONS
 from fauna.plan.context import Warning_
 from fauna.sql import ast
@@ -22,6 +22,7 @@ STRICT_MODES = frozenset({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"})
 class SelectedColumn(NamedTuple):
     """form    see `sql.bind.forms`
     secret  of a table's ENCRYPTED column: a copy is not to have in plain text what was encrypted
+    origin  the table's column, if that is what is selected
     """
 
     name: str
@@ -29,6 +30,7 @@ class SelectedColumn(NamedTuple):
     nullable: bool
     form: str
     secret: Secret = ""
+    origin: Column | None = None
 
 
 @dataclass(frozen=True, slots=True)

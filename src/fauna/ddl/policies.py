@@ -7,9 +7,9 @@ from dataclasses import replace
 from typing import Final, TypeVar
 
 from fauna.catalog.expressions import with_bare_columns
+from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.policies import Policy, RowSecurity
 from fauna.catalog.schema import Catalog, Column, Table, View
-from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.planned import DdlContext
 from fauna.errors import error, unsupported

@@ -7,8 +7,9 @@ from dataclasses import replace
 from typing import Literal as OneOf
 
 from fauna.answer import NULL_TYPE
+from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Database, Parameter, Procedure
-from fauna.ddl.column_definition import NAME_MAX, define_type
+from fauna.ddl.column_definition import define_type
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
 from fauna.sql import ast

@@ -6,10 +6,9 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.catalog import triggers as kept
-from fauna.catalog.literals import quote_name
+from fauna.catalog.literals import NAME_MAX, quote_name
 from fauna.catalog.schema import Table, View, is_reserved
 from fauna.catalog.triggers import Trigger, Triggers
-from fauna.ddl.column_definition import NAME_MAX
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
 from fauna.sql import ast

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.answer import SqlType
+from fauna.answer import NUMERIC, SqlType
+from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Column, View
 from fauna.catalog.view_names import kept
-from fauna.ddl.column_definition import NAME_MAX, check_column_name
-from fauna.ddl.create_table import selected_column
+from fauna.ddl.column_definition import check_column_name
+from fauna.ddl.create_table import inheriting, selected_column, with_implicit_default
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.view_text import settled, with_names
 from fauna.errors import error
@@ -43,8 +44,8 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
     query = settled(statement.query, work.context.select_columns, elsewhere)
     named = with_names(query, names)
     columns = tuple(
-        _shown(selected_column(column, at, sql_type, nullable, form), sql_type, form)
-        for at, (column, (_, sql_type, nullable, form, _)) in enumerate(zip(names, selected, strict=True), 1)
+        _with_default(_shown(selected_column(column, at, sql_type, nullable, form), sql_type, form), origin)
+        for at, (column, (_, sql_type, nullable, form, _, origin)) in enumerate(zip(names, selected, strict=True), 1)
     )
     text = deparse_query(kept(named or query, schema, work.catalog))
     updatable = is_updatable(statement.query, statement.algorithm)
@@ -70,6 +71,13 @@ def _has_base_table(work: DdlWork, query: ast.Query) -> bool:
 def _shown(column: Column, sql_type: SqlType, form: str) -> Column:
     """With the type of the expression itself, unless that has a form that decides."""
     return column if column.declared or form == "long" else replace(column, sql_type=sql_type)
+
+
+def _with_default(column: Column, origin: Column | None) -> Column:
+    """Add the default that DESCRIBE shows: that of the table's column, or zero for a computed number that is never NULL."""
+    if origin is not None:
+        return replace(inheriting(column, origin), on_update_now=False)
+    return with_implicit_default(column) if not column.nullable and column.sql_type.kind in NUMERIC else column
 
 
 def _distinct_names(query: ast.Query, selected: list[str]) -> tuple[str, ...]:

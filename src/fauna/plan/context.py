@@ -139,7 +139,8 @@ class StatementContext:
 
     def warn_error(self, err: SqlError, level: str = "Warning") -> None:
         sqlstate = err.sqlstate if level == "Error" else ""
-        self.add(Warning_(level, err.errno, err.message, sqlstate, self.row * self.storing, getattr(err, "items", ())))
+        row = err.in_row or max(self.row, 1) * self.storing
+        self.add(Warning_(level, err.errno, err.message, sqlstate, row, getattr(err, "items", ())))
 
     def add(self, warning: Warning_) -> None:
         if warning.level != "Note" or self.notes:

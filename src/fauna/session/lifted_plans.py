@@ -104,7 +104,7 @@ def insert_plans(session: State, lifted: Lifted) -> list[tuple[InsertPlan, list[
         try:
             plan = plan or _bound(session, segment)
         except SqlError as problem:
-            if problem.errno == WRONG_VALUE_COUNT and len(segments) > 1:
+            if problem.errno == WRONG_VALUE_COUNT and len(segments) > 1 or problem.in_row and found:
                 raise TogetherOnly from None  # which row is it?
             raise
         if not isinstance(plan, InsertPlan):

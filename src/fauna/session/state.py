@@ -15,6 +15,7 @@ from fauna import native
 from fauna.access.hashes import Hashes
 from fauna.answer import MustMove, SqlType, Stored
 from fauna.answer.result import LocalInfile, Result
+from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Catalog
 from fauna.errors import error
 from fauna.execute.executor import Executor
@@ -333,7 +334,7 @@ class State:
         """Error 1044 for a database of which it may not know, 1049 for one that there is not."""
         must_see(self.security.rights, self.security.account, database)
         if not self.has_database(database):
-            raise error("BAD_DB", database)
+            raise error("WRONG_DB_NAME" if len(database) > NAME_MAX else "BAD_DB", database)
         found = self.catalog.database(database)
         before, self.database = self.database, database if found is not None else database.lower()
         self.variables.schema_chosen = True

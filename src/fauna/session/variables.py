@@ -27,6 +27,8 @@ from fauna.sql.sql_modes import SQL_MODES, in_order
 SERVER_VERSION: Final = "10.11.14-MariaDB-FaunaDB"
 SQL_MODE_DEFAULT: Final = "STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_AUTO_CREATE_USER,NO_ENGINE_SUBSTITUTION"
 _COMBINED: Final = {
+    "MYSQL323": ("MYSQL323", "HIGH_NOT_PRECEDENCE"),
+    "MYSQL40": ("MYSQL40", "HIGH_NOT_PRECEDENCE"),
     "ANSI": ("REAL_AS_FLOAT", "PIPES_AS_CONCAT", "ANSI_QUOTES", "IGNORE_SPACE", "ANSI"),
     "TRADITIONAL": (
         "STRICT_TRANS_TABLES",
@@ -145,7 +147,7 @@ def _one_of(*choices: str) -> Callable[[str, Value], Value]:
 
 _MODES_NOT_SUPPORTED: Final = frozenset({
     "POSTGRESQL", "ORACLE", "MSSQL", "DB2", "MAXDB", "EMPTY_STRING_IS_NULL", "SIMULTANEOUS_ASSIGNMENT", "PAD_CHAR_TO_FULL_LENGTH",
-    "MYSQL323", "MYSQL40", "IGNORE_BAD_TABLE_OPTIONS",
+    "IGNORE_BAD_TABLE_OPTIONS",
 })  # fmt: skip
 
 
@@ -305,6 +307,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("max_execution_time", 0, check=_integer(0, _BIG)),
     Variable("max_heap_table_size", 16777216, check=_integer(16384, _BIG)),
     Variable("max_join_size", _BIG, check=_integer(1, _BIG)),
+    Variable("max_length_for_sort_data", 1024, check=_integer(4, 8388608)),
     Variable("max_password_errors", 4294967295, "global", _integer(1, 4294967295)),
     Variable("max_prepared_stmt_count", 16382, "global", _integer(0, 4294967295)),
     Variable("max_sp_recursion_depth", 0, check=_integer(0, 255)),
@@ -318,6 +321,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("net_write_timeout", 60, check=_integer(1, 31536000)),
     Variable("ngram_token_size", 2, "global", read_only=True),
     Variable("note_verbosity", "basic,explain", check=_note_verbosity),
+    Variable("old_alter_table", False, check=_boolean),
     Variable("old_mode", "UTF8_IS_UTF8MB3", check=_only("UTF8_IS_UTF8MB3", _upper)),
     Variable("old_passwords", False, check=_only(False, _boolean)),
     Variable("optimizer_prune_level", 2, check=_integer(0, 2)),
@@ -412,6 +416,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("innodb_log_file_size", 100663296, "global", read_only=True),
     Variable("key_buffer_size", 0, "global", read_only=True),
     Variable("log_slow_filter", "", check=_text),
+    Variable("log_slow_verbosity", "", check=_text),
     Variable("read_rnd_buffer_size", 262144, check=_integer(1, _BIG)),
     Variable("slow_query_log", False, read_only=True),
     Variable("thread_stack", 299008, "global", read_only=True),

@@ -458,7 +458,7 @@ def _lift_rows(text: str, flags: int) -> Lifted | None:
             return None
         row_shape = known.get(lifted.shape)
         if row_shape is None:
-            if len(known) == ROW_SHAPES_MAX:
+            if len(known) == ROW_SHAPES_MAX or "ROWNUM" in lifted.shape.upper():  # which differs between rows of one shape
                 return None
             row_shape = known[lifted.shape] = _RowShape(lifted.shape, row[0], flags)
         _segment(segments, row_shape).add(lifted.literals, 1)

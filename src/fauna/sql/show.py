@@ -425,7 +425,11 @@ def _create_table(statement: ast.Show, context: ShowContext) -> ShowResult:
     if isinstance(relation, Table):
         bare = not _NO_OPTIONS.isdisjoint(context.sql_mode)
         shown = show_create.without_options(relation, context.sql_mode)
-        text = show_create.show_create_table(shown, context.info.next_auto_increment(relation), bare=bare)
+        following = context.info.next_auto_increment(relation)
+        if not bare and not context.sql_mode.isdisjoint(("MYSQL323", "MYSQL40")):
+            text = show_create.for_old_mysql(shown, following)
+        else:
+            text = show_create.show_create_table(shown, following, bare=bare)
     elif isinstance(relation, SequenceObject):
         text = _sequence_as_table(relation)
     else:

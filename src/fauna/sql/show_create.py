@@ -54,8 +54,8 @@ def _body(table: Table) -> str:
     return text
 
 
-def _made_body(table: Table) -> str:
-    lines = [_column(table, column) for column in table.declared_columns]
+def _made_body(table: Table, *, old: bool = False) -> str:
+    lines = [_column(table, replace(column, on_update_now=False) if old else column, old) for column in table.declared_columns]
     lines += [_index(table, index) for index in table.indexes]
     lines += [foreign_keys.definition_text(table, key) for key in sorted(table.foreign_keys, key=lambda each: each.name)]
     lines += [f"CONSTRAINT {quote_name(check.name)} {check.clause}" for check in table.checks if not check.column]
@@ -64,11 +64,13 @@ def _made_body(table: Table) -> str:
     return f"CREATE {kind} {quote_name(table.name)} (\n{body}\n)"
 
 
-def _column(table: Table, column: Column) -> str:
+def _column(table: Table, column: Column, old: bool) -> str:
     text = f"{quote_name(column.name)} {column_type_text(column)}"
     if (column.sql_type.kind in CHARS or column.sql_type.kind in (Kind.ENUM, Kind.SET)) and not column.declared:
         collation = column.sql_type.collation
-        if collation and collation != table.collation:
+        if old:
+            text += " binary" if collation.endswith("_bin") else ""
+        elif collation and collation != table.collation:
             text += f" CHARACTER SET {charset_of(collation).name} COLLATE {collation}"
     text += _generated(column) if column.generated else _plain(column)
     if column.comment:
@@ -182,6 +184,15 @@ def requoted(text: str, *, ansi: bool, always: bool = True) -> str:
         return ansi_quoted(name.replace("``", "`")) if name is not None and ansi else found[0]
 
     return text if always and not ansi else _QUOTED.sub(rewritten, text)
+
+
+def for_old_mysql(table: Table, next_auto_increment: int) -> str:
+    """Return the definition under MYSQL323 and MYSQL40: no character sets, no ON UPDATE, no USING, and TYPE for ENGINE."""
+    table = replace(table, indexes=tuple([replace(index, using="") for index in table.indexes]))
+    engine = f"={table.engine}"
+    charset = f" DEFAULT CHARSET={charset_of(table.collation).name} COLLATE={table.collation}"
+    options = _options(table, next_auto_increment).replace("ENGINE" + engine, "TYPE" + engine, 1).replace(charset, "", 1)
+    return f"{_made_body(table, old=True)} {options}"
 
 
 def without_options(table: Table, sql_mode: frozenset[str]) -> Table:

@@ -19,10 +19,12 @@ fk_checks()                 foreign_key_checks
 b2t, decode_, encode_, recode_  bytes and character sets; d_arg(x, scale) a DECIMAL as text
 r_round, r_truncate, i_round, i_truncate    ROUND and TRUNCATE of doubles and integers
 group_concat_(value, separator, key, limit, offset), first_(value)   aggregates
+countdown_()   a smaller number at each call
 """
 
 from __future__ import annotations
 
+import itertools
 import math
 from collections.abc import Callable
 from decimal import ROUND_HALF_EVEN, Decimal
@@ -448,6 +450,8 @@ def register_statement_callbacks(connection: apsw.Connection) -> None:
         connection.create_scalar_function(name, function, arguments, deterministic=deterministic)
     for name, function in index_bounds.FUNCTIONS.items():
         connection.create_scalar_function(name, function, deterministic=True)
+    countdown: Callable[..., int] = itertools.count(0, -1).__next__
+    connection.create_scalar_function("countdown_", countdown, 0)
     for name, factory, arguments in _AGGREGATES:
         connection.create_window_function(name, factory, arguments)
     connection.create_aggregate_function("first_", _First, 1)

@@ -105,11 +105,11 @@ def view_columns(session: State, query: ast.Query) -> list[SelectedColumn]:
 
 def _columns(session: State, plan: Plan) -> list[SelectedColumn]:
     assert isinstance(plan, QueryPlan)
-    catalog = session.catalog
-    return [SelectedColumn(c.name, c.sql_type, c.nullable, c.form, _secret(catalog, c)) for c in plan.columns]
+    return [_selected(session.catalog, column) for column in plan.columns]
 
 
-def _secret(catalog: Catalog, selected: ResultColumn) -> Secret:
+def _selected(catalog: Catalog, selected: ResultColumn) -> SelectedColumn:
     table = catalog.relation(selected.schema, selected.org_table) if selected.org_table else None
     column = table.column(selected.org_name) if isinstance(table, Table) else None
-    return column.secret if column is not None and column.is_encrypted else ""
+    secret: Secret = column.secret if column is not None and column.is_encrypted else ""
+    return SelectedColumn(selected.name, selected.sql_type, selected.nullable, selected.form, secret, column)

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from fauna.access.privileges import Need
 from fauna.answer import NULL_TYPE
 from fauna.catalog.charsets import charset_of
+from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Parameter, Procedure
-from fauna.ddl.column_definition import NAME_MAX
 from fauna.errors import error
 from fauna.session.definers import in_the_name_of
 from fauna.session.rights import must_hold

@@ -63,7 +63,8 @@ def _said(session: State, caught: Caught, values: Mapping[str, Value]) -> Caught
             raise error("WRONG_VALUE_FOR_VAR", name, "NULL")
         text = _text(sql_type, value)
         if name == "MYSQL_ERRNO":
-            number = text.partition(".")[0].strip()
+            is_hex = isinstance(value, bytes) and sql_type.unsigned and len(value) <= 8
+            number = str(int.from_bytes(value, "big")) if isinstance(value, bytes) and is_hex else text.partition(".")[0].strip()
             if not number.isdecimal() or len(number) > 5 or not 0 < int(number) < _ERRNO_MAX:
                 raise error("WRONG_VALUE_FOR_VAR", name, text)
             caught = caught._replace(errno=int(number))

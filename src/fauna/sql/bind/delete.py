@@ -22,6 +22,7 @@ from fauna.sql.bind.point import point_delete
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.references import children_of
 from fauna.sql.bind.returning import returned_columns, unqualified
+from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import condition, place_of_rows, reads_rows, route_to, rowid_of, turns
@@ -33,6 +34,7 @@ from fauna.sql.parse.trees import walk
 
 def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     """In one SQLite statement where one table's rows go as they are found, else rows first, then deletes by rowid."""
+    statement = with_rownum_as_limit(context, statement)
     queries, ctes = QueryBinder(context).bind_ctes(statement.with_ or ast.With(()), None)
     if isinstance(statement.source, ast.NamedTable):
         must_be_a_users(context, statement.source.table, "DELETE")

@@ -38,7 +38,7 @@ from fauna.answer import (
 from fauna.catalog.charsets import charset_of, in_charset, string_codec
 from fauna.catalog.charsets import must_charset as charset_named
 from fauna.catalog.charsets import must_collation as collation_named
-from fauna.catalog.literals import quote_name
+from fauna.catalog.literals import NAME_MAX, quote_name
 from fauna.errors import error, unsupported
 from fauna.plan.context import current
 from fauna.shard.operations import (
@@ -85,6 +85,7 @@ from fauna.sql.bind.fixed_floats import real_type
 from fauna.sql.bind.instants import all_instants, in_session_zone
 from fauna.sql.bind.merge import (
     AS_BINARY,
+    IMPLICIT,
     NOT_FIXED,
     OWN_LETTERS,
     aggregate_collation,
@@ -143,6 +144,12 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         if node.schema is None and node.name in _NOT_SUPPORTED:
             raise unsupported(f"{node.name}()")
         schema = node.schema or binder.context.scope.database
+        if len(schema or "") > NAME_MAX:
+            raise error("WRONG_DB_NAME", schema)
+        if len(node.name) > NAME_MAX:
+            raise error("TOO_LONG_IDENT", node.written or node.name)
+        if node.schema is None and node.name in _RANKS:  # it needs OVER
+            raise error("PARSE", node.written or node.name, 1)
         raise error(
             "SP_DOES_NOT_EXIST", "FUNCTION", f"{schema}.{node.written or node.name}" if schema else node.written or node.name
         )
@@ -607,7 +614,9 @@ def _charset(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 
 
 def _coercibility(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    return Const(SqlType(Kind.INT, 10), False, coercibility(args[0]))
+    """A user variable is reported as implicit, as in MySQL, although it gives way to a column in comparisons."""
+    is_variable = isinstance(node.args[0], (ast.UserVariable, ast.AssignVariable)) and args[0].type.kind in STRINGS
+    return Const(SqlType(Kind.INT, 10), False, IMPLICIT if is_variable else coercibility(args[0]))
 
 
 _CONDITIONAL: Final = frozenset({"IF", "IFNULL", "NVL", "NVL2", "COALESCE"})

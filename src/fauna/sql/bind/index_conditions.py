@@ -54,6 +54,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.exact_constants import MIRRORED
 from fauna.sql.bind.instants import converted_instant
 from fauna.sql.bind.operators import EXACT_KINDS, all_of, any_of, collation_beside, is_test
+from fauna.sql.bind.stored_functions import has_call_with_effects
 from fauna.sql.bind.terms import conjuncts, mentions
 from fauna.sql.index_bounds import FUNCTIONS, HIGH, LOW, like_range, number_form
 
@@ -80,6 +81,9 @@ def with_index_conditions(context: BindContext, condition: Typed, *, of_outer_jo
         if any(new is not old for new, old in zip(args, condition.args, strict=True)):
             condition = replace(condition, args=tuple(args))
         return _with_paging_bound(condition) if condition.name == "OR" else condition
+    if isinstance(operation, (Comparison, Between, Among)) and has_call_with_effects(context, condition):
+        # An index would have the function called once, instead of once for each row.
+        return Op(condition.type, True, "COALESCE", (condition, Const(condition.type, True, None)), Native("COALESCE"))
     if isinstance(operation, Comparison):
         return _comparison(context, condition, operation)
     if isinstance(operation, Between) and not operation.negated:

@@ -7,7 +7,7 @@ from typing import Any
 
 from fauna.answer import CHARS, NULL_TYPE, Kind, ResultColumn
 from fauna.catalog.schema import Column, Index, Table
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.plan.parameters import ShardStatement, parameters
 from fauna.plan.placement import SpreadKey
 from fauna.plan.query import accesses
@@ -179,13 +179,19 @@ class InsertBinder:
             elif len(row) != len(named):
                 raise error("WRONG_VALUE_COUNT_ON_ROW", number)
             else:
-                values = self._row_values(named, row)
+                try:
+                    values = self._row_values(named, row, number)
+                except SqlError as problem:
+                    problem.in_row = number
+                    raise
             self._values.append([values[c.name] if c.name in values else self._default(c) for c in written])
             programs.append(self._program(self._values[-1], written))
         return tuple(programs), None
 
-    def _row_values(self, named: list[Column], row: tuple[ast.Expr, ...]) -> dict[str, Typed]:
-        scope = Scope(clause="VALUES")
+    def _row_values(self, named: list[Column], row: tuple[ast.Expr, ...], number: int) -> dict[str, Typed]:
+        # ROWNUM() does not count a row that is skipped, and which rows are is not known yet.
+        may_skip = self.statement.ignore or bool(self.statement.on_duplicate)
+        scope = Scope(clause="VALUES", row_number=0 if may_skip else number)
         source = ScopeSource(self.target.name, self.target.schema, "", [])
         for name, column in self.target.columns.items():
             if not column.is_hashed:  # whose value is no hash yet

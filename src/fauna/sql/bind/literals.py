@@ -39,11 +39,10 @@ from fauna.sql.bind.long_decimals import LongDecimal
 from fauna.sql.convert import Mode, conversion
 from fauna.sql.convert.operand import read_text
 from fauna.sql.parse.raw_text import as_text, is_text, kept, raw
+from fauna.sql.parse.temporal_literals import has_parts_of
 
 _BYTE_LITERALS = frozenset({ast.LiteralKind.HEX, ast.LiteralKind.BIT, ast.LiteralKind.BYTES})
 _EXTRA_DIGITS = re.compile(r"(?<=\.\d{6})\d+(?=\s*$)")
-_DATE_AND_TIME = re.compile(r"\s*(\d+\D+\d+\D+\d+\D+\d|\d{9}|\d{6,8}T\d)")
-_STARTS_WITH_DATE = re.compile(r"\s*(\d+[-/]\d+[-/]\d|\d{9})")
 _WIDE_CODECS = frozenset({"utf-16-be", "utf-16-le", "utf-32-be"})
 
 
@@ -93,7 +92,7 @@ def _temporal_literal(binder: Binder, node: ast.Literal) -> Typed:
     conditions = StatementContext(dates=current().dates)
     with using(conditions):
         value = convert(_EXTRA_DIGITS.sub("", text)) if convert else text
-    if value is None or conditions.warnings_count or not _has_parts_of(target.kind, text):
+    if value is None or conditions.warnings_count or not has_parts_of(node.kind, text):
         raise error("WRONG_TEMPORAL_LITERAL", {Kind.DATE: "DATE", Kind.TIME: "TIME"}.get(target.kind, "DATETIME"), text)
     modes = binder.context.scope.sql_mode
     if isinstance(value, str) and "-00" in value:
@@ -101,13 +100,6 @@ def _temporal_literal(binder: Binder, node: ast.Literal) -> Typed:
             raise error("WRONG_TEMPORAL_LITERAL", "DATE" if target.kind is Kind.DATE else "DATETIME", text)
         return Const(target, True, value)
     return Const(target, False, value)
-
-
-def _has_parts_of(kind: Kind, text: str) -> bool:
-    """Tell whether a typed literal has a date and a time exactly where its type has them."""
-    if kind is Kind.TIME:
-        return _STARTS_WITH_DATE.match(text) is None
-    return (_DATE_AND_TIME.match(text) is not None) == (kind is Kind.DATETIME)
 
 
 def marker(binder: Binder, node: ast.Marker) -> Typed:

@@ -291,11 +291,18 @@ def aggregate_collation(nodes: Sequence[Typed], operation: str, default: str) ->
         if best is None:
             best = (strength, collation)
             continue
-        stronger = _stronger(best, (strength, collation))
+        stronger = _stronger(best, (strength, collation)) or _of_variable(nodes, (best, (strength, collation)))
         if stronger is None:
             raise _illegal_mix(nodes if operation != "UNION" else (), (best, (strength, collation)), operation, default)
         best = stronger
     return best[1] if best else default
+
+
+def _of_variable(nodes: Sequence[Typed], pair: Sequence[tuple[int, str]]) -> tuple[int, str] | None:
+    """Settle a tie between a user variable and a literal: the variable's collation wins."""
+    own = {node.type.collation for node in nodes if isinstance(node, (SessionValue, Op)) and node.name.startswith("@")}
+    found = [each for each in pair if each[1] in own]
+    return found[0] if len(found) == 1 and found[0][0] == LITERAL else None
 
 
 def _illegal_mix(nodes: Sequence[Typed], pair: Sequence[tuple[int, str]], operation: str, default: str) -> SqlError:

@@ -67,6 +67,8 @@ def as_outer_aggregate(context: BindContext, scope: Scope, node: Typed, *, may_s
     owner = next((each for each in _scopes(scope) if not read.isdisjoint(_aliases(each))), None)
     if owner is None and not may_stay and scope.select is not None and not scope.select.in_aggregate:
         owner = next((each for each in _scopes(scope.parent) if each.select and each.clause in _AFTER_GROUPING), None)
+    if owner is not None and owner is not scope and owner.clause == "WHERE" and "ANSI" in context.scope.sql_mode:
+        raise error("INVALID_GROUP_FUNC_USE")  # in other modes the subquery computes it
     if owner is None or owner is scope or owner.select is None or owner.clause not in _AFTER_GROUPING:
         return None
     state = owner.select

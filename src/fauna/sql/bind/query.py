@@ -371,7 +371,11 @@ class QueryBinder:
     def _bind_values(self, query: ast.ValuesQuery, parent: Scope | None) -> BoundQuery:
         scope = Scope(parent=parent)
         binder = ExpressionBinder(self.context, scope, self.subquery)
-        rows = [[shown(binder.scalar(v)) for v in row] for row in query.rows]
+        rows = []
+        for row in query.rows:
+            scope.row_number += 1
+            rows.append([shown(binder.scalar(v)) for v in row])
+        scope.row_number = 0
         if len({len(r) for r in rows}) != 1:
             raise error("WRONG_NUMBER_OF_VALUES_IN_TVC")
         columns = [unified(self.context, [row[i] for row in rows], "VALUES") for i in range(len(rows[0]))]

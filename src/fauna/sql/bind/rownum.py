@@ -8,15 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Container
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
-from fauna.answer import INTEGERS, Kind, SqlType
+from fauna.answer import INT64_MAX, INTEGERS, Kind, SqlType
 from fauna.errors import error, unsupported
 from fauna.shard.operations import Between, Comparison, Outermost, Window
 from fauna.shard.typed import BoundSelect, ColumnRef, Const, DerivedSource, Op, Slot, Typed, WindowOp, is_volatile_call
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, rewritten
+from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.stages import Stage, split_after_where
 from fauna.sql.bind.terms import conjuncts
@@ -24,6 +25,7 @@ from fauna.sql.bind.terms import conjuncts
 OF_ROW: Final = "row"
 OF_RESULT: Final = "result"
 """The placeholders: of a row of FROM, and of a row of the result, which may be a group."""
+_Write = TypeVar("_Write", ast.Update, ast.Delete)
 _TYPE: Final = SqlType(Kind.BIGINT, 21, unsigned=True)
 _POSITION: Final = WindowOp(_TYPE, False, Op(_TYPE, False, "ROW_NUMBER", (), Window("ROW_NUMBER")), (), (), "")
 
@@ -32,15 +34,49 @@ def rownum(binder: Binder, node: ast.Call) -> Typed:
     """Bind ROWNUM() as a placeholder, which `numbered` replaces."""
     if node.args:
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", node.written or node.name)
-    state = binder.scope.select
+    scope, statement = binder.scope, binder.context.statement
+    if scope.row_number:
+        return Const(_TYPE, False, scope.row_number)
+    state = scope.select
     if state is None:
-        raise unsupported("ROWNUM() outside of a SELECT, or in ON")
-    statement = binder.context.statement
+        if scope.clause == "SET" and scope.parent is None and isinstance(statement, ast.Update) and _is_plain(statement):
+            return _POSITION
+        raise unsupported("ROWNUM() in this place")
     if isinstance(statement, ast.QueryStatement) and statement.is_value and binder.scope.parent is None:
         return Const(_TYPE, False, 0)  # an expression outside of any query has no row
     state.rownum = state.rownum or binder.context.new_alias()
     is_of_row = state.in_aggregate or binder.scope.clause in ("WHERE", "GROUP")
     return ColumnRef(_TYPE, False, state.rownum, OF_ROW if is_of_row else OF_RESULT, "")
+
+
+def _is_plain(statement: ast.Update | ast.Delete) -> bool:
+    """Tell whether a write takes the rows of one table as it finds them, and skips none."""
+    return isinstance(statement.source, ast.NamedTable) and not statement.order_by and not statement.ignore
+
+
+def with_rownum_as_limit(context: BindContext, statement: _Write) -> _Write:
+    """Turn `WHERE … AND ROWNUM() <= n` of an UPDATE or DELETE into LIMIT n."""
+    if statement.where is None or statement.limit is not None or not _is_plain(statement):
+        return statement
+    if isinstance(statement, ast.Delete) and statement.targets:
+        return statement
+    rest, term = None, statement.where
+    if isinstance(term, ast.Binary) and term.op == "AND":
+        rest, term = (term.right, term.left) if _is_upper_bound(term.left) else (term.left, term.right)
+    if not _is_upper_bound(term) or context.catalog.routine("FUNCTION", context.scope.database or "", "ROWNUM") is not None:
+        return statement
+    assert isinstance(term, ast.Binary) and isinstance(term.right, ast.Literal) and isinstance(term.right.value, int)
+    if term.right.index is not None:
+        context.slots.pinned.add(term.right.index)
+    count = min(max(term.right.value - (term.op == "<"), 0), INT64_MAX)
+    return replace(statement, where=rest, limit=ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, count)))
+
+
+def _is_upper_bound(term: ast.Expr) -> bool:
+    if not isinstance(term, ast.Binary) or term.op not in ("<", "<=") or not isinstance(term.left, ast.Call):
+        return False
+    is_rownum = term.left.name == "ROWNUM" and term.left.schema is None and not term.left.args
+    return is_rownum and isinstance(term.right, ast.Literal) and term.right.kind is ast.LiteralKind.INTEGER
 
 
 def numbered(

@@ -99,7 +99,8 @@ class Scope:
     pending: the same of the tables before the item of FROM that is being bound, until their join is finished
     inserted: finds the value of VALUES(column), in ON DUPLICATE KEY UPDATE
     select: of a SELECT's own scope
-    selected: finds a column of the select list for a subquery, given the name and the clause of the subquery"""
+    selected: finds a column of the select list for a subquery, given the name and the clause of the subquery
+    row_number: of the row of VALUES that is being bound; 0 elsewhere"""
 
     sources: list[ScopeSource] = field(default_factory=list)
     parent: Scope | None = None
@@ -114,6 +115,7 @@ class Scope:
     pending: tuple[Allowed, ...] = ()
     select: SelectState | None = None
     selected: Callable[[str, str], Typed | None] | None = None
+    row_number: int = 0
 
     def aliases(self) -> set[str]:
         """Return the SQL aliases of its sources."""

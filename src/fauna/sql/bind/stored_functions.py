@@ -52,6 +52,17 @@ def calls_have_effects(context: BindContext) -> bool:
     return any(function is None or has_effects(context.catalog, function) for function in found)
 
 
+def has_call_with_effects(context: BindContext, tree: Op) -> bool:
+    """Tell whether an expression, subqueries aside, calls a stored function that has effects and is not DETERMINISTIC."""
+    if not context.needed.functions:
+        return False
+    if isinstance(tree.operation, Ours) and tree.operation.name == "routine_":
+        function = context.catalog.routine("FUNCTION", str(tree.operation.first[0]), str(tree.operation.first[1]))
+        if function is not None and not function.deterministic and has_effects(context.catalog, function):
+            return True
+    return any(isinstance(arg, Op) and has_call_with_effects(context, arg) for arg in tree.args)
+
+
 def _targets(binder: Binder, node: ast.Call, function: Procedure) -> list[Target | None]:
     """Where each parameter's value goes afterwards: only an expression outside of any query may have such ones."""
     statement = binder.context.statement

@@ -25,6 +25,7 @@ from fauna.shard.typed import (
     TableSource,
     Typed,
     has_query,
+    has_window_call,
 )
 from fauna.sql import ast
 from fauna.sql.bind.access import access_rules
@@ -43,6 +44,7 @@ from fauna.sql.bind.point import point_update
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default
 from fauna.sql.bind.row_queries import if_present
+from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.sorted_first import sorted_first
@@ -58,6 +60,7 @@ PREVIEW_ROWS_MAX = 10_000
 
 def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     """In one SQLite statement where one table is changed row by row, else rows first, then writes by rowid."""
+    statement = with_rownum_as_limit(context, statement)
     queries, ctes = QueryBinder(context).bind_ctes(statement.with_ or ast.With(()), None)
     if isinstance(statement.source, ast.NamedTable):
         must_be_a_users(context, statement.source.table, "UPDATE")
@@ -96,6 +99,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     single = single and not any(each.is_checked for each in written.values())
     # What sets a user variable is computed once a row, in the order of the rows.
     single = single and not context.users.assignments
+    single = single and not any(has_window_call(value) for s in sets.values() for _, value in s)  # ROWNUM()
     # Passwords are hashed and compared before anything is locked for long, each row's with a salt of its own.
     single = single and not context.needed.hashes.any
     # One statement computes a new value twice: to count the row as changed, and to store it.

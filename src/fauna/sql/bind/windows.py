@@ -100,7 +100,8 @@ def window(binder: Binder, node: ast.WindowCall) -> Typed:
     _must_not_nest(function.args)
     extra = function.extra_scale
     order, frames = bind_frame(binder, spec.frame, order)
-    results = [WindowOp(function.type, True, function, partition, order, frame.text, extra) for frame in frames]
+    nullable = function.name not in ("BIT_AND", "BIT_OR", "BIT_XOR")
+    results = [WindowOp(function.type, nullable, function, partition, order, frame.text, extra) for frame in frames]
     if len(results) == 1:
         return results[0]
     return Op(function.type, True, "CASE", (*[frame.condition() for frame in frames[:-1]], *results), Case(), extra)

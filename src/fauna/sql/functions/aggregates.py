@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import sys
 from collections import deque
 from collections.abc import Sequence
 from typing import Any, Final
@@ -154,6 +155,8 @@ class Variance:
         divisor = self._count - self.sample
         if divisor <= 0:
             return None
+        if not math.isfinite(self._squares):
+            return sys.float_info.max
         variance = max(self._squares, 0.0) / divisor
         return math.sqrt(variance) if self.root else variance
 

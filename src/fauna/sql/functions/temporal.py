@@ -69,7 +69,9 @@ from fauna.sql.functions.time_zone import (
 _PLAIN_MAX: Final = 10_000_000  # interval quantities that Python's dates take without a thought
 FRACTION_UNITS: Final = (1_000_000, 100_000, 10_000, 1_000, 100, 10, 1)  # microseconds of the last digit of DATETIME(n)
 _STAMPS: Final = (Kind.DATETIME, Kind.TIMESTAMP)
-_LOOKS_LIKE_DATE = re.compile(r"\s*\d+[^\w\s:.]\d")
+_LOOKS_LIKE_DATE = re.compile(r"\s*(?:\d+[^\w\s:.]\d|\d+:\d+:\d+(?:T|\s+\d)|\d{12})")
+_DIGITS_ALONE = re.compile(r"\s*\d+\s*$")
+_INTERVAL_MAX_US: Final = 87_649_416 * 3600 * US_PER_SECOND - 1  # 10,000 years
 
 # --- the current time -------------------------------------------------------------------------------------------
 
@@ -777,14 +779,15 @@ def _extract(unit: str, value: Any, now: str, letters: str, week_format: int = 0
     letter = letters[1]
     negative = False
     fields: Fields | None
-    looks_like_date = letter in "sxj" and _LOOKS_LIKE_DATE.match(as_text(value))
-    if looks_like_date and unit not in _CALENDAR_UNITS and datetime_fields(as_text(value)) is None:
+    text = as_text(value) if letter in "sxj" else ""
+    looks_like_date = _LOOKS_LIKE_DATE.match(text) or unit.startswith("DAY") and _DIGITS_ALONE.match(text)
+    if looks_like_date and unit not in _CALENDAR_UNITS and datetime_fields(text) is None:
         warn_incorrect("interval", value)
         return None
     if unit in _CALENDAR_UNITS or letter in "DT" or looks_like_date or _is_datetime_number(value, letter):
         fields = as_datetime(value, letter, now, zero_ok=unit != "WEEK")
     else:
-        found = as_time(value, letter, "interval")
+        found = _as_interval(value, letter)
         if found is None:
             return None
         negative = found < 0
@@ -798,6 +801,27 @@ def _extract(unit: str, value: Any, now: str, letters: str, week_format: int = 0
         return week_of(fields.year, fields.month, fields.day, week_format)[0]
     number = _extract_unit(unit, fields)
     return -number if negative else number
+
+
+def _as_interval(value: Any, letter: str) -> int | None:
+    """Read a length of time in microseconds, which may be longer than a TIME holds."""
+    if letter in "sxj":
+        text = as_text(value)
+    elif letter in "idr" and abs(split_number(value)[0]) > TIME_NUMBER_MAX:
+        whole, microsecond = split_number(value)
+        size = abs(whole)
+        text = f"{'-' * (whole < 0)}{size // 10000}:{size // 100 % 100}:{size % 100}.{microsecond:06d}"
+    else:
+        return as_time(value, letter, "interval")
+    found = time_fields(text, _INTERVAL_MAX_US)
+    if found is None or found.out_of_range:
+        warn_incorrect("interval", as_text(value))
+        return None
+    if abs(found.microseconds) <= TIME_MAX_US and letter in "sxj":
+        return as_time(value, letter, "interval")
+    if found.truncated:
+        warn_truncated("time", text)
+    return found.microseconds
 
 
 def _is_datetime_number(value: Any, letter: str) -> bool:

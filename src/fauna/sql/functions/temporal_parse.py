@@ -22,6 +22,7 @@ _SPACES: Final = " \t\n\v\f\r"
 _DIGITS: Final = frozenset("0123456789")
 # Both a date and a time: digits throughout, or a date with its punctuation and then T or a space.
 _FULL = re.compile(r"[\dT]{12,}(?:\.|$)|\d+[^\w\s]\d+[^\w\s]\d+(?:T|\s+)\d")
+_DATE_WITH_T = re.compile(r"\d+[^\w\s]\d+[^\w\s]\d+T$")
 _EXPONENT = re.compile(r"[eE][-+]?\d")
 DAYS_IN_MONTH: Final = (0, 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31)
 
@@ -268,8 +269,10 @@ def is_valid(fields: Fields) -> bool:
     return fields.day <= month_days(fields.year, fields.month) or current().dates.allow_invalid_dates
 
 
-def time_fields(text: str) -> TimeFields | None:
-    """`text` as a time: '[-][D ]HH:MM[:SS[.ffffff]]', 'HHMMSS', or a full datetime, of which the time part is taken."""
+def time_fields(text: str, most: int = TIME_MAX_US) -> TimeFields | None:
+    """`text` as a time: '[-][D ]HH:MM[:SS[.ffffff]]', 'HHMMSS', or a full datetime, of which the time part is taken.
+
+    most  the largest time that is in range"""
     stripped = text.strip(_SPACES)
     negative = stripped.startswith("-")
     body = stripped[1:] if negative else stripped
@@ -279,11 +282,13 @@ def time_fields(text: str) -> TimeFields | None:
             return TimeFields(full.time_us(), full.digits, full.truncated)
     if not body:
         return None
+    if body[-1] == "T" and not negative and _DATE_WITH_T.match(body):
+        return None if datetime_fields(body) is None else TimeFields(0)
     reader = _Reader(body)
     if body[0] not in _DIGITS:
         return None
     days, clock = _days_and_clock(reader)
-    found = _finish_time(reader, days, clock)
+    found = _finish_time(reader, days, clock, most)
     if found is None:
         return None
     if negative:
@@ -318,7 +323,7 @@ def _clock(reader: _Reader, values: list[int]) -> list[int]:
     return values + [0] * (3 - len(values))
 
 
-def _finish_time(reader: _Reader, days: int, clock: list[int]) -> TimeFields | None:
+def _finish_time(reader: _Reader, days: int, clock: list[int], most: int) -> TimeFields | None:
     microsecond = digits = 0
     cut = False
     if reader.pos < reader.end and reader.text[reader.pos] == ".":
@@ -334,10 +339,10 @@ def _finish_time(reader: _Reader, days: int, clock: list[int]) -> TimeFields | N
     reader.spaces()
     result = TimeFields(0, digits, truncated=reader.pos < reader.end, cut=cut)
     total = ((days * 24 + hours) * 60 + minutes) * 60_000_000 + seconds * 1_000_000 + microsecond
-    result.out_of_range = total > TIME_MAX_US
-    result.microseconds = min(total, TIME_MAX_US)
+    result.out_of_range = total > most
+    result.microseconds = min(total, most)
     if result.out_of_range:
-        result.microseconds = TIME_MAX_US - 999_999 if digits == 0 else TIME_MAX_US
+        result.microseconds = most - 999_999 if digits == 0 else most
     return result
 
 

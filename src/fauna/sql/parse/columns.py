@@ -38,8 +38,9 @@ def table_element(p: Stream) -> TableElement:
 # ── columns ──
 
 
-def column_definition(p: Stream) -> ColumnDef:
-    name = identifier(p)
+def column_definition(p: Stream, name: str = "") -> ColumnDef:
+    """name: if it has been read already."""
+    name = name or identifier(p)
     serial = p.at("SERIAL")
     fields: dict[str, Any] = {"name": name, "type": type_name(p), "checks": []}
     if serial:
@@ -387,6 +388,8 @@ def reference(p: Stream) -> ReferenceClause:
     columns = p.parenthesised(lambda: _key_part(p).column) if p.at("(") else ()
     match = on_delete = on_update = ""
     while True:
+        if p.at("MATCH") and (match or on_delete or on_update) or p.at_words("ON", "DELETE") and on_delete:
+            p.fail()
         if p.accept("MATCH"):
             match = p.expect_any("FULL", "PARTIAL", "SIMPLE")
         elif p.at_words("ON", "DELETE"):
@@ -394,6 +397,8 @@ def reference(p: Stream) -> ReferenceClause:
             p.advance()
             on_delete = _action(p)
         elif p.at_words("ON", "UPDATE") and p.peek(2).key not in ("CURRENT_TIMESTAMP", "NOW", "LOCALTIME", "LOCALTIMESTAMP"):
+            if on_update:
+                p.fail()
             p.advance()
             p.advance()
             on_update = _action(p)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal as OneOf
 
-from fauna.errors import unsupported
+from fauna.errors import SqlError, unsupported
 from fauna.sql.ast import (
     Assignment,
     DefaultValue,
@@ -48,17 +48,21 @@ def insert(p: Stream) -> Insert:
     source: Query | None = None
     if p.at("(") and not at_query(p):
         columns = _columns(p)
-    if p.accept("SET"):
-        assigned = p.list_of(lambda: assignment(p))
-        columns = tuple(item.column.parts[-1] for item in assigned)
-        rows = (tuple(item.value for item in assigned),)
-    elif p.token.key in ("VALUES", "VALUE"):
-        p.advance()
-        rows = _rows(p)
-    elif p.token.key in ("SELECT", "WITH", "TABLE", "("):
-        source = query(p)
-    else:
-        p.fail()
+    try:
+        if p.accept("SET"):
+            assigned = p.list_of(lambda: assignment(p))
+            columns = tuple(item.column.parts[-1] for item in assigned)
+            rows = (tuple(item.value for item in assigned),)
+        elif p.token.key in ("VALUES", "VALUE"):
+            p.advance()
+            rows = _rows(p)
+        elif p.token.key in ("SELECT", "WITH", "TABLE", "("):
+            source = query(p)
+        else:
+            p.fail()
+    except SqlError as problem:
+        problem.in_row = problem.in_row or 1
+        raise
     row_alias, alias_columns = _row_alias(p) if p.at("AS") and source is None else (None, ())
     on_duplicate: tuple[Assignment, ...] = ()
     if not replace_ and p.accept_words("ON", "DUPLICATE"):
@@ -87,10 +91,15 @@ def _column_name(p: Stream) -> str:
 
 
 def _rows(p: Stream) -> tuple[tuple[Expr, ...], ...]:
-    rows = [_row(p)]
-    while p.token.key == ",":
-        p.advance()
+    rows: list[tuple[Expr, ...]] = []
+    try:
         rows.append(_row(p))
+        while p.token.key == ",":
+            p.advance()
+            rows.append(_row(p))
+    except SqlError as problem:
+        problem.in_row = len(rows) + 1
+        raise
     return tuple(rows)
 
 

@@ -78,6 +78,7 @@ from fauna.sql.parse.lexer import (
 )
 from fauna.sql.parse.names import any_word, identifier, identifier_after_dot, table_name
 from fauna.sql.parse.parentheses import at_query
+from fauna.sql.parse.temporal_literals import has_parts_of
 
 MARKERS_MAX: Final = 65_535  # a packet counts them in 16 bits
 LITERAL_KINDS: Final = {
@@ -535,12 +536,13 @@ _BRACES: Final = {"D": LiteralKind.DATE, "T": LiteralKind.TIME, "TS": LiteralKin
 
 
 def _braces(p: Stream) -> Expr:
-    """{d '2020-01-01'} and its like, as ODBC writes them; {anything expr} is expr."""
+    """{d '2020-01-01'} and its like, as ODBC writes them; {anything expr} is expr, and so is a text of another form."""
     p.expect("{")
     kind = _BRACES.get(p.token.key)
     identifier(p)
     if kind is not None and p.token.kind == STRING:
-        value: Expr = Literal(kind, p.string())
+        text = p.string()
+        value: Expr = Literal(kind if has_parts_of(kind, text) else LiteralKind.STRING, text)
     else:
         value = operation(p, OR)
     p.expect("}")

@@ -363,6 +363,8 @@ def _signalled(p: Stream) -> tuple[str, Expr]:
         p.fail()
     p.advance()
     p.expect("=")
+    if name == "MYSQL_ERRNO" and p.at("-") and p.peek().kind == INTEGER:
+        p.fail()
     return name, p.expression()
 
 
@@ -371,7 +373,11 @@ def get_diagnostics(p: Stream) -> GetDiagnostics:
     p.advance()
     p.accept("CURRENT")
     p.expect("DIAGNOSTICS")
-    number = p.operation(p, UNARY) if p.accept("CONDITION") else None
+    number = None
+    if p.accept("CONDITION"):
+        if p.at("-") and p.peek().kind == INTEGER:
+            p.fail()
+        number = p.operation(p, UNARY)
     allowed = ("NUMBER", "ROW_COUNT") if number is None else (*_SIGNALLED, "RETURNED_SQLSTATE")
     return GetDiagnostics(number, p.list_of(lambda: _diagnosed(p, allowed)))
 

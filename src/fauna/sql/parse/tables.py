@@ -56,7 +56,7 @@ from fauna.sql.parse.columns import (
 )
 from fauna.sql.parse.core import Stream
 from fauna.sql.parse.lexer import DECIMAL, INTEGER, QUOTED, STRING, WORD
-from fauna.sql.parse.names import any_word, at_identifier, identifier, table_name
+from fauna.sql.parse.names import any_word, at_identifier, identifier, identifier_after_dot, table_name
 from fauna.sql.parse.parentheses import at_query
 from fauna.sql.parse.partitions import (
     MAINTENANCE,
@@ -88,7 +88,7 @@ def create_table(p: Stream, or_replace: bool, temporary: bool) -> CreateTable:
         return CreateTable(table, (), TableOptions(), if_not_exists, or_replace, temporary, like)
     elements: tuple[TableElement, ...] = ()
     if p.at("(") and not at_query(p):
-        elements = p.parenthesised(lambda: table_element(p))
+        elements = p.parenthesised(lambda: _element(p, table))
     options = table_options(p)
     duplicates: OneOf["", "IGNORE", "REPLACE"] = ""
     if p.accept("IGNORE"):
@@ -100,6 +100,21 @@ def create_table(p: Stream, or_replace: bool, temporary: bool) -> CreateTable:
     if not elements and source is None:
         raise error("TABLE_MUST_HAVE_COLUMNS")
     return CreateTable(table, elements, options, if_not_exists, or_replace, temporary, None, source, duplicates)
+
+
+def _element(p: Stream, table: TableName) -> TableElement:
+    """A column's name may be qualified with those of its table and its database."""
+    if p.peek().key != "." or p.token.kind not in (WORD, QUOTED):
+        return table_element(p)
+    qualifiers: list[str] = []
+    while p.peek().key == "." and p.token.kind in (WORD, QUOTED) and len(qualifiers) < 2:
+        qualifiers.append(str(p.advance().value))
+        p.advance()
+    if qualifiers[-1] != table.name:
+        raise error("WRONG_TABLE_NAME", qualifiers[-1])
+    if len(qualifiers) == 2 and qualifiers[0] != table.schema:
+        raise error("WRONG_DB_NAME", qualifiers[0])
+    return column_definition(p, identifier_after_dot(p))
 
 
 # ── table options ──

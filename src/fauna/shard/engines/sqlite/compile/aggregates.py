@@ -58,6 +58,8 @@ def group_concat(operation: GroupConcat, operands: Sequence[str], over: str, ord
     key = "NULL"
     if operation.distinct:
         key = text if operation.collation is None else f"sk({sqlite_literal(operation.collation)}, {text})"
+    elif order:  # as in MySQL and MariaDB, the last of the rows that sort alike comes first
+        order += ", countdown_()"
     return f"group_concat_({text}, {sqlite_literal(operation.separator)}, {key}, {rows}{order}){over}"
 
 
