@@ -62,12 +62,14 @@ def _matcher(collation: str, pattern: Any, escape: str) -> Any:
     return like(collation, pattern, escape)
 
 
-def _lk(collation: str, value: Any, pattern: Any, escape: str | bytes = "\\") -> Any:
+def _lk(collation: str, value: Any, pattern: Any, escape: str | bytes | None = "\\") -> Any:
     if value is None or pattern is None:
         return None
     if isinstance(escape, bytes):
         escape = escape.decode("latin-1")
-    if escape is not None and len(escape) > 1:
+    elif escape is None:
+        escape = "\\"
+    if len(escape) > 1:
         raise error("WRONG_ARGUMENTS", "ESCAPE")
     if isinstance(value, bytes) is not isinstance(pattern, bytes):
         value, pattern = [each if isinstance(each, bytes) else each.encode() for each in (value, pattern)]

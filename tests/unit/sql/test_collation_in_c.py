@@ -12,7 +12,7 @@ import pytest
 from fauna import native
 from fauna.catalog.charsets import COLLATIONS
 from fauna.errors import SqlError
-from fauna.sql.collation import _must_table, _pads, _table, compare, is_supported, sort_key, weights_of_pages
+from fauna.sql.collation import _must_table, _pads, _table, compare, is_supported, levels_of, sort_key, weights_of_pages
 from fauna.sql.collation_callbacks import register_collations
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 SUPPORTED = [name for name in COLLATIONS if is_supported(name)]
 # Character sets share tables of weights: one name for each.
-DIFFERENT = list({(_must_table(name), _pads(name)): name for name in SUPPORTED}.values())
+DIFFERENT = list({(_must_table(name), levels_of(name), _pads(name)): name for name in SUPPORTED}.values())
 PAGES = [page for page in range(0x1100) if not 0xD8 <= page < 0xE0]
 # Spaces and what stands before them; letters with and without accents; ignored by some; of several weights in some.
 CHARACTERS = (
@@ -36,9 +36,24 @@ def in_c(name: str) -> Collation:
     return made
 
 
+class ThroughSqlite:
+    """A collation as a connection with the compiled module has it.  One with several levels is left to Python there."""
+
+    def __init__(self, name: str) -> None:
+        self._name, self._connection = name, opened(":memory:", True)
+
+    def key(self, text: str) -> bytes:
+        return bytes(self._connection.execute("SELECT sk(?, ?)", (self._name, text)).get)
+
+    def compare(self, one: str, other: str) -> int:
+        order = f"SELECT (?1 > ?2 COLLATE {self._name}) - (?1 < ?2 COLLATE {self._name})"
+        return int(self._connection.execute(order, (one, other)).get)
+
+
 def alike(name: str, pages: list[int], pairs: int) -> None:
     """Every character of the pages, and pairs of short texts."""
-    collation, key, order = in_c(name), sort_key(name), compare(name)
+    collation = ThroughSqlite(name) if levels_of(name) else in_c(name)
+    key, order = sort_key(name), compare(name)
     for page in pages:
         text = "0".join(map(chr, range(page << 8, (page + 1) << 8)))
         assert collation.key(text) == key(text), f"page {page:x}"
@@ -63,6 +78,11 @@ def test_of_every_collation_some_characters() -> None:
 def test_of_every_collation_all_characters(name: str) -> None:
     alike(name, PAGES, 10_000)
     _table.cache_clear()  # a million weights
+
+
+def test_c_gets_no_table_of_a_collation_with_levels() -> None:
+    with pytest.raises(ValueError, match="several levels"):
+        weights_of_pages("utf8mb4_uca1400_as_cs")
 
 
 def test_what_is_no_text() -> None:
@@ -115,13 +135,21 @@ def test_like() -> None:
     """Python's `like` and C's match the same texts, whatever the pattern."""
     in_c, in_python = opened(":memory:", True), opened(":memory:", False)
     random_ = random.Random(5)
-    test = "SELECT lk(?1, ?2, ?3), lk(?1, ?2, ?3, ''), lk(?1, ?2, ?3, '|'), lk(?1, ?2, ?3, 'ab')"
+    test = "SELECT lk(?1, ?2, ?3), lk(?1, ?2, ?3, ''), lk(?1, ?2, ?3, '|'), lk(?1, ?2, ?3, NULL)"
     for name in DIFFERENT:
         for _ in range(25):
             text = "".join(random_.choices("aAbéß \\|%_ÉSs\xad你😀🎉", k=random_.randrange(7)))
             pattern = "".join(random_.choice([char, char.swapcase(), "%", "%", "_", "\\", "|", ""]) for char in text + " ")
             values = (name, text, pattern)
             assert in_c.execute(test, values).get == in_python.execute(test, values).get, values
+
+
+@pytest.mark.parametrize("native_", [True, False])
+def test_like_with_an_unusual_escape(native_: bool) -> None:
+    connection = opened(":memory:", native_)
+    assert connection.execute("SELECT lk('utf8mb4_bin', 'a%', 'a\\%', NULL)").get == 1
+    with pytest.raises(SqlError, match="Incorrect arguments to ESCAPE"):
+        connection.execute("SELECT lk('utf8mb4_bin', 'a', 'a', 'ab')")
 
 
 @pytest.mark.parametrize("values", [(None, "a"), ("a", None), (b"a", "a"), ("a", b"%"), (b"\xff", b"_"), ("", ""), ("", "%")])
