@@ -424,7 +424,11 @@ def _same(text: str) -> str:
 
 
 def weights_of_pages(collation: str) -> tuple[Callable[[int], list[str]] | None, bool]:
-    """The weights of 256 characters by the number of their page, None when each weighs itself; and whether it is PAD SPACE."""
+    """The weights of 256 characters by the number of their page, None when each weighs itself; and whether it is PAD SPACE.
+
+    One table cannot describe a collation with several levels: ValueError."""
+    if levels_of(collation):
+        raise ValueError(f"{collation} has several levels")
     name, pads = _must_table(collation), _pads(collation)
     if name == "":
         return None, pads
@@ -435,6 +439,12 @@ def weights_of_pages(collation: str) -> tuple[Callable[[int], list[str]] | None,
 def character_weights(collation: str) -> Mapping[int, str] | None:
     """Code point -> its weights, each a character; None when each weighs itself."""
     name = _character_table(collation)
+    return None if name == "" else _table(name)
+
+
+def primary_weights(collation: str) -> Mapping[int, str] | None:
+    """The same for the first level alone.  Where these weights differ, they decide the order of two texts."""
+    name = _must_table(collation)
     return None if name == "" else _table(name)
 
 

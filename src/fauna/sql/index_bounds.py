@@ -13,8 +13,8 @@ from functools import lru_cache
 from typing import Any, Final, Literal
 
 from fauna.answer import INT64_MAX, UINT64_MAX, SqlType, Stored, scaled_of, to_unsigned, to_wide
-from fauna.catalog.charsets import string_codec
-from fauna.sql.collation import character_weights
+from fauna.catalog.charsets import find_collation, string_codec
+from fauna.sql.collation import primary_weights
 from fauna.sql.convert.timestamp import zone
 
 NumberForm = Literal["SIGNED", "UNSIGNED", "WIDE"]
@@ -113,7 +113,17 @@ def _whole_range(collation: str, length: int) -> tuple[Stored, Stored]:
     """Under PAD SPACE the empty text is not the least one.  SQLite sorts all bytes after all texts."""
     if collation == "binary":
         return b"", b"\xff" * length
-    return _ranked(collation, list(range(128)))[0][1] * (length + 1), b""
+    return _least_character(collation) * (length + 1), b""
+
+
+@lru_cache(maxsize=64)
+def _least_character(collation: str) -> str:
+    """Return the character that sorts first; under NO PAD none, because the empty text sorts before all others."""
+    found = find_collation(collation)
+    if found is None or not found.pad:
+        return ""
+    one_byte = "".join(bytes([byte]).decode(string_codec(collation), "ignore") for byte in range(256))
+    return _ranked(collation, [*range(128), *map(ord, one_byte)])[0][1]
 
 
 def like_range(pattern: Stored, escape: Stored, collation: str) -> tuple[Stored, Stored] | None:
@@ -167,7 +177,7 @@ def _decoded_start(data: bytes) -> str:
 def _neighbours(collation: str, char: str) -> tuple[str, str] | None:
     """Return two texts that sort before and after every text that starts with `char`.
 
-    Their first characters differ from `char` in a weight, so neither padding nor what follows affects the order."""
+    Their first characters differ from `char` in a primary weight, so neither padding, later levels nor what follows affects the order."""
     weights = _weights(collation, char)
     nearby = [point for each in {char, char.upper()[0]} for point in range(ord(each) - _NEARBY, ord(each) + _NEARBY)]
     ranked = sorted([*_common(collation), *_ranked(collation, nearby)])
@@ -190,7 +200,7 @@ def _ranked(collation: str, points: list[int]) -> list[tuple[str, str]]:
 
 
 def _weights(collation: str, char: str) -> str:
-    table = character_weights(collation)
+    table = primary_weights(collation)
     return char if table is None else table[ord(char)]
 
 

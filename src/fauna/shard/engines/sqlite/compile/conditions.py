@@ -3,18 +3,36 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Final
 
-from fauna.answer import to_wide
+from fauna.answer import CHARS, to_wide
 from fauna.catalog.literals import sqlite_literal
 from fauna.shard.engines.sqlite.compile.text import chained, collated
-from fauna.shard.operations import Among, Between, Comparison, Free, Is, Like, Logic, NotZero, Tied
+from fauna.shard.operations import Among, Between, Comparison, Free, Is, Like, Logic, NotZero, Operation, Tied
+from fauna.shard.typed import ColumnRef, Typed
 
 COMPARISONS: Final = {"=": "=", "<=>": "IS", "<>": "<>", "<": "<", "<=": "<=", ">": ">", ">=": ">="}
+_COLLATE: Final = " COLLATE "
+
+
+def with_column_collation(operation: Operation, first: Typed, operands: Sequence[str]) -> Operation:
+    """Name the collation of a comparison that relies on its column's, if another operand contains a COLLATE.
+
+    SQLite lets a COLLATE at any depth of an operand, even in the condition of a CASE, override the column's collation."""
+    if not isinstance(operation, (Comparison, Between, Among)) or not isinstance(first, ColumnRef):
+        return operation
+    if first.table is None or first.type.kind not in CHARS or not any(_COLLATE in operand for operand in operands):
+        return operation
+    if isinstance(operation, Among):
+        return replace(operation, collations=(first.type.collation,)) if operation.collations == ("",) else operation
+    return operation if operation.collation else replace(operation, collation=first.type.collation)
 
 
 def comparison(operation: Comparison, operands: Sequence[str]) -> str:
     left, right = operands
+    if _COLLATE in left and not left.endswith(_COLLATE + operation.collation):  # it would override the one on the right
+        left = collated(left, operation.collation)
     return f"({left} {COMPARISONS[operation.operator]} {collated(right, operation.collation)})"
 
 

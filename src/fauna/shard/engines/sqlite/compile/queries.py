@@ -12,6 +12,7 @@ from typing import Final
 from fauna import native
 from fauna.answer import CHARS, Kind, SqlType
 from fauna.catalog.sqlite_secrets import looked_for, revealed
+from fauna.shard.engines.sqlite.compile.conditions import with_column_collation
 from fauna.shard.engines.sqlite.compile.deciding import as_value
 from fauna.shard.engines.sqlite.compile.distinct import counts_texts, few_doubles
 from fauna.shard.engines.sqlite.compile.index_rewrites import for_indexes
@@ -122,7 +123,10 @@ class Emitter:
             column = searched(operation, node.args)
             before = self._volatile
             args = [self.expr(a) for a in node.args] if column is None else self._looked_for(column, node.args)
-            operation = operation if column is None else by_column(operation)
+            if column is not None:
+                operation = by_column(operation)
+            elif args:
+                operation = with_column_collation(operation, node.args[0], args)
             if over:
                 return over_rows(operation, args, over, "")
             # InTurn repeats an operand's text, but evaluates it at most once, and only if it is needed.
