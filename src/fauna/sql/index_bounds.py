@@ -177,7 +177,7 @@ def _decoded_start(data: bytes) -> str:
 def _neighbours(collation: str, char: str) -> tuple[str, str] | None:
     """Return two texts that sort before and after every text that starts with `char`.
 
-    Their first characters differ from `char` in a primary weight, so neither padding, later levels nor what follows affects the order."""
+    Their first characters differ from `char` in a primary weight, so padding, later levels and what follows do not matter."""
     weights = _weights(collation, char)
     nearby = [point for each in {char, char.upper()[0]} for point in range(ord(each) - _NEARBY, ord(each) + _NEARBY)]
     ranked = sorted([*_common(collation), *_ranked(collation, nearby)])

@@ -22,16 +22,22 @@ def with_column_collation(operation: Operation, first: Typed, operands: Sequence
     SQLite lets a COLLATE at any depth of an operand, even in the condition of a CASE, override the column's collation."""
     if not isinstance(operation, (Comparison, Between, Among)) or not isinstance(first, ColumnRef):
         return operation
-    if first.table is None or first.type.kind not in CHARS or not any(_COLLATE in operand for operand in operands):
+    if first.table is None or first.type.kind not in CHARS:
+        return operation
+    if not any(_may_override(operand, first.type.collation) for operand in operands):
         return operation
     if isinstance(operation, Among):
         return replace(operation, collations=(first.type.collation,)) if operation.collations == ("",) else operation
     return operation if operation.collation else replace(operation, collation=first.type.collation)
 
 
+def _may_override(operand: str, collation: str) -> bool:
+    return _COLLATE in operand and not operand.endswith(_COLLATE + collation)
+
+
 def comparison(operation: Comparison, operands: Sequence[str]) -> str:
     left, right = operands
-    if _COLLATE in left and not left.endswith(_COLLATE + operation.collation):  # it would override the one on the right
+    if _may_override(left, operation.collation):  # a COLLATE on the left wins over one on the right
         left = collated(left, operation.collation)
     return f"({left} {COMPARISONS[operation.operator]} {collated(right, operation.collation)})"
 
