@@ -90,6 +90,45 @@ def test_json_values_sort_and_compare_by_value(bench: Bench) -> None:
     assert bench.run("SELECT id FROM doc WHERE 'a' MEMBER OF (j->'$.tags')") == [(1,)]
 
 
+@pytest.fixture(scope="module")
+def mixed(bench: Bench) -> Bench:
+    bench.run("CREATE TABLE mixed (id INT PRIMARY KEY, j JSON)")
+    for id_, value in enumerate(["9", '"9"', "9.0", '"text"', '"Text"', "true", "null", "10.5", "1", '"text "'], 1):
+        bench.run(f"""INSERT INTO mixed VALUES ({id_}, '{{"n": {value}}}')""")
+    return bench
+
+
+@pytest.mark.parametrize(
+    ("condition", "ids"),
+    [
+        ("j->'$.n' = 9", [1, 3]),
+        ("j->'$.n' = '9'", [2]),
+        ("'text' = j->'$.n'", [4]),
+        ("j->'$.n' = TRUE", [6]),
+        ("j->'$.n' = 1", [9]),
+        ("j->'$.n' = 10.50", [8]),
+        ("j->'$.n' = 10.5e0", [8]),
+        ("j->'$.n' = id + 8", [1]),
+        ("j->'$.n' > 9", [2, 4, 5, 6, 8, 10]),
+        ("j->'$.n' IN (9, 1, NULL)", [1, 3, 9]),
+        ("j->'$.n' IN ('9', 'text')", [2, 4]),
+        ("j->'$.n' IN (9, 'text')", [1, 3, 4]),
+        ("j->'$.n' IN (SELECT id FROM mixed)", [1, 3, 9]),
+        ("j->'$.n' BETWEEN 2 AND 10", [1, 2, 3]),
+        ("CASE j->'$.n' WHEN 9 THEN 1 END", [1, 2, 3]),
+        ("j->>'$.n' = 9", [1, 2, 3]),
+    ],
+)
+def test_a_json_value_is_compared_with_a_scalar_by_type(mixed: Bench, condition: str, ids: list[int]) -> None:
+    assert mixed.run(f"SELECT id FROM mixed WHERE {condition} ORDER BY id") == [(id_,) for id_ in ids]
+
+
+def test_json_values_are_grouped_by_value(mixed: Bench) -> None:
+    assert mixed.run("SELECT COUNT(DISTINCT j->'$.n') FROM mixed") == [(9,)]
+    assert mixed.run("SELECT DISTINCT j->'$.n' x FROM mixed WHERE id < 4 ORDER BY x") == [("9",), ('"9"',)]
+    assert mixed.run("SELECT j->'$.n' x, COUNT(*) c FROM mixed WHERE id < 4 GROUP BY x ORDER BY c") == [('"9"', 1), ("9", 2)]
+
+
 def test_a_view_keeps_the_clauses(bench: Bench) -> None:
     bench.run(
         "CREATE VIEW typed AS SELECT id, JSON_VALUE(j, '$.n' RETURNING SIGNED DEFAULT 0 ON ERROR) n, 9 MEMBER OF (j->'$.n') m FROM doc"

@@ -24,6 +24,7 @@ from fauna.sql.bind.coerce import (
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import declared_word
 from fauna.sql.bind.fixed_floats import real_type
+from fauna.sql.bind.json_comparison import distinct_value
 from fauna.sql.bind.merge import NOT_FIXED, aggregate_collation, precision_of
 from fauna.sql.bind.operators import division
 from fauna.sql.bind.ordering import sorted_by
@@ -58,7 +59,7 @@ def _count(context: BindContext, node: ast.AggregateCall, args: list[Typed]) -> 
         if len(args) > 1:
             raise error("PARSE", ",", 1)
         return AggregateOp(COUNT_TYPE, False, "COUNT", (args[0],), Count())
-    values = tuple(map(shown, args))
+    values = tuple(distinct_value(shown(arg)) for arg in args)
     return AggregateOp(COUNT_TYPE, False, "COUNT", values, Count(True, tuple(map(_collation, values))), True)
 
 

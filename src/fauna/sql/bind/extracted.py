@@ -21,6 +21,11 @@ def is_json_typed(node: Typed) -> bool:
     return isinstance(node, Op) and node.name == JSON_TYPED
 
 
+def without_json_type(node: Typed) -> Typed:
+    """Return what `->` finds as JSON_EXTRACT has it, for the operand of CASE: MySQL compares that as a number or a string."""
+    return node.args[0] if isinstance(node, Op) and is_json_typed(node) and is_extracted(node.args[0]) else node
+
+
 def is_extracted(node: Typed) -> bool:
     return isinstance(node, Op) and node.name in ("JSON_EXTRACT", JSON_TYPED)
 

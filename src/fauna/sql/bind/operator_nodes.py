@@ -12,6 +12,7 @@ from fauna.sql.bind.arguments import must_not_be_rows
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import shown, to_boolean, to_bytes
 from fauna.sql.bind.expression_text import told_apart
+from fauna.sql.bind.extracted import without_json_type
 from fauna.sql.bind.hashed import hidden, must_not_have
 from fauna.sql.bind.operators import (
     all_of,
@@ -137,7 +138,7 @@ def _case(binder: Binder, node: ast.Case, operand: Typed | None) -> Typed:
         if operand is None:
             conditions.append(to_boolean(binder.scalar(when)))
         else:
-            conditions.append(compare(binder.context, "=", operand, binder.scalar(when)))
+            conditions.append(compare(binder.context, "=", without_json_type(operand), binder.scalar(when)))
     values = [binder.scalar(then) for _, then in node.whens]
     if node.default is not None:
         values.append(binder.scalar(node.default))

@@ -83,6 +83,7 @@ from fauna.sql.bind.fixed_floats import as_displayed, real_type
 from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.hashed import compared, hidden, must_not_have
 from fauna.sql.bind.instants import all_instants
+from fauna.sql.bind.json_comparison import as_json_values
 from fauna.sql.bind.merge import aggregate_collation, operand_length, operand_precision, precision_of
 from fauna.sql.bind.ordering import compared_by
 from fauna.sql.bind.years import with_years
@@ -312,6 +313,7 @@ def complement(node: Typed) -> Typed:
 def comparable(b: BindContext, operands: list[Typed], operation: str) -> tuple[list[Typed], str]:
     """`operands` in one form in which SQLite's own comparison gives MySQL's answer, and the collation ('' for none)."""
     must_not_have(operation, operands)
+    operands = as_json_values(operands, operation)
     operands = compared_by(with_years(in_declared_form(operands)), compared_word(operands), operation)
     if operation not in ("greatest", "least"):  # they return an operand, as a local time
         operands = all_instants(b, operands) or operands
@@ -493,6 +495,7 @@ def compare(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
     asked = compared(b, op, left, right)
     if asked is not None:
         return asked
+    left, right = as_json_values([left, right], op)
     left, right = as_displayed(*extracted.beside(left, right, both_json=form_of(left) == form_of(right) == "json"))
     (left, right), collation = comparable(b, [left, right], op)
     nullable = op != "<=>" and (left.nullable or right.nullable)

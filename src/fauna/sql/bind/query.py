@@ -53,6 +53,7 @@ from fauna.sql.bind.index_conditions import with_index_conditions
 from fauna.sql.bind.info_lookups import info_source, with_lookups
 from fauna.sql.bind.instants import column_in_session_zone, ordered_by_instants, with_instants
 from fauna.sql.bind.joins import expand_star, merge_columns
+from fauna.sql.bind.json_comparison import grouped_by_json_value
 from fauna.sql.bind.json_table import bind_json_table
 from fauna.sql.bind.lateral import by_position, check_reach, is_lateral, lateral_scope, lateral_source, packed_rows
 from fauna.sql.bind.merge import aggregate_collation, is_coercible
@@ -238,7 +239,7 @@ class QueryBinder:
         if having is not None and not aggregate:
             having = behind([each.condition for each in scope.allowed] + scope.outer, having)
             bound = replace(bound, where=having if where is None else all_of([where, having]), having=None)
-        bound = nearby(most_relevant_first(bound))
+        bound = nearby(most_relevant_first(grouped_by_json_value(bound)))
         if select.locking is not None and not self.context.view_depth:
             ties = select.limit is not None and select.limit.ties
             bound = self.context.locking.met(bound, select.locking, ties=ties, assigns=bool(self.context.users.assignments))
