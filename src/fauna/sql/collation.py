@@ -611,6 +611,13 @@ def _fold(table: str) -> Fold:
     return fold
 
 
+@lru_cache(maxsize=128)
+def language_fold(collation: str) -> Fold | None:
+    """Return the function that replaces each character by its representative in a language's collation; None for any other."""
+    table = _table_name(collation) if find_collation(collation) is not None else None
+    return _fold(table) if table is not None and table in _LANGUAGES else None
+
+
 def folds_of_pages(collation: str) -> Callable[[int], list[str]] | None:
     """For LIKE, what stands for 256 characters each, by the number of their page; None when each stands for itself."""
     fold = _fold(_character_table(collation))

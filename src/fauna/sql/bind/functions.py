@@ -494,6 +494,8 @@ def _round(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     truncate = node.name == "TRUNCATE"
     name = "truncate" if truncate else "round"
     digits = binder.constant(node.args[1]) if len(node.args) > 1 else 0
+    if isinstance(digits, float):
+        digits = round(digits)
     places = to_integer(args[1]) if len(args) > 1 else Const(BIGINT_TYPE, False, 0)
     if args[0].type.kind in ROUNDED_KINDS:
         return _round_temporal(args[0], places, min(max(digits, 0), 6) if isinstance(digits, int) else None, node.name)

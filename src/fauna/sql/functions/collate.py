@@ -11,6 +11,8 @@ import unicodedata
 from functools import cache
 from typing import Final
 
+from fauna.sql.collation import language_fold
+
 _SPECIAL: Final = {"ß": "S", "ſ": "S", "ı": "I", "ẞ": "S"}
 
 
@@ -52,6 +54,9 @@ def fold(text: str, collation: str) -> str:
     """`text` with every character replaced by its representative; of the same length."""
     if not is_case_insensitive(collation):
         return text
+    by_language = language_fold(collation)
+    if by_language is not None:
+        return by_language(text)
     if text.isascii():
         return text.upper()
     return text.translate(_CI_AS if "_as_" in collation else _CI)

@@ -226,7 +226,7 @@ def _keys(text: str, *path: str) -> str | None:
 def _length(text: str, *path: str) -> int | None:
     value = _document(text, 1, "json_length")
     if path:
-        value = _first(value, _path(path[0], 2, "json_length"))
+        value = _first(value, _path(path[0], 2, "json_length", wild=False))
         if value is NOTHING:
             return None
     return len(value) if isinstance(value, list) else 1
@@ -332,7 +332,7 @@ def _search_in(at: Hit, matches: Callable[[str], bool], found: list[str]) -> Non
     if isinstance(at.value, list):
         for child in json_text.children(at):
             _search_in(child, matches, found)
-    elif isinstance(at.value, str) and matches(at.value):
+    elif matches(at.value if isinstance(at.value, str) else dump(at.value)):
         found.append(at.path)
 
 
