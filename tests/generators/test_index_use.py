@@ -84,9 +84,7 @@ def _text(collation: str) -> Column:
 
 
 def _declared(word: str, filler: Callable[[int], object], *values: str) -> Column:
-    """These types are stored as text, whose order is not theirs: an index serves equality only."""
-    forms = ("c = {0}", "{0} = c", "c <=> {0}", "c IN ({0}, {1})", "c = {0} OR c = {1}")
-    return Column(word, filler, _quoted(*values), (*values, values[0].upper()), forms=forms)
+    return Column(word, filler, _quoted(*values), (*values, values[0].upper()))
 
 
 COLUMNS = {

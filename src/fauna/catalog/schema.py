@@ -113,6 +113,11 @@ class Index:
     def unique(self) -> bool:
         return self.kind in ("PRIMARY", "UNIQUE")
 
+    @property
+    def physical_by_sort_key(self) -> str:
+        """The name of the SQLite index that serves the order of UUID and INET columns.  It need not exist."""
+        return f"{self.physical}o"
+
 
 @dataclass(frozen=True, slots=True)
 class ForeignKey:

@@ -2,6 +2,7 @@
 
     t<id>          the table, STRICT; columns c<number>, and `_rowid` when the rowid is no column of the user's
     i<id>_<n>      an index
+    i<id>_<n>o     its companion on sort keys, if it has a UUID, INET4 or INET6 column: their text is not in their order
     auto_increment (table_id, next): the next AUTO_INCREMENT value of each table that has one
 
 A CHECK is named "t<id>#<name>", a column's own "t<id>:c<number>", so that SQLite's message names it.
@@ -21,6 +22,7 @@ from fauna.catalog.sqlite_secrets import json_check
 from fauna.ddl import fulltext_keys, spatial_keys
 from fauna.ddl.planned import DdlContext
 from fauna.ddl.stored_expressions import stored_expression
+from fauna.sql.declared import TEXTUAL
 
 _KEPT_BY_TRIGGERS: Final = ("FULLTEXT", "SPATIAL")
 
@@ -77,15 +79,21 @@ def create_index(table: Table, index: Index) -> list[ScriptLine]:
         return spatial_keys.create(table, index)
     unique = "UNIQUE " if index.unique else ""
     parts = ", ".join(_part_text(table, index, part) for part in index.parts)
-    return [(f"CREATE {unique}INDEX {index.physical} ON {table.physical}({parts})", ())]
+    script: list[ScriptLine] = [(f"CREATE {unique}INDEX {index.physical} ON {table.physical}({parts})", ())]
+    sort_keys = ", ".join(_part_text(table, index, part, by_sort_key=True) for part in index.parts)
+    if sort_keys != parts:
+        script.append((f"CREATE INDEX {index.physical_by_sort_key} ON {table.physical}({sort_keys})", ()))
+    return script
 
 
-def _part_text(table: Table, index: Index, part: IndexPart) -> str:
+def _part_text(table: Table, index: Index, part: IndexPart, *, by_sort_key: bool = False) -> str:
     column = table.column(part.column)
     assert column is not None
     text = column.physical
     if _cut(index, part, column):
         text = f"substr({text}, 1, {part.length}){collate_clause(column.sql_type)}"
+    elif by_sort_key and column.declared in TEXTUAL and not column.is_encrypted:
+        text = f"declared_key({text}, '{column.declared}')"
     return text + " DESC" if part.descending else text
 
 
@@ -103,7 +111,9 @@ def create_indexes(table: Table) -> list[ScriptLine]:
 
 
 def drop_index(index: Index) -> list[ScriptLine]:
-    return fulltext_keys.drop(index) if index.kind in _KEPT_BY_TRIGGERS else [(f"DROP INDEX {index.physical}", ())]
+    if index.kind in _KEPT_BY_TRIGGERS:
+        return fulltext_keys.drop(index)
+    return [(f"DROP INDEX {index.physical}", ()), (f"DROP INDEX IF EXISTS {index.physical_by_sort_key}", ())]
 
 
 def start_auto_increment(table: Table, first: int) -> list[ScriptLine]:

@@ -227,7 +227,7 @@ def _parts(index: Index | None, count: int | None) -> tuple[str, ...]:
 
 
 def _index_of(table: Table | None, physical: str) -> Index | None:
-    return next((i for i in table.indexes if i.physical == physical), None) if table is not None else None
+    return next((i for i in table.indexes if physical in (i.physical, i.physical_by_sort_key)), None) if table is not None else None
 
 
 def explain(session: State, statement: ast.Explain) -> Result:

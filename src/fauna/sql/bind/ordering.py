@@ -1,6 +1,6 @@
 """Sort keys of values whose order is not that of their text: INET4, INET6, UUID, and values of MySQL's JSON type.
 
-The stored text and its indexes stay as they are, so an index serves equality of such values but not their order.
+An index on the stored text serves equality.  For INET4, INET6 and UUID, a second index on the sort key serves ranges and ORDER BY.
 """
 
 from __future__ import annotations
