@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from fauna.answer import BYTES, CHARS, Kind, SqlType
 from fauna.errors import error
-from fauna.shard.operations import Ours
+from fauna.shard.operations import SAME, Ours
 from fauna.shard.typed import Const, Op, Typed
 from fauna.sql.bind.coerce import mapped, retyped
 from fauna.sql.bind.forms import form_of
@@ -72,5 +72,6 @@ def _formed(node: Typed, word: str) -> Typed:
         return node
     own = DECLARED[word.upper()]  # in another collation the comparison could not use the column's index
     target = node.type.with_(collation=own.collation) if node.type.kind in CHARS else own
-    formed = mapped(node, target, compared(word), "DECLARED", Ours("declared_form", (word, 0)))
+    # A constant is converted once per execution, as a parameter is, so both warn equally often.
+    formed = mapped(node, target, compared(word), "DECLARED", SAME if isinstance(node, Const) else Ours("declared_form", (word, 0)))
     return replace(formed, nullable=True) if isinstance(formed, Op) else formed
