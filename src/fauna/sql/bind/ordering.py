@@ -1,6 +1,6 @@
 """Sort keys of values whose order is not that of their text: INET4, INET6, UUID, and values of MySQL's JSON type.
 
-An index on the stored text serves equality.  For INET4, INET6 and UUID, a second index on the sort key serves ranges and ORDER BY.
+An index on the stored text serves equality.  For INET4, INET6 and UUID, a second index on the sort key serves the order.
 """
 
 from __future__ import annotations
