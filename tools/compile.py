@@ -57,7 +57,7 @@ MODULES = [
     session/embedded_shards session/security_context session/prepared_statement session/prepared_statements session/packet_read
     session/packet_statement session/packet_write session/lone_insert session/lone_select
     session/state_changes session/statements
-    session/transaction_statements session/sequences session/audit/rules txn/storage
+    session/transaction_statements session/sequences session/table_locks session/audit/rules txn/storage
     shard/engines/sqlite/settings shard/engines/sqlite/shard_parts
     shard/engines/sqlite/branch shard/engines/sqlite/connection shard/engines/sqlite/group_commit shard/engines/sqlite/captured
     shard/engines/sqlite/syncs_in_python serving/wakeups

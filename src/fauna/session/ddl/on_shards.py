@@ -17,6 +17,7 @@ from fauna.ddl.rebuild import added_checks
 from fauna.errors import SqlError
 from fauna.plan.context import current, using
 from fauna.session.ddl import changed_shard_key
+from fauna.session.ddl.broadcast_copies import corrections
 from fauna.session.ddl.gathered_rows import gathering
 from fauna.shard import atomic_ddl
 from fauna.shard.engine_errors import EngineError
@@ -40,7 +41,10 @@ def run_on_shards(storage: Storage, transaction: Transaction, plan: DdlPlan, sha
     else:
         for shard in shards:
             _run_script(transaction.writer(shard), first if shard == SINGLE_SHARD else elsewhere, changed, before, after)
-    moves = changed_shard_key.moves(before, after, transaction, len(shards), gathered.copy if gathered is not None else 0)
+    moves = dict(changed_shard_key.moves(before, after, transaction, len(shards), gathered.copy if gathered is not None else 0))
+    for shard in shards:
+        if lines := corrections(before, after, transaction, shard):
+            moves[shard] = [*moves.get(shard, ()), *lines]
     for shard in shards:
         script = [*moves.get(shard, ()), atomic_ddl.COUNTED]
         if shard == SINGLE_SHARD:

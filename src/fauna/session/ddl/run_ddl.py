@@ -36,7 +36,7 @@ from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.sql.ast.triggers import CreateTrigger
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.functions import is_native
-from fauna.sql.bind.place import is_spread
+from fauna.sql.bind.place import is_spread, spread_of
 from fauna.sql.parse.privilege_words import DECRYPT
 
 if TYPE_CHECKING:
@@ -101,8 +101,10 @@ def run(session: State, statement: ast.Statement) -> Result:
         transaction.published = publish
     keys_over_shards.check(session.storage.catalog, plan.catalog)
     read = 0  # rows of a copy that IGNORE may skip some of
+    lost = difference.lost_tables(session.storage.catalog, plan.catalog) if plan.count_rows else []
+    counted = shards[:1] if any(spread_of(session.storage.catalog, table) == "BROADCAST" for table in lost) else shards
     if plan.ordered_copy is not None and not context.strict:
-        read = _count(transaction, f"SELECT count(*) FROM {plan.ordered_copy.old.physical}", shards)
+        read = _count(transaction, f"SELECT count(*) FROM {plan.ordered_copy.old.physical}", counted)
     try:
         with session.hashes.ahead() if plan.hashes and plan.commits else nullcontext():
             run_on_shards(session.storage, transaction, plan, shards)
@@ -117,7 +119,7 @@ def run(session: State, statement: ast.Statement) -> Result:
     session.hashes.forget()
     if session.statement.note is not None:
         noted.sealed(session)
-    affected = _count(transaction, plan.count_rows, shards) if plan.count_rows else plan.affected_rows
+    affected = _count(transaction, plan.count_rows, counted) if plan.count_rows else plan.affected_rows
     skipped = max(read - affected, 0) if plan.count_rows else 0
     affected += skipped
     if plan.fill is not None and len(shards) > 1:

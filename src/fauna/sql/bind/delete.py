@@ -25,7 +25,7 @@ from fauna.sql.bind.returning import returned_columns, unqualified
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.stored_functions import calls_have_effects
-from fauna.sql.bind.target_rows import condition, place_of_rows, reads_rows, route_to, rowid_of, turns
+from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
 from fauna.sql.bind.triggers import matching_alone, meets_triggers
 from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
@@ -65,6 +65,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         # Hashes are compared before anything is locked for long.
         apart = apart or context.needed.hashes.any and not statement.returning
         apart = apart or meets_triggers(source.table, "DELETE") or calls_have_effects(context)
+        apart = apart or differs_by_copy(context, source, where)
         # IGNORE skips a row that has children, and deletes the others.
         apart = apart or statement.ignore and bool(context.catalog.references_to(source.table.schema, source.table.name))
         if not apart and not children_of(context.compiler, context.catalog, source.table):

@@ -57,6 +57,7 @@ from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.bind.triggers import as_given, meets_triggers, with_assigned
+from fauna.sql.bind.volatile import AssignedValues, any_volatile
 from fauna.sql.parse.trees import walk
 
 Constant = (Slot, Const, SessionValue)
@@ -198,21 +199,23 @@ class InsertBinder:
                 source.columns.append((name, in_session_zone(self.context, self._placeholder(column))))
         scope.add(source)
         values: dict[str, Typed] = {}
+        shared = AssignedValues(self.context)
         for column, expr in zip(named, row, strict=True):
             if column.generated:
                 must_be_default(self.context, self.table, column, expr, ignore=self.statement.ignore)
                 continue
             if isinstance(expr, ast.DefaultValue) and expr.column is None:
-                values[column.name] = self._default(column, asked=True)
-                continue
-            binder = ExpressionBinder(self.context, scope, self.queries.subquery)
-            binder.default_of = lambda name: self._default_of(name, self._so_far(values))
-            value = stored(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "INSERT"), insert=True)
+                value = self._default(column, asked=True)
+            else:
+                binder = ExpressionBinder(self.context, scope, self.queries.subquery)
+                binder.default_of = lambda name: self._default_of(name, shared.references(self._so_far(values)))
+                value = stored(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "INSERT"), insert=True)
             values[column.name] = value
             for i, (name, _) in enumerate(source.columns):
                 if name == self.target.name_of(column):
-                    source.columns[i] = (name, in_session_zone(self.context, value))
-        return values
+                    source.columns[i] = (name, in_session_zone(self.context, shared.reference(value)))
+        given = shared.saved([(column, values[column.name]) for column in named if column.name in values])
+        return {column.name: value for column, value in given}
 
     def _so_far(self, values: dict[str, Typed]) -> Given:
         return [(c, values.get(c.name) or self._placeholder(c)) for c in self.table.columns if not c.generated]
@@ -374,6 +377,7 @@ class InsertBinder:
                 scope.add(ScopeSource(qualifier[-1] if qualifier else "", schema, "", of_source))
         source = TableSource(table, "a0", table.name)
         sets: list[tuple[Column, Typed]] = []
+        shared = AssignedValues(self.context)
         for assignment in self.statement.on_duplicate:
             column = self.target.column(assignment.column.parts[-1])
             if column is None:
@@ -383,13 +387,15 @@ class InsertBinder:
             if column.generated:
                 must_be_default(self.context, table, column, assignment.value, ignore=self.statement.ignore)
                 continue
-            row = with_new_values(source, sets)
-            value = self.target.of_row(self._assigned(scope, assignment.value, column, inserted, row), "a0")
+            seen = shared.references(sets)
+            value = self._assigned(scope, assignment.value, column, inserted, with_new_values(source, seen))
+            value = self.target.of_row(value, "a0", seen)
             sets.append((column, value))
             check_written(self.context, BoundSelect((OutputColumn("", "", value),)), [column])
             name = self.target.name_of(column)
-            own.columns[:] = [(n, in_session_zone(self.context, value) if n == name else v) for n, v in own.columns]
-        sets = sets or with_new_values(source, ())[:1]
+            new = in_session_zone(self.context, shared.reference(value))
+            own.columns[:] = [(n, new if n == name else v) for n, v in own.columns]
+        sets = shared.saved(sets) or with_new_values(source, ())[:1]
         changing = [pair for pair in sets if not _is_itself(*pair) and not self._is_same_key(*pair)]
         keys = set_keys(self.context, table, changing)
         touched = {column.name.lower() for column, _ in changing}
@@ -409,6 +415,8 @@ class InsertBinder:
         # One statement computes a new value twice: to count the row as changed, and to store it.
         self._triggered = self._triggered or calls_have_effects(self.context)
         by_row = by_row or self.target.written.is_checked or self._triggered or self._reads_shards(sets)
+        # The engine's RETURNING leaves out a row that does not change.
+        by_row = by_row or any_volatile([value for _, value in sets]) or bool(self.statement.returning)
         return Upsert(written.sql, written.params, keys, parents, order, self._by_row(insert, sets) if by_row else None)
 
     def _reads_shards(self, sets: list[tuple[Column, Typed]]) -> bool:

@@ -62,11 +62,13 @@ class InsertTarget:
         invisible = {c.name.lower() for c in table.columns if c.invisible}
         return ScopeSource(table.name, table.schema, alias, columns, invisible=invisible)
 
-    def of_row(self, value: Typed, alias: str) -> Typed:
-        """Return an expression over `row(alias)` as one over the base table."""
+    def of_row(self, value: Typed, alias: str, assigned: Sequence[tuple[Column, Typed]] = ()) -> Typed:
+        """Return an expression over `row(alias)` as one over the base table, in which some columns are `assigned` already."""
         if self._view_row is None:
             return value
-        return changed_columns(self._views.substituted(value), [self.written.source.alias], alias=alias)
+        own = self.written.source.alias
+        new = {(own, column.physical): each for column, each in assigned}
+        return changed_columns(self._views.substituted(value, new), [own], alias=alias)
 
 
 def loaded_table(context: BindContext, name: ast.TableName) -> Table:

@@ -13,11 +13,13 @@ from fauna.shard.typed import BoundSelect, ColumnRef, Const, DerivedSource, Op, 
 from fauna.sql.bind.context import BindContext
 
 
-def sorted_first(context: BindContext, select: BoundSelect) -> BoundSelect:
-    """`select`, or when its list sets variables and it sorts, the same in two steps; subqueries in the list stay as they are."""
+def sorted_first(context: BindContext, select: BoundSelect, *, volatile: bool = False) -> BoundSelect:
+    """Return `select` in two steps if it sorts and its list sets variables, or is `volatile`.  A list with subqueries stays."""
     if not select.order_by or select.aggregate or select.distinct or select.source is None:
         return select
-    if not any(_assigns(o.expr) for o in select.outputs) or any(k.expr is None or _assigns(k.expr) for k in select.order_by):
+    if not volatile and not any(_assigns(o.expr) for o in select.outputs):
+        return select
+    if any(k.expr is None or _assigns(k.expr) for k in select.order_by):
         return select
     if not all(_is_plain(o.expr) for o in select.outputs):
         return select

@@ -24,7 +24,14 @@ from fauna.sql.bind.row_policies import allowed
 from fauna.sql.bind.scope import Allowed, Scope
 from fauna.sql.bind.select_names import SelectNames
 from fauna.sql.bind.terms import conjuncts
+from fauna.sql.bind.volatile import any_volatile
 from fauna.sql.parse.trees import walk
+
+
+def differs_by_copy(context: BindContext, source: Source, where: Typed | None) -> bool:
+    """Tell whether each copy of a BROADCAST table might choose other rows, so that they must be chosen once for all."""
+    is_copied = isinstance(source, TableSource) and spread_of(context.catalog, source.table) == "BROADCAST"
+    return is_copied and any_volatile([where])
 
 
 def condition(queries: QueryBinder, scope: Scope, statement: ast.Update | ast.Delete) -> Typed | None:

@@ -9,9 +9,10 @@ from fauna.catalog.triggers import of
 from fauna.errors import unsupported
 from fauna.plan.parameters import ShardStatement
 from fauna.shard.statements import Matching
-from fauna.shard.typed import ColumnRef, Source, TableSource, Typed, has_query
+from fauna.shard.typed import ColumnRef, Source, TableSource, Typed, has_query, is_random_call
 from fauna.sql import ast
 from fauna.sql.ast.triggers import RowEvent
+from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.context import BindContext
 from fauna.sql.routines.triggers import assigned_columns
 
@@ -21,11 +22,14 @@ def meets_triggers(table: Table, *events: RowEvent) -> bool:
 
 
 def matching_alone(
-    context: BindContext, source: Source, where: Typed | None, statement: ast.Update | ast.Delete
+    context: BindContext, source: Source, where: Typed | None, statement: ast.Update | ast.Delete, *, volatile: bool = False
 ) -> ShardStatement | None:
-    """The rows of a table with triggers that a statement is for, where one shard after another can tell which they are: only
-    these are locked then."""
-    if not isinstance(source, TableSource) or not source.table.triggers or statement.order_by or statement.limit is not None:
+    """Return the query for the rows that a row-by-row write must lock, if each shard can tell them; else None.
+
+    It applies to a table with triggers, and to an UPDATE with `volatile` values."""
+    if not isinstance(source, TableSource) or not (volatile or source.table.triggers):
+        return None
+    if statement.order_by or statement.limit is not None or contains(where, is_random_call):
         return None
     if context.guards or context.users.assignments or context.times.moments or where is not None and has_query(where):
         return None

@@ -49,10 +49,11 @@ from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.stored_functions import calls_have_effects
-from fauna.sql.bind.target_rows import condition, place_of_rows, reads_rows, route_to, rowid_of, turns
+from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
 from fauna.sql.bind.triggers import as_given, matching_alone, meets_triggers, with_assigned
 from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
+from fauna.sql.bind.volatile import AssignedValues, any_volatile
 from fauna.sql.parse.trees import walk
 
 PREVIEW_ROWS_MAX = 10_000
@@ -103,14 +104,16 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     # Passwords are hashed and compared before anything is locked for long, each row's with a salt of its own.
     single = single and not context.needed.hashes.any
     # One statement computes a new value twice: to count the row as changed, and to store it.
-    single = single and not calls_have_effects(context)
+    values = [value for each in sets.values() for _, value in each]
+    volatile = any_volatile(values)
+    single = single and not volatile and not calls_have_effects(context) and not differs_by_copy(context, source, where)
     single = single and not any(meets_triggers(tables[alias].table, "UPDATE") for alias in sets)
     # A row whose shard key is set may have to move to another shard; a unique key may be taken on another.
     single = single and not any(may_move(context, tables[alias].table, s) for alias, s in sets.items())
-    if single and not has_query(where) and not any(has_query(v) for s in sets.values() for _, v in s) and not statement.ignore:
+    if single and not has_query(where) and not any(map(has_query, values)) and not statement.ignore:
         assert isinstance(source, TableSource)
         return _direct_update(context, source, tuple(sets[source.alias]), where, statement)
-    match = matching_alone(context, source, where, statement)
+    match = matching_alone(context, source, where, statement, volatile=volatile and not any(map(has_query, values)))
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or next(iter(written.values())).order(limited=limit is not None)
     if context.guards and where is not None and not is_silent(where):
@@ -129,6 +132,7 @@ def _assignments(
     written: dict[str, WrittenTable] = {}
     sets: dict[str, list[tuple[Column, Typed]]] = {}
     before = [list(each.columns) for each in scope.sources]
+    shared = AssignedValues(context)
     named = [scope.resolve(assignment.column.parts) for assignment in statement.assignments]
     for assignment, ref in zip(statement.assignments, named, strict=True):
         if not isinstance(ref, ColumnRef):
@@ -144,20 +148,23 @@ def _assignments(
         if column.generated:
             must_be_default(context, table, column, assignment.value, ignore=statement.ignore)
             continue
+        seen = [] if several else shared.references([pair for pair in earlier if not pair[0].is_hashed])
         if isinstance(assignment.value, ast.DefaultValue) and assignment.value.column is None:
-            value = _default(context, target.source, column, () if several else earlier, ignore=statement.ignore)
+            value = _default(context, target.source, column, seen, ignore=statement.ignore)
         else:
             value = assigned(context, binder.scalar(assignment.value), table, as_given(table, column, "UPDATE"))
+        if not several:
+            value = views.substituted(value, {(alias, each.physical): new for each, new in seen})
         earlier.append((column, value))
         if not several and not column.is_hashed:  # a HASHED column's new value is no hash yet
-            _substitute(scope, before[0], ref, in_session_zone(context, value))
+            _substitute(scope, before[0], ref, in_session_zone(context, shared.reference(value)))
     for each, columns in zip(scope.sources, before, strict=True):
         each.columns[:] = columns
     for alias, chosen in sets.items():
         if not chosen:  # only generated columns: the rows are matched, and stay as they are
             column = next(each for each in written[alias].source.table.columns if not each.generated)
             chosen.append((column, _as_it_is(written[alias].source, column)))
-    return written, sets
+    return written, {alias: shared.saved(chosen) for alias, chosen in sets.items()}
 
 
 def _assigned_column(
@@ -301,9 +308,10 @@ def _rowwise_update(
         check = written[alias].check()
         targets.append(TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check))
     select = replace(rows, outputs=tuple(outputs))
-    if context.users.assignments:
+    volatile = any_volatile([output.expr for output in outputs])
+    if context.users.assignments or volatile:
         order = rows.order_by or tuple(OrderKey(rowid_of(alias)) for alias in sets)
-        select = sorted_first(context, replace(select, order_by=order))
+        select = sorted_first(context, replace(select, order_by=order), volatile=volatile)
     sources = [tables[alias] for alias in sets]
     return RowwiseUpdatePlan(
         context.compiler.statement(select),

@@ -10,7 +10,7 @@ policies for writing are those of the innermost definer.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeVar, cast
@@ -21,6 +21,7 @@ from fauna.errors import error, unsupported
 from fauna.plan.writing import ViewCheck
 from fauna.shard.typed import BoundSelect, ColumnRef, Const, DerivedSource, JoinSource, OrderKey, Source, TableSource, Typed
 from fauna.sql.bind.barrier import behind
+from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.context import BindContext, RowPolicies
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.needed import Needed
@@ -188,14 +189,24 @@ class ViewMerger:
         terms = conditions if where is None else [*conditions, behind(conditions, self.substituted(where))]
         return source, all_of(terms) if terms else None
 
-    def substituted(self, tree: Tree) -> Tree:
-        """Return `tree` with the columns of merged views replaced by their expressions."""
+    def substituted(self, tree: Tree, assigned: Mapping[tuple[str, str], Typed] | None = None) -> Tree:
+        """Return `tree` with the columns of merged views replaced by their expressions.
+
+        assigned  new values, by table alias and physical column, which these expressions read instead of the old ones"""
+
+        def current(node: object) -> object:
+            value = assigned.get((node.source, node.physical)) if assigned and isinstance(node, ColumnRef) else None
+            if value is None or not isinstance(node, ColumnRef):
+                return node
+            return changed_columns(value, list(sources_read(value)), outer=True) if node.outer else value
 
         def change(node: object) -> object:
             if not isinstance(node, ColumnRef) or node.source not in self._merged:
                 return node
             merged = self._merged[node.source]
             value, tables = merged.values[node.physical], merged.tables
+            if assigned:
+                value = cast(Typed, rebuilt(value, current, without=_LEAVES))
             if node.nullable and not value.nullable:
                 value = replace(value, nullable=True)
             return changed_columns(value, [table.alias for table in tables], outer=True) if node.outer else value

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Sequence
 
 from fauna.answer import BOOL_TYPE
+from fauna.catalog.schema import Column
 from fauna.shard.operations import Case, Ours
 from fauna.shard.typed import (
     BoundQuery,
@@ -16,7 +17,7 @@ from fauna.shard.typed import (
     is_random_call,
     is_volatile_call,
 )
-from fauna.sql.bind.bound_trees import contains
+from fauna.sql.bind.bound_trees import contains, everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import form_of
 
@@ -25,11 +26,55 @@ def evaluated_once(context: BindContext, operand: Typed, build: Callable[[Typed]
     """Return `build(operand)`, which may use the operand several times, so that a volatile operand is evaluated only once."""
     if not contains(operand, is_volatile_call):
         return build(operand)
+    save, recall = _variable(context, operand)
+    return _after(save, build(recall))
+
+
+def _variable(context: BindContext, operand: Typed) -> tuple[Op, Op]:
+    """Return the call that saves the operand's value, and the one that reads it back."""
     key = (context.new_alias(),)
     name = form_of(operand).upper() or "RECALL"  # `forms` knows a UUID by the name of the call that makes it
     save = Op(BOOL_TYPE, False, "SAVE", (operand,), Ours("save_", first=key), deterministic=False)
-    body = build(Op(operand.type, operand.nullable, name, (), Ours("recall_", key), extra_scale(operand), deterministic=False))
+    return save, Op(operand.type, operand.nullable, name, (), Ours("recall_", key), extra_scale(operand), deterministic=False)
+
+
+def _after(save: Op, body: Typed) -> Typed:
     return Op(body.type, body.nullable, "CASE", (save, body), Case(), extra_scale(body))
+
+
+def any_volatile(values: Iterable[Typed | None]) -> bool:
+    """Tell whether it matters how often one of the expressions is evaluated."""
+    return any(contains(value, is_volatile_call) for value in values)
+
+
+class AssignedValues:
+    """The values of one row's assignments, which later assignments may read: `x = UUID(), y = x` generates one UUID.
+
+    The values must be evaluated in their order, once each."""
+
+    def __init__(self, context: BindContext) -> None:
+        self._context = context
+        self._variables: dict[int, tuple[Op, Op]] = {}  # by the id of the value, which its `save` keeps alive
+
+    def reference(self, value: Typed) -> Typed:
+        """Return what stands for `value` in later assignments."""
+        if not contains(value, is_volatile_call):
+            return value
+        if id(value) not in self._variables:
+            self._variables[id(value)] = _variable(self._context, value)
+        return self._variables[id(value)][1]
+
+    def references(self, sets: Sequence[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
+        """Do the same for each assignment."""
+        return [(column, self.reference(value)) for column, value in sets]
+
+    def saved(self, sets: Sequence[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
+        """Return the assignments, of which those that others refer to also save their value."""
+        if not self._variables:
+            return list(sets)
+        called = [part.operation for _, value in sets for part in everything(value) if isinstance(part, Op)]
+        read = {key: _after(save, recall) for key, (save, recall) in self._variables.items() if recall.operation in called}
+        return [(column, read.get(id(value), value)) for column, value in sets]
 
 
 def all_evaluated_once(context: BindContext, operands: list[Typed], build: Callable[[list[Typed]], Typed]) -> Typed:

@@ -118,7 +118,8 @@ def _same_key(statement: r.DeleteDuplicates) -> str:
             column = table.by_name[part.column.lower()]
             left, place = f"a0.{column.physical}", looked_for(table, column, f"?{statement.given.index(column) + 1}")
             if part.length is not None:
-                left, place = f"substr({left}, 1, {part.length})", f"substr({place}, 1, {part.length})"
+                left = f"substr({left}, 1, {part.length})"
+                place = f"substr({place}, 1, {part.length}){column_collation(column)}"
             parts.append(f"{left} = {place}")
         tests.append("(" + " AND ".join(parts) + ")")
     return " OR ".join(tests)
