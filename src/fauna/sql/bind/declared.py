@@ -73,5 +73,6 @@ def _formed(node: Typed, word: str) -> Typed:
     own = DECLARED[word.upper()]  # in another collation the comparison could not use the column's index
     target = node.type.with_(collation=own.collation) if node.type.kind in CHARS else own
     # A constant is converted once per execution, as a parameter is, so both warn equally often.
-    formed = mapped(node, target, compared(word), "DECLARED", SAME if isinstance(node, Const) else Ours("declared_form", (word, 0)))
+    operation = SAME if isinstance(node, Const) else Ours("declared_form", (word, 0))
+    formed = mapped(node, target, compared(word), "DECLARED", operation)
     return replace(formed, nullable=True) if isinstance(formed, Op) else formed
