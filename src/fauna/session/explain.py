@@ -227,7 +227,8 @@ def _parts(index: Index | None, count: int | None) -> tuple[str, ...]:
 
 
 def _index_of(table: Table | None, physical: str) -> Index | None:
-    return next((i for i in table.indexes if physical in (i.physical, i.physical_by_sort_key)), None) if table is not None else None
+    indexes = table.indexes if table is not None else ()
+    return next((index for index in indexes if physical in (index.physical, index.physical_by_sort_key)), None)
 
 
 def explain(session: State, statement: ast.Explain) -> Result:
