@@ -54,16 +54,18 @@ def run(session: State, statement: ast.Statement) -> Result:
     if session.statement.inline:
         raise MustMove
     temporary = _temporary(session, statement)
-    if temporary:
-        session.transactions.must_repeat()
-    else:
+    # Of the statements on temporary tables, only CREATE and DROP leave the transaction open.
+    ends_transaction = not temporary or isinstance(statement, (ast.AlterTable, ast.TruncateTable))
+    if ends_transaction:
         session.transactions.must_be_ordinary()
         if session.transactions.explicit:
             ended = session.transactions.commit()
             if ended is not None:
                 ended.wait()
-        elif session.transactions.next.is_read_only:
+        elif session.transactions.next.is_read_only and not temporary:
             raise error("READ_ONLY_TRANSACTION")
+    if temporary:
+        session.transactions.must_repeat()
     transaction = session.transactions.for_writing() if temporary else session.transactions.for_statement()
     transaction.lock_wait_timeout_s = min(transaction.lock_wait_timeout_s, float(session.variables.values["lock_wait_timeout"]))
     may_be_reading = session.transactions.within > 0 and transaction.holds_lock
@@ -128,9 +130,8 @@ def run(session: State, statement: ast.Statement) -> Result:
         affected = _fill(session, transaction, plan)
     if not plan.commits:
         publish()  # only the version is another
-    durable = (
-        session.transactions.commit() if plan.commits and session.transactions.explicit else session.transactions.end_statement()
-    )
+    commits = (plan.commits or ends_transaction) and session.transactions.explicit
+    durable = session.transactions.commit() if commits else session.transactions.end_statement()
     if isinstance(statement, _OF_EVENTS):
         session.node.event_runs.changed()
     session.temporaries.by_name = dict(plan.temporaries)

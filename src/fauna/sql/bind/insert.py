@@ -484,10 +484,11 @@ class InsertBinder:
         keys = tuple(_unique_keys(table))
         if not keys:
             return None
-        if _has_computed_key(table):
+        met = self.context.catalog.references_to(table.schema, table.name) or meets_triggers(table, "DELETE")
+        # Deleting the row of one key may cascade to that of another, which then does not count.
+        if _has_computed_key(table) or met and table.foreign_keys and len(keys) > 1:
             return Replacement("", (), self._finds())
         used = list(dict.fromkeys(positions[part.column.lower()] for key in keys for part in key.parts))
-        met = self.context.catalog.references_to(table.schema, table.name) or meets_triggers(table, "DELETE")
         compares = len(keys) == 1 and not met
         if compares:
             used += [i for i in range(len(written)) if i not in used]

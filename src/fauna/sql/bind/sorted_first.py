@@ -13,11 +13,11 @@ from fauna.shard.typed import BoundSelect, ColumnRef, Const, DerivedSource, Op, 
 from fauna.sql.bind.context import BindContext
 
 
-def sorted_first(context: BindContext, select: BoundSelect, *, volatile: bool = False) -> BoundSelect:
-    """Return `select` in two steps if it sorts and its list sets variables, or is `volatile`.  A list with subqueries stays."""
+def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = False) -> BoundSelect:
+    """Return `select` in two steps if it sorts and its list sets variables, or `always`.  A list with subqueries stays."""
     if not select.order_by or select.aggregate or select.distinct or select.source is None:
         return select
-    if not volatile and not any(_assigns(o.expr) for o in select.outputs):
+    if not always and not any(_assigns(o.expr) for o in select.outputs):
         return select
     if any(k.expr is None or _assigns(k.expr) for k in select.order_by):
         return select

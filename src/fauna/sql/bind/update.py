@@ -309,9 +309,11 @@ def _rowwise_update(
         targets.append(TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check))
     select = replace(rows, outputs=tuple(outputs))
     volatile = any_volatile([output.expr for output in outputs])
-    if context.users.assignments or volatile:
+    # A value that does not fit its column is no error in a row that LIMIT leaves out.
+    limited = rows.limit is not None and bool(rows.order_by) and not all(is_silent(output.expr) for output in outputs)
+    if context.users.assignments or volatile or limited:
         order = rows.order_by or tuple(OrderKey(rowid_of(alias)) for alias in sets)
-        select = sorted_first(context, replace(select, order_by=order), volatile=volatile)
+        select = sorted_first(context, replace(select, order_by=order), always=volatile or limited)
     sources = [tables[alias] for alias in sets]
     return RowwiseUpdatePlan(
         context.compiler.statement(select),

@@ -163,7 +163,7 @@ class SqliteStatements:
         branch = self.branch
         snapshot = branch.snapshot
         branch.lock()
-        branch.work.base = len(branch.work.writer.noted.changes)
+        branch.work.begin_statement()
         if match is not None and match.chosen is not None:
             match = replace(_by_number(match), also=tuple([_by_number(each) for each in match.also]))
         if match is not None and match.skips_locked:

@@ -1,0 +1,55 @@
+"""A statement that must wait half way through starts again with none of its changes left over."""
+
+from __future__ import annotations
+
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from tests.unit.session.test_shards import ask, connect, opened
+
+SETUP = """
+CREATE DATABASE shop; USE shop;
+CREATE TABLE p (id INT PRIMARY KEY, u INT UNIQUE, n INT DEFAULT 0);
+CREATE TABLE c (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE);
+CREATE TABLE log (n INT);
+CREATE TRIGGER gone AFTER DELETE ON p FOR EACH ROW INSERT INTO log VALUES (OLD.id);
+CREATE TRIGGER changed AFTER UPDATE ON p FOR EACH ROW INSERT INTO log VALUES (-OLD.id);
+INSERT INTO p (id, u) SELECT seq, seq FROM seq_1_to_8;
+INSERT INTO c SELECT seq, seq FROM seq_1_to_8
+"""
+ROWS = ", ".join(f"({key + 100}, {key})" for key in range(1, 9))
+STATE = ("SELECT * FROM p ORDER BY id", "SELECT * FROM c ORDER BY id", "SELECT * FROM log ORDER BY n")
+
+
+def outcome(path, shards, statement, locked):
+    node = opened(path, shards)
+    holder = connect(node)
+    for text in SETUP.split(";"):
+        ask(holder, text)
+    writer = connect(node, "shop")
+    if locked:
+        ask(holder, "BEGIN")
+        ask(holder, f"SELECT * FROM p WHERE id = {locked} FOR UPDATE")
+    with ThreadPoolExecutor(1) as threads:
+        running = threads.submit(ask, writer, statement)
+        while locked and not running.done() and not ask(holder, "SELECT * FROM information_schema.INNODB_LOCK_WAITS"):
+            time.sleep(0.005)
+        ask(holder, "COMMIT")
+        running.result()
+    found = [ask(writer, query) for query in ("SELECT ROW_COUNT()", *STATE)]
+    for each in (holder, writer, node):
+        each.close()
+    return found
+
+
+@pytest.mark.parametrize("shards", [1, 4])
+@pytest.mark.parametrize(
+    "statement",
+    [f"REPLACE INTO p (id, u) VALUES {ROWS}", f"INSERT INTO p (id, u) VALUES {ROWS} ON DUPLICATE KEY UPDATE n = n + 1"],
+)
+def test_waiting_changes_nothing(tmp_path, shards, statement):
+    expected = outcome(tmp_path / "free", shards, statement, 0)
+    for locked in (5, 8):
+        assert outcome(tmp_path / f"locked{locked}", shards, statement, locked) == expected
