@@ -325,6 +325,14 @@ class Statements(Protocol):
         else; an engine may then write many at once."""
         ...
 
+    def release_rows(self) -> None:
+        """Release the row locks of a transaction that has neither written nor read under them."""
+        ...
+
+    def await_rows(self, script: Sequence[tuple[str, Params]], tables: Collection[str]) -> None:
+        """Raise MustWait while others have row locks that `execute_ddl` would wait for.  Changes nothing."""
+        ...
+
     def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Iterable[str] = ()) -> None:
         """All or nothing, in this transaction.  `tables` are taken to be changed in every row."""
         ...

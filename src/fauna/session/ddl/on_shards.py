@@ -32,6 +32,9 @@ def run_on_shards(storage: Storage, transaction: Transaction, plan: DdlPlan, sha
     if len(storage.shards) == 1 or not plan.commits:
         _run_script(transaction.writer(SINGLE_SHARD), [*plan.script, *save_statements(before, after)], changed, before, after)
         return
+    # A shard that has run its script keeps its write lock, which the holder of a row on another shard may need.
+    for shard in shards:
+        transaction.writer(shard).await_rows(plan.script, changed)
     first, elsewhere = list(plan.script), atomic_ddl.of_other_shards(plan.script)
     gathered = gathering(before, plan, transaction, len(shards))
     if gathered is not None:

@@ -38,12 +38,14 @@ from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.functions import is_native
 from fauna.sql.bind.place import is_spread, spread_of
 from fauna.sql.parse.privilege_words import DECRYPT
+from fauna.ticket import done_ticket
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
 # When a table is copied to add a column: by then SQLite's reading of all definitions takes longer than the copy.
 _MANY_TABLES = 50
+_DEADLOCK = 1213
 _ROWS_COPIED_MAX = 100
 _OF_EVENTS = (CreateEvent, AlterEvent, DropEvent, ast.DropDatabase)
 _CHILDREN_COPIED_MAX = 8  # whose foreign keys' triggers are made again
@@ -69,7 +71,17 @@ def run(session: State, statement: ast.Statement) -> Result:
     transaction = session.transactions.for_writing() if temporary else session.transactions.for_statement()
     transaction.lock_wait_timeout_s = min(transaction.lock_wait_timeout_s, float(session.variables.values["lock_wait_timeout"]))
     may_be_reading = session.transactions.within > 0 and transaction.holds_lock
-    transaction.lock()
+    try:
+        transaction.lock()
+    except SqlError as problem:
+        if temporary or problem.errno != _DEADLOCK:
+            raise
+        # A commit over several shards needed a write lock that this statement had already; nothing is done yet.
+        session.transactions.rollback()
+        raise MustWait(done_ticket()) from None
+    if not temporary:  # a row that it has waited for is now its own, and another DDL statement would wait for that in turn
+        for shard in range(len(session.storage.shards)):
+            transaction.writer(shard).release_rows()
     lost_temporary_tables.make_missing(session, transaction.writer(SINGLE_SHARD))
     context = session.new_context(storing=True)
     planning = replace(ddl_context(session), is_cheap_to_copy=partial(_is_cheap_to_copy, session, transaction))

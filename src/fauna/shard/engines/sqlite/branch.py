@@ -218,9 +218,11 @@ class SqliteBranch:
             return ticket
         siblings.let_go(self)
         ticket = self.waiting.ticket = queue.enqueue(timeout_s, self.rows.owner)
-        if ticket.done() and not _closes_circle(ticket):
-            raise MustWait(ticket)
-        return ticket
+        if _closes_circle(ticket):
+            return ticket
+        self.go_on(ticket)
+        self.waiting.ticket = ticket  # granted already, but the siblings have undone their part of the statement
+        raise MustWait(ticket)
 
     def lock_to_write(self) -> None:
         """As `lock`, which locking reads use also in READ ONLY transactions."""

@@ -456,16 +456,28 @@ class SqliteStatements:
         branch.end_statement(keep=True)
         return Written(changes, last_rowid)
 
+    def release_rows(self) -> None:
+        rows = self.branch.rows
+        rows.locks.release_all(rows.owner)
+
+    def await_rows(self, script: Sequence[tuple[str, Params]], tables: Collection[str]) -> None:
+        branch = self.branch
+        branch.lock()
+        locks, owner = branch.rows.locks, branch.rows.owner
+        # A trigger that is made now has not seen what open transactions have written, whatever their tables.
+        if any("TRIGGER" in sql for sql, _ in script):
+            key = locks.held_by_others(owner)
+        else:
+            key = locks.held_by_others(owner, tables) if tables else None
+        if key is not None:
+            branch.give_way(key)
+
     def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Iterable[str] = ()) -> None:
         branch = self.branch
         rows, writer = branch.rows, branch.work.writer
         branch.begin_statement()
         try:
-            # A trigger that is made now has not seen what open transactions have written, whatever their tables.
-            if any("TRIGGER" in sql for sql, _ in script):
-                key = rows.locks.held_by_others(rows.owner)
-                if key is not None:
-                    branch.give_way(key)
+            self.await_rows(script, ())
             rows.keep_whole(tables)
             homes = self._shard.homes
             branch.placed = homes.version if homes is not None else 0  # it was planned with the lock in hand
