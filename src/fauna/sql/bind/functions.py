@@ -238,6 +238,8 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
     if name == "FIELD" and any(a.type.kind in NUMERIC for a in args):
         strings = []  # all are compared as numbers
     collation = aggregate_collation(strings, name.lower(), context.scope.collation)
+    if name == "JSON_SEARCH":  # it compares in the collation of the document
+        collation = _result_collation(context, entry, args, collation)
     if result.kind in CHARS and result.kind is not Kind.JSON and not result.collation:
         result = result.with_(collation=_result_collation(context, entry, args, collation))
     if entry.own_bytes:
