@@ -129,6 +129,13 @@ def test_json_values_are_grouped_by_value(mixed: Bench) -> None:
     assert mixed.run("SELECT j->'$.n' x, COUNT(*) c FROM mixed WHERE id < 4 GROUP BY x ORDER BY c") == [('"9"', 1), ("9", 2)]
 
 
+def test_a_functional_index_does_not_move_the_total_of_a_rollup(bench: Bench) -> None:
+    bench.run("CREATE TABLE dated (id INT PRIMARY KEY, d DATETIME, KEY ((YEAR(d))))")
+    bench.run("INSERT INTO dated VALUES (1, '2020-01-01'), (2, '2024-01-01'), (3, '2022-01-01')")
+    rows = bench.run("SELECT YEAR(d), COUNT(*) FROM dated GROUP BY YEAR(d) WITH ROLLUP ORDER BY YEAR(d)")
+    assert rows == [(None, 3), (2020, 1), (2022, 1), (2024, 1)]
+
+
 def test_a_view_keeps_the_clauses(bench: Bench) -> None:
     bench.run(
         "CREATE VIEW typed AS SELECT id, JSON_VALUE(j, '$.n' RETURNING SIGNED DEFAULT 0 ON ERROR) n, 9 MEMBER OF (j->'$.n') m FROM doc"

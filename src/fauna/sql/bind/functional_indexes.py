@@ -26,6 +26,9 @@ def indexed_expression(binder: Binder, node: ast.Expr, bound: Typed) -> Typed:
     """Return the hidden column that equals `bound`, the bound form of `node`; or else `bound`."""
     if isinstance(node, _LEAVES):
         return bound
+    select = binder.scope.select
+    if binder.scope.clause == "ORDER" and select is not None and select.rollup:
+        return bound  # in the row of a total the expression is NULL, but the column is not
     for source in binder.scope.sources:
         for _, column in reversed(source.columns):  # hidden columns come last
             if not isinstance(column, ColumnRef) or column.column is None or not column.column.is_functional:
