@@ -104,6 +104,14 @@ def instant_to_store(context: BindContext, node: Typed) -> Typed | None:
     return instant_of(context, node)
 
 
+def as_instant(context: BindContext, node: Typed, column: str) -> Typed:
+    """Return the UTC value of a TIMESTAMP for a column of the form INSTANT; a local time is converted as when it is stored."""
+    if node.type.kind is Kind.NULL:
+        return node
+    to_utc = Ours("ts_utc", (context.scope.time_zone, "", "", column))
+    return instant_of(context, node) or Op(node.type, node.nullable, "UTC", (node,), to_utc)
+
+
 def instant_or_datetime(context: BindContext, node: Typed) -> Typed:
     """Return a value whose type is TIMESTAMP only if it is in UTC."""
     if node.type.kind is not Kind.TIMESTAMP or context.scope.time_zone == "UTC":

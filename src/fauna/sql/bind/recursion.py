@@ -35,7 +35,9 @@ from fauna.shard.typed import (
 )
 from fauna.sql import ast
 from fauna.sql.bind.bound_trees import rewritten
+from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import output_form
+from fauna.sql.bind.instants import INSTANT, as_instant, with_instants
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.unify import unify
@@ -48,6 +50,8 @@ DEPTH: Final = "depth"
 
 class Binder(Protocol):
     """What binds the members, one after the other."""
+
+    context: BindContext
 
     def bind(self, query: ast.Query, parent: Scope | None = None) -> BoundQuery: ...
     def see_recursive(self, cte: ast.Cte, sql_name: str, seed: tuple[OutputColumn, ...]) -> tuple[OutputColumn, ...]: ...
@@ -84,7 +88,7 @@ def bind_recursive(
     if not all(recursive[anchors:]):  # the members that do not read it come first
         operators = [_one_operator(operators)] * len(operators)
         members = [member for _, member in sorted(zip(recursive, members, strict=True), key=lambda pair: pair[0])]
-    seed = binder.bind(_chained(members[:anchors], operators), parent)
+    seed = with_instants(binder.context, binder.bind(_chained(members[:anchors], operators), parent))
     outputs = binder.see_recursive(cte, sql_name, seed.outputs)
     rows = tuple(replace(o, expr=Op(o.expr.type, o.expr.nullable, "UNION", (), Named(o.alias))) for o in outputs)
     operator = _one_operator(operators[anchors - 1 :])
@@ -98,7 +102,8 @@ def bind_recursive(
         step = _checked(binder.bind(member, parent), cte.name, operator)
         if len(step.outputs) != len(outputs):
             raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
-        converted = tuple(replace(o, expr=_of_seed(o.expr, s)) for o, s in zip(step.outputs, outputs, strict=True))
+        pairs = zip(step.outputs, outputs, strict=True)
+        converted = tuple(replace(o, expr=_of_seed(binder.context, o.expr, s)) for o, s in pairs)
         step = _with_boxes(_one_deeper(replace(step, outputs=converted), sql_name), boxed, sql_name, outputs)
         body = BoundSetOperation(f"{RECURSIVE} {operator}", body, step, rows)
     if boxed:
@@ -234,9 +239,11 @@ def _mentions(node: object, name: str) -> Iterator[ast.NamedTable]:
             yield part
 
 
-def _of_seed(node: Typed, seed: OutputColumn) -> Typed:
+def _of_seed(context: BindContext, node: Typed, seed: OutputColumn) -> Typed:
     """What a recursion computes, in the type that its seed gave; strings may grow."""
     target = seed.expr.type
+    if seed.form == INSTANT:
+        return as_instant(context, unify(node, target), seed.name)
     if target.kind is Kind.DECIMAL and node.type.kind is not Kind.NULL and node.type != target:  # rounded, and checked
         rule = spec(node.type, target, Mode.STORE, StoreLabel("", "", seed.name))
         return Op(target, node.nullable, "STORE", (node,), Converted(rule))

@@ -18,6 +18,8 @@ def value_places(node: Op | AggregateOp) -> range:
         return range(count // 2, count)
     if node.name in ("IF", "NULLIF", "NVL2"):
         return range(1, count)
+    if node.name == "PERCENTILE_DISC":
+        return range(1)
     if node.name in _ROW_VALUES:
         return range(0, count, 2)
     return range(count if node.name in _ANY_ARGUMENT else 0)

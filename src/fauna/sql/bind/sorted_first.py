@@ -11,6 +11,7 @@ from dataclasses import replace
 from fauna.answer import BOOL_TYPE
 from fauna.shard.typed import BoundSelect, ColumnRef, Const, DerivedSource, Op, OutputColumn, SessionValue, Slot, Typed
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.instants import ordered_by_instants
 
 
 def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = False) -> BoundSelect:
@@ -28,7 +29,7 @@ def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = Fa
     outputs = tuple(replace(o, expr=_over(o.expr, alias, carried)) for o in select.outputs)
     columns = tuple(carried.values()) or (OutputColumn("", "k1", Const(BOOL_TYPE, False, 1)),)
     order_by = tuple(replace(key, position=0) for key in select.order_by)
-    inner = replace(select, outputs=columns, order_by=order_by)
+    inner = ordered_by_instants(context, replace(select, outputs=columns, order_by=order_by))
     return BoundSelect(outputs, DerivedSource(inner, alias, materialized=True))
 
 
