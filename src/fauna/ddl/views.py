@@ -15,7 +15,7 @@ from fauna.ddl.view_text import settled, with_names
 from fauna.errors import error
 from fauna.sql import ast
 from fauna.sql.parse.deparse import deparse_query
-from fauna.sql.parse.trees import walk
+from fauna.sql.parse.trees import rebuilt, walk
 from fauna.sql.updatable_views import is_updatable
 
 
@@ -47,7 +47,9 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
         _with_default(_shown(selected_column(column, at, sql_type, nullable, form), sql_type, form), origin)
         for at, (column, (_, sql_type, nullable, form, _, origin)) in enumerate(zip(names, selected, strict=True), 1)
     )
-    text = deparse_query(kept(named or query, schema, work.catalog))
+    stored = rebuilt(kept(named or query, schema, work.catalog), _with_json_type)
+    assert isinstance(stored, ast.Query)
+    text = deparse_query(stored)
     updatable = is_updatable(statement.query, statement.algorithm)
     if statement.check_option and not (updatable and _has_base_table(work, statement.query)):
         raise error("VIEW_NONUPD_CHECK", schema, name)
@@ -58,6 +60,11 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
             updatable, work.context.character_set_client, work.context.collation_connection,
         )
     )
+
+
+def _with_json_type(node: object) -> object:
+    """Put a CAST around `->`, which is printed as JSON_EXTRACT and would lose its JSON type."""
+    return ast.Cast(node, ast.TypeName("JSON")) if isinstance(node, ast.Call) and node.written == "->" else node
 
 
 def _has_base_table(work: DdlWork, query: ast.Query) -> bool:

@@ -129,6 +129,59 @@ def test_json_values_are_grouped_by_value(mixed: Bench) -> None:
     assert mixed.run("SELECT j->'$.n' x, COUNT(*) c FROM mixed WHERE id < 4 GROUP BY x ORDER BY c") == [('"9"', 1), ("9", 2)]
 
 
+@pytest.fixture(scope="module")
+def counts(bench: Bench) -> Bench:
+    bench.run("CREATE TABLE counts (id INT PRIMARY KEY, j JSON)")
+    bench.run("""INSERT INTO counts VALUES (1, '{"n": 9, "s": "Ann"}'), (2, '{"n": 10, "s": "ann"}'), (3, '{"n": 100}')""")
+    bench.run("CREATE VIEW counted AS SELECT id, j->'$.n' n, j->'$.s' s FROM counts")
+    return bench
+
+
+@pytest.mark.parametrize(
+    ("query", "values"),
+    [
+        ("SELECT MAX(j->'$.n') FROM counts", ["100"]),
+        ("SELECT MIN(j->'$.n') FROM counts", ["9"]),
+        ("SELECT MAX(j->'$.n') OVER (ORDER BY id ROWS 1 PRECEDING) FROM counts ORDER BY id", ["9", "10", "100"]),
+        ("SELECT id FROM counts WHERE j->'$.n' = (SELECT MAX(j->'$.n') FROM counts)", [3]),
+        ("SELECT id FROM counts c WHERE (SELECT j->'$.s' FROM counts WHERE id = c.id) = 'ann'", [2]),
+        ("SELECT id FROM counts ORDER BY COALESCE(j->'$.n', j->'$.p')", [1, 2, 3]),
+        ("SELECT id FROM counts ORDER BY COALESCE(j->'$.n', 0)", [2, 3, 1]),
+        ("SELECT id FROM counts ORDER BY IF(id, j->'$.n', NULL)", [1, 2, 3]),
+        ("SELECT id FROM counts ORDER BY CASE WHEN id THEN j->'$.n' END", [1, 2, 3]),
+        ("SELECT id FROM counts ORDER BY IFNULL(j->'$.n', CAST(0 AS JSON))", [1, 2, 3]),
+        ("SELECT id FROM counts GROUP BY id ORDER BY ANY_VALUE(j->'$.n')", [1, 2, 3]),
+        ("SELECT j->'$.n' n FROM counts UNION ALL SELECT NULL ORDER BY n", [None, "9", "10", "100"]),
+        ("SELECT id FROM (SELECT id, j->'$.n' n FROM counts) d ORDER BY n", [1, 2, 3]),
+        ("SELECT n FROM counted GROUP BY n WITH ROLLUP ORDER BY n", [None, "9", "10", "100"]),
+        ("SELECT id FROM counted WHERE s = 'ann'", [2]),
+        ("SELECT id FROM counted ORDER BY CAST(n AS CHAR)", [2, 3, 1]),
+    ],
+)
+def test_the_json_type_is_passed_on(counts: Bench, query: str, values: list[object]) -> None:
+    assert counts.run(query) == [(value,) for value in values]
+
+
+def test_json_values_are_partitioned_by_value(mixed: Bench) -> None:
+    assert mixed.run("SELECT COUNT(*) OVER (PARTITION BY j->'$.n') FROM mixed WHERE id < 4 ORDER BY id") == [(2,), (1,), (2,)]
+
+
+@pytest.mark.parametrize(
+    ("expression", "text"),
+    [
+        ("DATE(j->'$.d')", "2024-01-02"),
+        ("YEAR(j->'$.d')", "2024"),
+        ("DATE_FORMAT(j->'$.d', '%Y %H')", "2024 10"),
+        ("j->'$.d' + INTERVAL 1 DAY", "2024-01-03 10:00:00"),
+        ("ADDTIME(j->'$.d', '1:0:0')", "2024-01-02 11:00:00"),
+        ("j->'$.d' = TIMESTAMP '2024-01-02 10:00:00'", "0"),
+    ],
+)
+def test_date_functions_read_a_json_string(bench: Bench, expression: str, text: str) -> None:
+    source = """(SELECT CAST('{"d": "2024-01-02 10:00:00"}' AS JSON) j) d"""
+    assert bench.run(f"SELECT CAST(({expression}) AS CHAR) FROM {source}") == [(text,)]
+
+
 def test_a_functional_index_does_not_move_the_total_of_a_rollup(bench: Bench) -> None:
     bench.run("CREATE TABLE dated (id INT PRIMARY KEY, d DATETIME, KEY ((YEAR(d))))")
     bench.run("INSERT INTO dated VALUES (1, '2020-01-01'), (2, '2024-01-01'), (3, '2022-01-01')")

@@ -23,6 +23,7 @@ from fauna.sql.bind.coerce import (
 )
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import declared_word
+from fauna.sql.bind.extracted import is_json_typed
 from fauna.sql.bind.fixed_floats import real_type
 from fauna.sql.bind.json_comparison import distinct_value
 from fauna.sql.bind.merge import NOT_FIXED, aggregate_collation, precision_of
@@ -103,7 +104,7 @@ def _summand(arg: Typed) -> Typed:
 
 
 def _extreme(name: str, arg: Typed) -> Typed:
-    if word := declared_word(arg):
+    if word := "json" if is_json_typed(arg) else declared_word(arg):
         return AggregateOp(arg.type, True, name, (arg,), LibraryAggregate("DECLARED_EXTREME", (word, int(name != "MIN"))))
     if arg.type.kind in (Kind.ENUM, Kind.SET):
         arg = to_text(arg, arg.type.collation or "utf8mb4_general_ci")

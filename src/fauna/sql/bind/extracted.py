@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from fauna.answer import BIGINT_TYPE, CHARS, DOUBLE_TYPE, FLOATS, INTEGERS, SqlType
 from fauna.shard.operations import SAME, Ours
 from fauna.shard.typed import Op, Typed
+from fauna.sql.bind.forms import JSON_TYPED, exact_form
 from fauna.sql.convert import Mode
-
-JSON_TYPED: Final = "JSON"
-"""The name of an Op whose value has MySQL's JSON type, which only `->` and CAST AS JSON give: it compares by value."""
 
 
 def json_typed(node: Typed) -> Typed:
@@ -18,16 +14,22 @@ def json_typed(node: Typed) -> Typed:
 
 
 def is_json_typed(node: Typed) -> bool:
-    return isinstance(node, Op) and node.name == JSON_TYPED
+    return node.type.kind in CHARS and exact_form(node) == JSON_TYPED
 
 
 def without_json_type(node: Typed) -> Typed:
     """Return what `->` finds as JSON_EXTRACT has it, for the operand of CASE: MySQL compares that as a number or a string."""
-    return node.args[0] if isinstance(node, Op) and is_json_typed(node) and is_extracted(node.args[0]) else node
+    if isinstance(node, Op) and node.name == JSON_TYPED and node.args:
+        return node.args[0] if is_extracted(node.args[0]) else node
+    return Op(node.type, node.nullable, "JSON_EXTRACT", (node,), SAME) if is_json_typed(node) else node
 
 
 def is_extracted(node: Typed) -> bool:
-    return isinstance(node, Op) and node.name in ("JSON_EXTRACT", JSON_TYPED)
+    return isinstance(node, Op) and node.name == "JSON_EXTRACT" or is_json_typed(node)
+
+
+def unquoted(node: Typed) -> Typed:
+    return Op(node.type, node.nullable, "JSON_UNQUOTE", (node,), Ours("f_json_unquote"))
 
 
 def read_as_number(node: Typed, target: SqlType, mode: Mode) -> Typed:
@@ -48,6 +50,6 @@ def beside(left: Typed, right: Typed, *, both_json: bool) -> tuple[Typed, Typed]
     out = []
     for node, other in ((left, right), (right, left)):
         if is_extracted(node) and other.type.kind in CHARS and not is_extracted(other):
-            node = Op(node.type, node.nullable, "JSON_UNQUOTE", (node,), Ours("f_json_unquote"))
+            node = unquoted(node)
         out.append(node)
     return out[0], out[1]

@@ -33,10 +33,23 @@ HASHED: Final = "hashed"
 """The form of a HASHED column; clients are not told."""
 HASH: Final = "hash"
 """Of a text that may be a hash, because an expression has chosen it."""
+JSON_TYPED: Final = "JSON"
+"""The form of JSON that has MySQL's JSON type and so compares by value, and the name of the Op that gives it that form.
+It starts at `->` and CAST AS JSON.  Clients are told 'json'."""
 
 
 def form_of(node: Typed) -> str:
     """'json', or the word of a type that is kept as another one ('uuid', 'point' …, see `sql.declared`); '' for neither."""
+    return plain_form(exact_form(node))
+
+
+def plain_form(form: str) -> str:
+    """Return a form without the distinction between JSON text and MySQL's JSON type."""
+    return "json" if form == JSON_TYPED else form
+
+
+def exact_form(node: Typed) -> str:
+    """Return `form_of`, or JSON_TYPED: the form that a column which holds the expression has."""
     form = _form_of(node)
     return HASH if form == HASHED and not isinstance(node, ColumnRef) and not _is_shown(node) else form
 
@@ -51,18 +64,23 @@ def _form_of(node: Typed) -> str:
     if isinstance(node, QueryOp):
         return output_form(node.query.outputs[0]) if node.name == "SUBQUERY" else ""
     if isinstance(node, WindowOp):
-        return form_of(node.function)
+        return exact_form(node.function)
     if not isinstance(node, (Op, AggregateOp)):
         return ""
     if node.name in JSON_RESULTS:
-        return "json" if node.type.kind in CHARS else ""
+        return "" if node.type.kind not in CHARS else JSON_TYPED if node.name == JSON_TYPED else "json"
     if node.name in _CHOOSERS:
         values = node.args[1:] if node.name == "NVL2" else node.args
-        forms = {form_of(each) for each in values if each.type.kind == node.type.kind}
+        forms = _one_json({exact_form(each) for each in values if each.type.kind == node.type.kind})
         if len(forms) > 1 and node.name in _UNIFIERS:
             forms = _one_geometry(forms) or forms & TEXTUAL  # the others have been made such values
         return forms.pop() if len(forms) == 1 else ""
     return HASHED if _is_shown(node) else _MADE_BY.get(node.name, "")
+
+
+def _one_json(forms: set[str]) -> set[str]:
+    """JSON text beside a value of the JSON type takes that type."""
+    return forms - {"json"} if JSON_TYPED in forms else forms
 
 
 def _one_geometry(forms: set[str]) -> set[str]:
@@ -78,7 +96,7 @@ _OF_COLUMNS: Final = frozenset({"MAX", "MIN"})
 
 
 def output_form(output: OutputColumn) -> str:
-    return output.form or form_of(output.expr) or (LONG if _is_long(output.expr) else "")
+    return output.form or exact_form(output.expr) or (LONG if _is_long(output.expr) else "")
 
 
 def _is_long(node: Typed) -> bool:
@@ -91,7 +109,7 @@ def _is_long(node: Typed) -> bool:
 
 def common_form(outputs: Iterable[OutputColumn]) -> str:
     """Of a column of a UNION: all of its members must agree."""
-    forms = {output_form(each) for each in outputs if each.expr.type.kind is not Kind.NULL}
+    forms = _one_json({output_form(each) for each in outputs if each.expr.type.kind is not Kind.NULL})
     if not forms.isdisjoint((HASHED, HASH)):
         return HASH
     forms = _one_geometry(forms) or forms

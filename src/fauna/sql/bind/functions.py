@@ -80,7 +80,7 @@ from fauna.sql.bind.coerce import (
 )
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, compared_word, in_bytes
-from fauna.sql.bind.extracted import json_typed
+from fauna.sql.bind.extracted import is_json_typed, json_typed, unquoted
 from fauna.sql.bind.fixed_floats import real_type
 from fauna.sql.bind.instants import all_instants, in_session_zone
 from fauna.sql.bind.merge import (
@@ -259,6 +259,10 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
 
 _STRING_FORMS = (Arg.STRING, Arg.ANY)
 _AS_GIVEN: Final = frozenset({"ANY_VALUE", "NAME_CONST"})
+_OF_TIMES: Final = frozenset(
+    {"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD", "ADDTIME", "SUBTIME", "TIMEDIFF", "TIMESTAMP"}
+)
+"""These functions read dates and times from arguments of any type."""
 _ALL_DIGITS: Final = frozenset({Arg.REAL, Arg.INTEGER, Arg.BITS, Arg.DECIMAL})
 _LOCAL_NAME_FACTOR: Final = 4  # no locale has a name that is so many times as long as the English one can be
 _NATIVE_CONCAT_MAX: Final = 1 << 18
@@ -278,6 +282,8 @@ def _prepared(entry: Function, node: Typed, form: Arg) -> Typed:
     """Return an argument before its conversion to `form`: a quotient keeps its hidden digits only as a number."""
     if node.type.kind is Kind.BIT and form is Arg.STRING:
         return to_bytes(node)
+    if (form is Arg.TEMPORAL or form is Arg.ANY and entry.name in _OF_TIMES) and is_json_typed(node):
+        return unquoted(node)
     if node.type.kind in TEMPORAL and entry.name in ("HEX", "JSON_QUOTE"):
         return to_text(node, "utf8mb4_bin")
     if form is Arg.ANY and entry.name.startswith("JSON_") and entry.name != "JSON_QUOTE":

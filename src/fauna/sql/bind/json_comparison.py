@@ -8,12 +8,12 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import CHARS, FLOATS, INTEGERS, Kind
+from fauna.answer import CHARS, FLOATS, INTEGERS, TEMPORAL, Kind
 from fauna.shard.operations import SAME, Ours
 from fauna.shard.typed import BoundSelect, Op, OrderKey, Typed, has_window
 from fauna.sql.bind.coerce import retyped, to_text
-from fauna.sql.bind.extracted import JSON_TYPED, is_json_typed
-from fauna.sql.bind.forms import form_of
+from fauna.sql.bind.extracted import is_json_typed, without_json_type
+from fauna.sql.bind.forms import JSON_TYPED, form_of
 from fauna.sql.bind.ordering import sorted_by
 from fauna.sql.functions.letters import letters_of
 
@@ -24,7 +24,11 @@ _SCALARS: Final = CHARS | INTEGERS | FLOATS | {Kind.DECIMAL, Kind.ENUM, Kind.SET
 def as_json_values(operands: list[Typed], operation: str) -> list[Typed]:
     """Return the operands of a comparison as JSON values if one is of that type and the others are numbers or strings."""
     typed = next(filter(is_json_typed, operands), None)
-    if typed is None or operation not in _BY_VALUE or any(node.type.kind not in _SCALARS for node in operands):
+    if typed is None or operation not in _BY_VALUE:
+        return operands
+    if any(node.type.kind in TEMPORAL for node in operands):  # a JSON string does not equal a date
+        return [without_json_type(node) for node in operands]
+    if any(node.type.kind not in _SCALARS for node in operands):
         return operands
     return [
         node if form_of(node) == "json" else Op(typed.type, node.nullable, JSON_TYPED, (_json_text(node, typed),), SAME)

@@ -7,7 +7,7 @@ from typing import Final
 from fauna.answer import ResultColumn
 from fauna.catalog.schema import Column, Table
 from fauna.shard.typed import ColumnRef, Op, OutputColumn, Typed
-from fauna.sql.bind.forms import output_form
+from fauna.sql.bind.forms import output_form, plain_form
 
 NAME_LENGTH_MAX: Final = 255
 """An expression without an alias is called by its own text."""
@@ -21,7 +21,7 @@ def result_columns(outputs: tuple[OutputColumn, ...]) -> tuple[ResultColumn, ...
 def result_column(output: OutputColumn) -> ResultColumn:
     """Metadata of one output; columns of base tables carry their origin and key flags."""
     column = _origin(output.expr)
-    expr, form = output.expr, output_form(output)
+    expr, form = output.expr, plain_form(output_form(output))
     name = output.name[:NAME_LENGTH_MAX].lstrip(_NOT_SHOWN)
     if column is None:
         of_temporary = isinstance(expr, Op) and expr.name == "UNION"

@@ -45,7 +45,7 @@ from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integ
 from fauna.sql.bind.context import BindContext, SessionScope, SlotTypes
 from fauna.sql.bind.declared import as_declared, common_word
 from fauna.sql.bind.expressions import ExpressionBinder
-from fauna.sql.bind.forms import common_form, output_form
+from fauna.sql.bind.forms import JSON_TYPED, common_form, output_form
 from fauna.sql.bind.fulltext import most_relevant_first
 from fauna.sql.bind.grouping import check_grouping, with_shared_literals
 from fauna.sql.bind.hashed import kept, must_not_have
@@ -460,7 +460,7 @@ class QueryBinder:
             return OrderKey(expr, 0, item.descending, expr.type.collation if expr.type.kind in CHARS else "")
         output = outputs[position - 1]
         expr = output.expr
-        if output.form in TEXTUAL:
+        if output.form in TEXTUAL or output.form == JSON_TYPED:
             column = ColumnRef(expr.type, expr.nullable, "", output.alias, output.name, form=output.form)
             return sorted_by(OrderKey(column, 0, item.descending))
         return OrderKey(expr, position, item.descending, expr.type.collation if expr.type.kind in CHARS else "")

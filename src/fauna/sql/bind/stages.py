@@ -29,7 +29,7 @@ from fauna.shard.typed import (
     same_value,
 )
 from fauna.sql.bind.bound_trees import contains, rewritten, with_outer, with_parts
-from fauna.sql.bind.forms import form_of, output_form
+from fauna.sql.bind.forms import exact_form, output_form
 from fauna.sql.bind.instants import converted_instant
 
 
@@ -52,7 +52,7 @@ class Stage:
         if output is None:
             output = OutputColumn("", f"k{len(self.outputs) + 1}", node)
             self.outputs.append(output)
-        column = ColumnRef(node.type, node.nullable, self.alias, output.alias, "", outer=outer, form=form_of(node))
+        column = ColumnRef(node.type, node.nullable, self.alias, output.alias, "", outer=outer, form=exact_form(node))
         if isinstance(node, ColumnRef):
             return replace(column, name=node.name, source_name=node.source_name, column=node.column)
         hidden_digits = extra_scale(node)

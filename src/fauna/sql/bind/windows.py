@@ -18,6 +18,7 @@ from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.coerce import shown, to_real
 from fauna.sql.bind.frames import bind_frame
 from fauna.sql.bind.hashed import must_not_have
+from fauna.sql.bind.json_comparison import distinct_value
 from fauna.sql.bind.ordering import sorted_by
 from fauna.sql.bind.outer_references import anchored, as_outer_aggregate, in_aggregate
 from fauna.sql.bind.select_names import SelectNames
@@ -138,7 +139,7 @@ def _keys(binder: Binder, spec: ast.WindowSpec) -> tuple[tuple[Typed, ...], tupl
     scope.clause = "WINDOW"
     binder.aliases = items = _SelectItems(binder, scope.select.items if scope.select is not None else ())
     try:
-        partition = tuple([binder.scalar(key) for key in spec.partition_by])
+        partition = tuple([distinct_value(binder.scalar(key)) for key in spec.partition_by])
         return partition, tuple([order_key(binder, replace(item, expr=items.key(item.expr))) for item in spec.order_by])
     finally:
         scope.clause, binder.aliases = clause, aliases

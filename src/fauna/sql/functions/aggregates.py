@@ -15,6 +15,7 @@ from fauna.sql.convert.modes import report
 from fauna.sql.declared import order_key
 from fauna.sql.functions.json import from_sql
 from fauna.sql.functions.json_text import dump, escape
+from fauna.sql.functions.json_values import json_key
 from fauna.sql.functions.registry import Aggregate, Arg, ArgInfo, register_aggregate
 from fauna.sql.functions.results import NOT_FIXED, bigint_type, collation_of, fixed, width
 
@@ -240,7 +241,7 @@ class JsonArrayAgg(_JsonItems):
 
 
 class DeclaredExtreme:
-    """MIN and MAX of INET4, INET6 and UUID values: step(value, word, greatest).
+    """MIN and MAX of INET4, INET6, UUID and JSON values: step(value, word, greatest).
 
     Rows leave a window in the order in which they came, so only values that no later value beats are kept.
     """
@@ -249,7 +250,7 @@ class DeclaredExtreme:
         self._candidates: deque[tuple[bytes, str]] = deque()
 
     def step(self, value: str | None, word: str, greatest: int) -> None:
-        key, kept = order_key(value, word), self._candidates
+        key, kept = json_key(value) if word == "json" else order_key(value, word), self._candidates
         if key is None or value is None:
             return
         while kept and (kept[-1][0] < key if greatest else kept[-1][0] > key):
