@@ -151,9 +151,29 @@ def trigger_changes(old: Catalog, new: Catalog) -> tuple[list[ScriptLine], list[
         if old.slots.shards > 1 and table.placement == "SINGLE"
     ]  # fmt: skip
     dropped = dict.fromkeys([*doubtful, *[name for name, text in before.items() if after.get(name) != text]])
-    drops: list[ScriptLine] = [(f"DROP TRIGGER IF EXISTS {name}", ()) for name in dropped]
-    makes: list[ScriptLine] = [(text, ()) for name, text in after.items() if name in dropped or name not in before]
-    return drops, makes
+    made = {name: text for name, text in after.items() if name in dropped or name not in before}
+    keys = [(table, key) for table, key in _labelled(new, names, labels) if _trigger_name(table, key, "pd") in made]
+    for parent in dict.fromkeys([(key.ref_schema, key.ref_table) for _, key in keys]):
+        for name, text in _parent_triggers_in_order(new, parent).items():
+            dropped[name] = None
+            made.pop(name, None)
+            made[name] = text
+    return [(f"DROP TRIGGER IF EXISTS {name}", ()) for name in dropped], [(text, ()) for text in made.values()]
+
+
+def in_checking_order(catalog: Catalog, schema: str, name: str) -> list[tuple[Table, ForeignKey]]:
+    """Return the keys that refer to a table in the order in which InnoDB applies them, which is by name."""
+    return sorted(catalog.references_to(schema, name), key=lambda found: f"{found[0].schema}/{found[1].name}")
+
+
+def _parent_triggers_in_order(catalog: Catalog, parent: tuple[str, str]) -> dict[str, str]:
+    """Return a parent's triggers in the order in which to create them; none if its keys all act alike, so that any order does.
+
+    One key may cascade to a row that another restricts.  SQLite fires the newest trigger first."""
+    keys = in_checking_order(catalog, *parent)
+    if len({(key.on_delete, key.on_update) for _, key in keys}) < 2:
+        return {}
+    return {name: text for name, text in _triggers_of(catalog, reversed(keys)).items() if name.endswith(("_pd", "_pu"))}
 
 
 def _labelled(catalog: Catalog, names: Iterable[tuple[str, str]], labels: set[tuple[int, int]]) -> list[tuple[Table, ForeignKey]]:

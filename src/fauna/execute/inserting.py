@@ -31,7 +31,7 @@ from fauna.shard.engine_errors import (
     UniqueViolation,
 )
 from fauna.shard.row_statements import DeleteRow
-from fauna.shard.shard import MatchCheck, Statements, Written
+from fauna.shard.shard import MatchCheck, Statements, TableAccess, Written
 
 BATCH_ROWS: Final = 256
 _FIRST: Final = (SINGLE_SHARD,)
@@ -50,20 +50,30 @@ def _rows(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Itera
         programs = [(p.values.build if p.values is not None else None, p) for p in plan.rows]
         for args in arg_rows:
             for build, program in programs:
-                yield build(args, supply) if build is not None else _evaluated(run, program, args)
+                yield build(args, supply) if build is not None else _evaluated(run, plan, program, args)
                 context.row += 1
 
 
-def _evaluated(run: Run, program: RowProgram, args: Args) -> Row:
+def _evaluated(run: Run, plan: InsertPlan, program: RowProgram, args: Args) -> Row:
     assert program.evaluate is not None
-    return list(run.read(program.evaluate, program.distribution, args, (), False))[0]
+    reads = [TableAccess(plan.table.physical)] if program.reads_target else []
+    return list(run.read(program.evaluate, program.distribution, args, reads, _guards_target(run, plan, reads)))[0]
+
+
+def _guards_target(run: Run, plan: InsertPlan, reads: Sequence[TableAccess]) -> bool:
+    """Tell whether others must not add rows until the transaction ends, because the new row depends on the rows that are there.
+
+    InnoDB's gap locks make `MAX(n) + 1` and `WHERE NOT EXISTS (…)` safe at REPEATABLE READ."""
+    ranges = [access for access in reads if access.low is None or access.low != access.high]
+    return run.is_repeatable_read and any(each.table == plan.table.physical for each in ranges)
 
 
 def _queried(run: Run, plan: InsertPlan, args: Args) -> Iterator[Row]:
     selected = plan.selected
     assert selected is not None
     run.context.row = 0  # tick() counts
-    rows = run.read(selected.statement, selected.distribution, args, selected.reads(args, run.supply), False)
+    reads = selected.reads(args, run.supply)
+    rows = run.read(selected.statement, selected.distribution, args, reads, _guards_target(run, plan, reads))
     first = selected.reads_target or plan.place or plan.upsert or plan.replacement or plan.ignore or plan.triggered
     source: Iterable[Row] = RowsKept(rows.fetch) if first else rows
     for row in source:

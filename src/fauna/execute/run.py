@@ -76,6 +76,7 @@ class Run:
     auto_increment_increment: int = 1
     auto_increment_offset: int = 1
     forced_id: int = 0  # SET insert_id
+    is_repeatable_read: bool = False
     fire: Fire = no_triggers
 
 

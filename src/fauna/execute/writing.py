@@ -13,7 +13,7 @@ from fauna.errors import SqlError
 from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents, parents_changed, parents_went
 from fauna.execute.row_moves import move_row
-from fauna.execute.row_queries import OutsideView, must_be_in_view
+from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
 from fauna.execute.rows_kept import RowsKept
 from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, whole_row
 from fauna.execute.triggers import has_after, settle_nulls
@@ -149,6 +149,11 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
                 if values[0] is None or values[0] in seen:
                     continue
                 seen.add(values[0])
+                if target.values is not None:
+                    computed = query_row(run, target.values, args, values)
+                    if not computed:  # a cascade from an earlier row has removed it
+                        continue
+                    values = (values[0], *computed[0])
                 matched += 1
                 shards = _shards_of_found(run, target.place, row)
                 changed += update_row(run, target, shards, values, ignore=plan.ignore) or 0

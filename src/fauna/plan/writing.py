@@ -230,6 +230,7 @@ class TargetUpdate:
     move   when columns of the shard key are set
     spread_keys, parents, children   of which columns are set
     triggered   each row meets triggers
+    values      computes a row's new values just before it is written; the select then gives the rowid alone
     """
 
     table: Table
@@ -244,6 +245,7 @@ class TargetUpdate:
     children: tuple[ChildAction, ...] = ()
     triggered: bool = False
     view_check: ViewCheck | None = None
+    values: RowQuery | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,6 +8,7 @@ from fauna.access.privileges import Need
 from fauna.answer import MustMove
 from fauna.errors import error
 from fauna.plan.plan import Plan
+from fauna.plan.query import QueryPlan
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -20,6 +21,7 @@ def begin_calls(session: State, plan: Plan) -> None:
     if session.statement.inline:
         raise MustMove
     session.statement.calls, session.diagnostics.reusable = True, None
+    session.statement.writes |= not isinstance(plan, QueryPlan)
     session.statement.used |= frozenset([(need.database, need.table) for need in _of_tables(plan)])
 
 
@@ -36,6 +38,12 @@ def must_not_be_used(session: State, plan: Plan) -> None:
     for need in _of_tables(plan) if used else ():
         if need.privilege in _WRITES and (need.database, need.table) in used:
             raise error("CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG", need.table)
+
+
+def shares_table(session: State, plan: Plan) -> bool:
+    """Tell whether a part of a function or trigger names a table of the statement around it."""
+    used = session.statement.used
+    return bool(used) and any((need.database, need.table) in used for need in _of_tables(plan))
 
 
 def _of_tables(plan: Plan) -> list[Need]:

@@ -35,7 +35,7 @@ from fauna.session.rights import must_hold_all
 from fauna.session.tally import change_of
 from fauna.session.triggers import Firing, done_once
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
-from fauna.shard.shard import Rows, Transaction
+from fauna.shard.shard import Isolation, Rows, Transaction
 from fauna.sql.bind.expression_text import with_arguments
 from fauna.sql.narrow import NarrowOverflow
 from fauna.sql.user_variables import kept
@@ -449,6 +449,7 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
         values["auto_increment_increment"],
         values["auto_increment_offset"],
         values["insert_id"],
+        session.transactions.opened.isolation is Isolation.REPEATABLE_READ,
     )
 
 

@@ -29,13 +29,14 @@ class Statement:
     past_states       tables, and the times as of which it reads them
     noted             gets what is fetched from several shards, for EXPLAIN ANALYZE
     used              tables of the statements that it runs in the middle of, by database and name
+    writes            it, or a statement that it runs in the middle of, is a write that calls functions or meets triggers
     taken             rowids, as JSON, that its parts with SKIP LOCKED have locked, by the name that it asks for them
     note              what the audit trail is to say of it; None: nothing, or nothing yet
     """
 
     __slots__ = (
         "calls", "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "runs", "started_s",
-        "taken", "text", "times", "used", "wide",
+        "taken", "text", "times", "used", "wide", "writes",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -51,3 +52,4 @@ class Statement:
         self.taken: dict[str, str] | None = None
         self.note: object | None = None
         self.used = _NO_TABLES
+        self.writes = False

@@ -9,7 +9,7 @@ from fauna.answer import BIGINT_TYPE, INTEGERS, NULL_TYPE, Row, SqlType, Stored,
 from fauna.errors import SqlError, error
 from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading, table_access
-from fauna.session.function_calls import begin_calls, end_calls
+from fauna.session.function_calls import begin_calls, end_calls, shares_table
 from fauna.session.rights import must_hold_all
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import types_of
@@ -36,7 +36,7 @@ def begin_statement(session: State, frame: Frame, given: list[Value]) -> Stateme
     running = session.statement = Statement(around.text, given, False, around.started_s)
     running.note = before.note
     if session.transactions.within:
-        running.used = around.used
+        running.used, running.writes = around.used, around.writes
     else:
         running.started_s = session.storage.clock.now_us() / 1_000_000
     return running
@@ -107,6 +107,7 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         table_access.check_plan(session, plan.needs)
     if plan.sequences:
         session.sequences_ready(plan.sequences)
+    of_target = bool(plan.tables) and shares_table(session, plan)
     if plan.needs.calls:
         begin_calls(session, plan)
     statement = plan.statement
@@ -114,7 +115,8 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         found: Any = locking_reads.all_rows(session, plan, args)
     elif plan.tables:
         transaction = session.transactions.for_reading()
-        found = reading.read(session, transaction, statement, plan.distribution, args, plan.reads(args, session.supply))
+        reads = plan.reads(args, session.supply)
+        found = reading.read_in_body(session, transaction, statement, plan.distribution, args, reads, of_target=of_target)
     else:
         params = statement.params.build(args, session.supply)
         found = session.node.means.without_tables.query(statement.sql, params, inline=False, watch=session.watch)

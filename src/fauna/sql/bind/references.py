@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from fauna.answer import Stored
-from fauna.catalog.foreign_keys import at_query_node, is_self_reference
+from fauna.catalog.foreign_keys import at_query_node, in_checking_order, is_self_reference
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Table
 from fauna.catalog.shard_slots import slot_function
@@ -41,7 +41,7 @@ def children_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[Chi
     return tuple(
         [
             _child_action(compiler, catalog, table, child, key)
-            for child, key in catalog.references_to(table.schema, table.name)
+            for child, key in in_checking_order(catalog, table.schema, table.name)
             if at_query_node(catalog, child, key)
         ]
     )

@@ -20,7 +20,7 @@ from fauna.sql.bind.expression_text import call_text
 from fauna.sql.bind.variables import type_key
 from fauna.sql.declared import IN_VARIABLES
 from fauna.sql.routines.code import Target
-from fauna.sql.routines.stored import has_effects, is_aggregate, sets_user_variables
+from fauna.sql.routines.stored import has_effects, is_aggregate, reads_tables, sets_user_variables
 
 _GROUP: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB], collation="binary")
 
@@ -50,6 +50,12 @@ def calls_have_effects(context: BindContext) -> bool:
     """Whether a function that is bound so far has to run exactly once for a row.  Of one in Python nobody knows."""
     found = [context.catalog.routine("FUNCTION", schema, name) for schema, name in context.needed.functions]
     return any(function is None or has_effects(context.catalog, function) for function in found)
+
+
+def calls_read_tables(context: BindContext) -> bool:
+    """Tell whether a stored function that is bound so far may see the rows that its statement has written."""
+    found = [context.catalog.routine("FUNCTION", schema, name) for schema, name in context.needed.functions]
+    return any(function is not None and reads_tables(context.catalog, function) for function in found)
 
 
 def has_call_with_effects(context: BindContext, tree: Op) -> bool:

@@ -43,12 +43,12 @@ from fauna.sql.bind.place import row_move, spread_of
 from fauna.sql.bind.point import point_update
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default
-from fauna.sql.bind.row_queries import if_present
+from fauna.sql.bind.row_queries import if_present, row_query
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.sorted_first import sorted_first
-from fauna.sql.bind.stored_functions import calls_have_effects
+from fauna.sql.bind.stored_functions import calls_have_effects, calls_read_tables
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
 from fauna.sql.bind.triggers import as_given, matching_alone, meets_triggers, with_assigned
@@ -294,7 +294,12 @@ def _rowwise_update(
     for alias, chosen in sets.items():
         first = len(outputs)
         add(rowid_of(alias))
-        for _, value in chosen:
+        values = [value for _, value in chosen]
+        # A stored function sees the rows that the statement has written before this one.
+        in_turn = any_volatile(values) and calls_read_tables(context) and not context.needed.hashes.any
+        in_turn = in_turn and not isinstance(rows.source, JoinSource) and not any(map(has_query, values))
+        later = row_query(context, tables[alias], values) if in_turn else None
+        for value in () if in_turn else values:
             add(if_present(alias, value) if isinstance(rows.source, JoinSource) and isinstance(value, Op) else value)
         table = tables[alias].table
         text = context.compiler.row_statement(UpdateRow(table, tuple(chosen)))
@@ -306,9 +311,9 @@ def _rowwise_update(
         keys, references = set_keys(context, table, chosen), set_references(context, table, chosen)
         triggered = meets_triggers(table, "UPDATE")
         check = written[alias].check()
-        targets.append(TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check))
+        targets.append(TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check, later))
     select = replace(rows, outputs=tuple(outputs))
-    volatile = any_volatile([output.expr for output in outputs])
+    volatile = any_volatile([value for chosen in sets.values() for _, value in chosen])
     # A value that does not fit its column is no error in a row that LIMIT leaves out.
     limited = rows.limit is not None and bool(rows.order_by) and not all(is_silent(output.expr) for output in outputs)
     if context.users.assignments or volatile or limited:

@@ -40,6 +40,11 @@ def has_effects(catalog: Catalog, function: Procedure) -> bool:
     return _has_any(catalog, function, _EFFECTS)
 
 
+def reads_tables(catalog: Catalog, function: Procedure) -> bool:
+    """Tell whether a function's result may depend on rows."""
+    return _has_any(catalog, function, {ast.NamedTable, ast.CallProcedure})
+
+
 def sets_user_variables(catalog: Catalog, function: Procedure) -> bool:
     return _has_any(catalog, function, _SETTING)
 

@@ -180,8 +180,7 @@ class SqliteStatements:
                 if not (mixed.may_write(results, each, inline=inline) and mixed.may_lock(results, each, inline=inline)):
                     branch.deadlock()
         if match is None:
-            branch.rows.keeps_lock = True
-            branch.rows.have_whole({access.table for access in reads})
+            branch.rows.keep_whole({access.table for access in reads})
         for each in matches:
             if branch.pausable and snapshot.checks_writes:
                 snapshot.check_meant(each, inline=inline)

@@ -1,0 +1,56 @@
+"""What the subqueries of a write see at REPEATABLE READ, while other transactions write too."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from tests.unit.session.test_shards import ask, connect, opened
+
+NEXT = "(SELECT COALESCE(MAX(n), 0) + 1 FROM t x)"
+
+
+@pytest.fixture(params=[1, 4])
+def sessions(request, tmp_path):
+    node = opened(tmp_path / "data", request.param)
+    made = [connect(node) for _ in range(3)]
+    ask(made[0], "CREATE DATABASE shop")
+    for session in made:
+        ask(session, "USE shop")
+    ask(made[0], "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, n INT, KEY (n))")
+    yield made
+    for each in (*made, node):
+        each.close()
+
+
+@pytest.mark.parametrize(
+    ("definition", "insert"),
+    [
+        ("DO 0", f"INSERT INTO t (n) VALUES ({NEXT})"),
+        ("DO 0", "INSERT INTO t (n) SELECT COALESCE(MAX(n), 0) + 1 FROM t"),
+        (f"CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.n = {NEXT}", "INSERT INTO t (n) VALUES (0)"),
+        (f"CREATE FUNCTION f() RETURNS INT RETURN {NEXT}", "INSERT INTO t (n) VALUES (f())"),
+    ],
+)
+def test_numbers_are_not_given_twice(sessions, definition, insert):
+    def work(session):
+        for text in ("BEGIN", "SELECT COUNT(*) FROM t", insert, "COMMIT") * 10:
+            ask(session, text)
+
+    ask(sessions[0], definition)
+    with ThreadPoolExecutor(len(sessions)) as threads:
+        list(threads.map(work, sessions))
+    assert ask(sessions[0], "SELECT n FROM t ORDER BY n") == [(n,) for n in range(1, 31)]
+
+
+def test_a_function_in_a_write_sees_the_latest_rows(sessions):
+    first, second, _ = sessions
+    ask(first, "CREATE TABLE total (id INT PRIMARY KEY, n INT)")
+    ask(first, "INSERT INTO total VALUES (1, 0)")
+    ask(first, "CREATE FUNCTION f() RETURNS INT RETURN (SELECT COALESCE(SUM(n), 0) FROM t)")
+    ask(first, "BEGIN")
+    assert ask(first, "SELECT f()") == [(0,)]
+    ask(second, "INSERT INTO t (n) VALUES (10)")
+    ask(first, "UPDATE total SET n = f()")
+    assert ask(first, "SELECT n, f() FROM total") == [(10, 0)]
