@@ -32,7 +32,8 @@ def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) 
     if plan.locks:
         lock_parts(session, transaction, plan.locks, args)
     reads = plan.reads(args, session.supply)
-    if plan.locking == INSIDE and not _pass_over(plan.locks):
+    # Without conflict checks, a row that a part has locked may be newer than the snapshot.
+    if plan.locking == INSIDE and not _pass_over(plan.locks) and not session.transactions.overwrites():
         return reading.read(session, transaction, plan.statement, plan.distribution, args, reads)
     if plan.locking == "NOWAIT":
         transaction.lock_wait_timeout_s = 0.0

@@ -54,3 +54,23 @@ def test_a_function_in_a_write_sees_the_latest_rows(sessions):
     ask(second, "INSERT INTO t (n) VALUES (10)")
     ask(first, "UPDATE total SET n = f()")
     assert ask(first, "SELECT n, f() FROM total") == [(10, 0)]
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "SELECT (SELECT n FROM t WHERE id = 1 FOR UPDATE)",
+        "SELECT * FROM (SELECT n FROM t WHERE id = 1 FOR UPDATE) z",
+        "WITH c AS (SELECT n FROM t WHERE id = 1 LOCK IN SHARE MODE) SELECT * FROM c",
+        "SELECT 1 FROM DUAL WHERE FALSE UNION ALL SELECT n FROM t WHERE id = 1 FOR UPDATE",
+    ],
+)
+def test_a_locking_part_reads_the_latest_row(sessions, query):
+    first, second, _ = sessions
+    ask(first, "INSERT INTO t VALUES (1, 0)")
+    for text in ("SET innodb_snapshot_isolation = OFF", "BEGIN", "SELECT * FROM t"):
+        ask(first, text)
+    ask(second, "UPDATE t SET n = 5")
+    assert ask(first, query) == [(5,)]
+    ask(first, "SET @x = (SELECT n FROM t WHERE id = 1 FOR UPDATE)")
+    assert ask(first, "SELECT @x, n FROM t") == [(5, 0)]
