@@ -10,6 +10,7 @@ from fauna.sql.ast import (
     Marker,
     Name,
     OrderItem,
+    Unary,
     Unsupported,
 )
 from fauna.sql.parse.core import UNARY, Stream
@@ -24,6 +25,8 @@ def order_items(p: Stream) -> tuple[OrderItem, ...]:
 
 def order_item(p: Stream) -> OrderItem:
     expr = p.expression()
+    if isinstance(expr, Unary) and expr.op == "+" and isinstance(expr.operand, Literal):  # +1 is a position, as 1 is
+        expr = expr.operand
     return OrderItem(expr, p.accept_any("ASC", "DESC") == "DESC")
 
 
