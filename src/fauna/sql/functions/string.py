@@ -582,10 +582,9 @@ def _find_in_set(wanted: Text, texts: Text, collation: str) -> int:
     if not texts or as_bytes(b"," if isinstance(wanted, bytes) else ",") in as_bytes(wanted):
         return 0
     end: Any = b"x" if isinstance(wanted, bytes) else "x"  # spaces at the end count here
-    key = compare_key(wanted + end, collation)
     members: list[Any] = texts.split(b",") if isinstance(texts, bytes) else texts.split(",")
     for index, text in enumerate(members, 1):
-        if compare_key(text + end, collation) == key:
+        if not _strcmp(text + end, wanted + end, collation):
             return index
     return 0
 
@@ -594,6 +593,9 @@ def _field(wanted: Any, *rest: Any) -> int:
     *values, collation, letters = rest
     if wanted is None:
         return 0
+    if all(letter in "sjn" for letter in letters):
+        found = (index for index, text in enumerate(values, 1) if text is not None and not _strcmp(wanted, text, collation))
+        return next(found, 0)
     key = _field_key(letters, collation)
     target = key(wanted)
     for index, value in enumerate(values, 1):
