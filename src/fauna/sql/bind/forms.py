@@ -8,6 +8,7 @@ from typing import Final
 from fauna.answer import CHARS, Kind
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Table
+from fauna.shard.operations import SAME
 from fauna.shard.typed import AggregateOp, ColumnRef, Op, OutputColumn, QueryOp, Typed, WindowOp
 from fauna.sql import declared
 from fauna.sql.declared import TEXTUAL
@@ -27,6 +28,7 @@ _CHOOSERS: Final = frozenset({
 })  # fmt: skip
 """They give one of their arguments as it is."""
 _UNIFIERS: Final = frozenset({"COALESCE", "IF", "CASE"})
+_IN_FORM: Final = "FORM "
 
 
 HASHED: Final = "hashed"
@@ -54,6 +56,14 @@ def exact_form(node: Typed) -> str:
     return HASH if form == HASHED and not isinstance(node, ColumnRef) and not _is_shown(node) else form
 
 
+def in_form(node: Typed, form: str) -> Typed:
+    """Return a value as a column of that form holds it, whatever expression made it.  A hash stays one."""
+    own = exact_form(node)
+    if own in (HASH, HASHED) or not own and not form:
+        return node
+    return Op(node.type, node.nullable, _IN_FORM + form, (node,), SAME)
+
+
 def _is_shown(node: Typed) -> bool:
     return isinstance(node, Op) and node.name == "HASHED"
 
@@ -67,6 +77,8 @@ def _form_of(node: Typed) -> str:
         return exact_form(node.function)
     if not isinstance(node, (Op, AggregateOp)):
         return ""
+    if node.name.startswith(_IN_FORM):
+        return node.name.removeprefix(_IN_FORM)
     if node.name in JSON_RESULTS:
         return "" if node.type.kind not in CHARS else JSON_TYPED if node.name == JSON_TYPED else "json"
     if node.name in _CHOOSERS:

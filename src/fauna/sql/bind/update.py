@@ -35,6 +35,7 @@ from fauna.sql.bind.barrier import fenced, is_silent
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.forms import column_form, in_form
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.new_rows import Given, checked_sets, staying_in, with_new_values
@@ -157,7 +158,8 @@ def _assignments(
             value = views.substituted(value, {(alias, each.physical): new for each, new in seen})
         earlier.append((column, value))
         if not several and not column.is_hashed:  # a HASHED column's new value is no hash yet
-            _substitute(scope, before[0], ref, in_session_zone(context, shared.reference(value)))
+            held = in_form(shared.reference(value), column_form(table, column))
+            _substitute(scope, before[0], ref, in_session_zone(context, held))
     for each, columns in zip(scope.sources, before, strict=True):
         each.columns[:] = columns
     for alias, chosen in sets.items():
