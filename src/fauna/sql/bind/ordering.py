@@ -9,10 +9,10 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from fauna.answer import CHARS, varbinary
+from fauna.answer import CHARS, Kind, varbinary
 from fauna.shard.operations import Ours
-from fauna.shard.typed import Op, OrderKey, Typed
-from fauna.sql.bind.coerce import mapped
+from fauna.shard.typed import Op, OrderKey, QueryOp, Typed, WindowOp
+from fauna.sql.bind.coerce import mapped, to_text
 from fauna.sql.bind.declared import declared_word
 from fauna.sql.bind.extracted import is_json_typed
 from fauna.sql.bind.forms import form_of
@@ -25,6 +25,9 @@ _COMPARISONS: Final = _ORDERINGS | {"=", "<=>", "<>", "IN"}
 def sorted_by(key: OrderKey) -> OrderKey:
     """Return the key of ORDER BY that sorts `key` in the order of its type."""
     node = key.expr
+    if isinstance(node, (QueryOp, WindowOp)) and node.type.kind in (Kind.ENUM, Kind.SET):  # only a column sorts by index
+        text = to_text(node, node.type.collation)
+        return replace(key, expr=text, position=0, collation=text.type.collation)
     if node is None or node.type.kind not in CHARS:
         return key
     word = declared_word(node)
