@@ -21,18 +21,20 @@ from fauna.shard.typed import (
     TableSource,
     Typed,
     has_window_call,
+    is_random_call,
     is_volatile_call,
 )
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
-from fauna.sql.bind.bound_trees import contains
+from fauna.sql.bind.bound_trees import contains, everything
 from fauna.sql.bind.coerce import before_rounding, unrounded
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
 from fauna.sql.bind.merge import is_coercible
-from fauna.sql.bind.operators import any_of, compare, is_test, not_
+from fauna.sql.bind.operators import all_of, any_of, compare, is_test, not_
 from fauna.sql.bind.outer_references import as_subquery_operand
+from fauna.sql.bind.stored_functions import has_call_with_effects
 from fauna.sql.bind.terms import conjuncts, mentions
 from fauna.sql.bind.volatile import evaluated_once
 
@@ -40,7 +42,26 @@ _SWAPPED = {"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 
 
 def subquery(binder: Binder, node: ast.Subquery) -> Typed:
-    return only_value(binder.bind_query(node.query, binder.scope))
+    return only_value(_for_each_row(binder, binder.bind_query(node.query, binder.scope)))
+
+
+def _for_each_row(binder: Binder, query: BoundQuery) -> BoundQuery:
+    """Correlate a subquery such as `(SELECT UUID())` with the enclosing row.  The engine would evaluate it once for all rows."""
+    if binder.scope.clause not in ("SET", "SELECT", "WHERE") or not isinstance(query, BoundSelect):
+        return query
+    if not any(is_random_call(part) or _has_effect(binder, part) for part in everything(query)):
+        return query
+    columns = [node for source in binder.scope.sources for _, node in source.columns if isinstance(node, ColumnRef)]
+    column = next((each for each in columns if each.column is None or not each.column.secret), None)
+    if column is None:
+        return query
+    outer = replace(column, outer=True)
+    always = Op(BOOL_TYPE, False, "<=>", (outer, outer), Comparison("<=>"))
+    return replace(query, where=always if query.where is None else all_of([query.where, always]))
+
+
+def _has_effect(binder: Binder, node: object) -> bool:
+    return is_volatile_call(node) and isinstance(node, Op) and (node.name == ":=" or has_call_with_effects(binder.context, node))
 
 
 def only_value(query: BoundQuery) -> Typed:

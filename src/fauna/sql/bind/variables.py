@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from fauna.answer import BIGINT_TYPE, UBIGINT_TYPE, Kind, SqlType, to_unsigned
+from fauna.answer import BIGINT_TYPE, FLOATS, UBIGINT_TYPE, Kind, SqlType, to_unsigned
 from fauna.shard.operations import Ours
 from fauna.shard.typed import Const, Op, SessionValue, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.coerce import shown, to_text
 from fauna.sql.bind.literals import marker
 from fauna.sql.user_variables import UNDEFINED, assignment_type, type_in_variable
@@ -44,15 +45,30 @@ def body_variable(binder: Binder, node: ast.Variable) -> Typed:
 
 def assign_variable(binder: Binder, node: ast.AssignVariable) -> Typed:
     context = binder.context
+    name = node.name.lower()
     value = shown(binder.scalar(node.value))
+    grows = name not in context.users.assigned and _has_more_digits(value.type, context.users.type_now(name))
+    if grows and contains(value, lambda part: _reads(part, name)):
+        # A running total that starts at 0 reads back its fraction from the second row on.
+        context.users.assigned[name] = type_in_variable(value.type)
+        value = shown(binder.scalar(node.value))
     if value.type.kind in (Kind.ENUM, Kind.SET):
         value = to_text(value, value.type.collation)
     context.volatile = True
-    name = node.name.lower()
     context.users.assigned[name] = type_in_variable(value.type)
     context.users.assignments += 1
     setting = Ours("uv_set", (type_key(value.type),), (name,))
     return Op(assignment_type(value.type), value.nullable, ":=", (value,), setting, deterministic=False)
+
+
+def _has_more_digits(new: SqlType, old: SqlType) -> bool:
+    """Tell whether a number of type `new` would lose its fraction as one of type `old`."""
+    is_exact = old.kind is Kind.BIGINT or old.kind is Kind.DECIMAL
+    return is_exact and (new.kind in FLOATS or new.kind is Kind.DECIMAL and new.scale > old.scale)
+
+
+def _reads(node: object, name: str) -> bool:
+    return isinstance(node, Op) and node.name == "@" and isinstance(node.operation, Ours) and node.operation.last[0] == name
 
 
 def system_variable(binder: Binder, node: ast.SystemVariable) -> Typed:
