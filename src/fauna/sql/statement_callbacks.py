@@ -102,7 +102,8 @@ def _uv_get(name: str, key: str) -> Any:
     if found is None or found[1] is None:
         return None
     wanted = type_of_key(key)
-    convert = conversion(found[0], wanted, Mode.IMPLICIT) if found[0].kind is not wanted.kind else None
+    differs = found[0].kind is not wanted.kind or wanted.kind is Kind.DECIMAL  # a DECIMAL's scale is part of its value
+    convert = conversion(found[0], wanted, Mode.IMPLICIT) if differs else None
     return convert(found[1]) if convert is not None else found[1]
 
 

@@ -627,7 +627,13 @@ class QueryBinder:
             return self._add_columns(scope, ref.alias, "", by_position(outputs), read)
         query = self.context.searched.with_row_numbers(query)
         materialized = assigns or has_random_column(query)
-        return self._add_columns(scope, ref.alias, "", outputs, lambda alias: DerivedSource(query, alias, materialized))
+
+        def stored(alias: str) -> Source:
+            if assigns and isinstance(query, BoundSelect) and query.source is None:
+                self.context.users.starters.add(alias)
+            return DerivedSource(query, alias, materialized)
+
+        return self._add_columns(scope, ref.alias, "", outputs, stored)
 
     def _derived_query(self, ref: ast.DerivedTable, scope: Scope) -> BoundQuery:
         times = self.context.times

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from fauna.answer import SqlType
@@ -18,6 +18,8 @@ class UserVariables:
     """type_now   of one, before the statement
     assigned   filled while binding: type of each that `:=` has set; `assignments` counts them
     given_back filled while binding: what OUT parameters of functions set, as `ast.Variable.target`
+    widened    filled while binding: those that are read with more digits than they start with
+    starters   filled while binding: SQL aliases of derived tables such as `(SELECT @n := 0)`
     may_change filled while binding: a stored function may set any of them
     """
 
@@ -26,12 +28,17 @@ class UserVariables:
     assignments: int = 0
     may_change: bool = False
     given_back: set[int | str] = field(default_factory=set)
-    _setting: frozenset[str] | None = None
+    widened: set[str] = field(default_factory=set)
+    starters: set[str] = field(default_factory=set)
+    _setting: dict[str, list[ast.Expr]] | None = None
 
-    def are_set_by(self, statement: ast.Statement | None) -> frozenset[str]:
-        """Names, in lower case, of those that the statement sets with `:=`."""
+    def are_set_by(self, statement: ast.Statement | None) -> Mapping[str, Sequence[ast.Expr]]:
+        """Return the values that the statement assigns with `:=`, by the variable's name in lower case."""
         if self._setting is None:
-            self._setting = frozenset([node.name.lower() for node in walk(statement) if isinstance(node, ast.AssignVariable)])
+            self._setting = {}
+            for node in walk(statement):
+                if isinstance(node, ast.AssignVariable):
+                    self._setting.setdefault(node.name.lower(), []).append(node.value)
         return self._setting
 
 

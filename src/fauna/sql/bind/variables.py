@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
-from fauna.answer import BIGINT_TYPE, FLOATS, UBIGINT_TYPE, Kind, SqlType, to_unsigned
+from contextlib import suppress
+from typing import Final
+
+from fauna.answer import BIGINT_TYPE, DECIMAL_DIGITS_MAX, FLOATS, UBIGINT_TYPE, Kind, SqlType, decimal_type, to_unsigned
+from fauna.errors import SqlError
 from fauna.shard.operations import Ours
-from fauna.shard.typed import Const, Op, SessionValue, Typed
+from fauna.shard.typed import ColumnRef, Const, Op, SessionValue, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
@@ -12,6 +16,7 @@ from fauna.sql.bind.coerce import shown, to_text
 from fauna.sql.bind.literals import marker
 from fauna.sql.user_variables import UNDEFINED, assignment_type, type_in_variable
 
+_GROWING_SCALE: Final = 20
 _MOVING = frozenset(
     {
         "timestamp", "last_insert_id", "identity", "insert_id", "warning_count", "error_count", "in_transaction",
@@ -26,10 +31,29 @@ def user_variable(binder: Binder, node: ast.UserVariable) -> Typed:
     name = node.name.lower()
     if name not in users.are_set_by(context.statement) and "@" + name not in users.given_back and not users.may_change:
         return SessionValue(users.type_now(name), True, "@" + name)
+    sql_type = _type_to_read(binder, name)
+    read = Op(sql_type, True, "@", (), Ours("uv_get", (name, type_key(sql_type))), deterministic=False)
+    if binder.scope.clause != "WHERE":
+        return read
+    # Naming a column of `(SELECT @n := 0)` keeps the engine from testing the condition before that table has set the variable.
+    columns = [node for source in binder.scope.sources for _, node in source.columns[:1] if isinstance(node, ColumnRef)]
+    starters = [column for column in columns if column.source in users.starters]
+    return Op(sql_type, True, "@", (*starters, read), Ours("last_argument"), deterministic=False) if starters else read
+
+
+def _type_to_read(binder: Binder, name: str) -> SqlType:
+    """Return a type for a variable that changes during the statement: one that also holds the columns assigned to it."""
+    users = binder.context.users
     sql_type = users.assigned.get(name) or users.type_now(name)
+    for value in users.are_set_by(binder.context.statement).get(name, ()):
+        if isinstance(value, ast.Name):  # as in `@previous := amount`
+            with suppress(SqlError):
+                later = type_in_variable(binder.scalar(value).type)
+                if _has_more_digits(later, sql_type) or later.kind is Kind.LONGTEXT and users.type_now(name) == UNDEFINED:
+                    sql_type = later
     if sql_type == UNDEFINED:
-        sql_type = SqlType(Kind.LONGTEXT, (1 << 32) - 1, collation=context.scope.collation)
-    return Op(sql_type, True, "@", (), Ours("uv_get", (name, type_key(sql_type))), deterministic=False)
+        return SqlType(Kind.LONGTEXT, (1 << 32) - 1, collation=binder.context.scope.collation)
+    return decimal_type(DECIMAL_DIGITS_MAX, sql_type.scale) if sql_type.kind is Kind.DECIMAL else sql_type
 
 
 def body_variable(binder: Binder, node: ast.Variable) -> Typed:
@@ -47,11 +71,16 @@ def assign_variable(binder: Binder, node: ast.AssignVariable) -> Typed:
     context = binder.context
     name = node.name.lower()
     value = shown(binder.scalar(node.value))
-    grows = name not in context.users.assigned and _has_more_digits(value.type, context.users.type_now(name))
-    if grows and contains(value, lambda part: _reads(part, name)):
-        # A running total that starts at 0 reads back its fraction from the second row on.
-        context.users.assigned[name] = type_in_variable(value.type)
-        value = shown(binder.scalar(node.value))
+    users = context.users
+    if name not in users.widened and contains(value, lambda part: _reads(part, name)):
+        users.widened.add(name)
+        # A running total that starts at 0 reads back its fraction; that of a running product grows with each row.
+        for least_scale in (0, _GROWING_SCALE):
+            if _has_more_digits(value.type, _type_to_read(binder, name)):
+                is_float = value.type.kind in FLOATS
+                wider = decimal_type(DECIMAL_DIGITS_MAX, max(value.type.scale, least_scale))
+                users.assigned[name] = type_in_variable(value.type) if is_float else wider
+                value = shown(binder.scalar(node.value))
     if value.type.kind in (Kind.ENUM, Kind.SET):
         value = to_text(value, value.type.collation)
     context.volatile = True
@@ -68,7 +97,7 @@ def _has_more_digits(new: SqlType, old: SqlType) -> bool:
 
 
 def _reads(node: object, name: str) -> bool:
-    return isinstance(node, Op) and node.name == "@" and isinstance(node.operation, Ours) and node.operation.last[0] == name
+    return isinstance(node, Op) and node.name == "@" and isinstance(node.operation, Ours) and node.operation.last[:1] == (name,)
 
 
 def system_variable(binder: Binder, node: ast.SystemVariable) -> Typed:
