@@ -57,7 +57,7 @@ from fauna.shard.operations import (
     Searched,
 )
 from fauna.shard.typed import Const, Convert, Op, RawText, SessionValue, Slot, Typed, extra_scale, runtime_scale
-from fauna.sql.bind.extracted import is_extracted, is_json_typed, read_as_number, unquoted
+from fauna.sql.bind.extracted import has_json_number, is_json_typed, read_as_number, unquoted
 from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.bind.merge import LITERAL, coercibility, display_length, precision_of, value_type
 from fauna.sql.convert import Mode, conversion, spec
@@ -125,7 +125,7 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
     """`node` as a value of `target`, by MySQL's conversion rules; the node itself when nothing changes."""
     if is_hex(node) and target.kind in NUMERIC:
         node = hex_number(node)
-    elif target.kind in NUMERIC and is_extracted(node):
+    elif target.kind in NUMERIC and has_json_number(node):
         node = read_as_number(node, target, mode)
     elif target.kind in TEMPORAL and is_json_typed(node):
         node = unquoted(node)

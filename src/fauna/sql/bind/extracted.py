@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from fauna.answer import BIGINT_TYPE, CHARS, DOUBLE_TYPE, FLOATS, INTEGERS, SqlType
 from fauna.shard.operations import SAME, Ours
-from fauna.shard.typed import Op, Typed
-from fauna.sql.bind.forms import JSON_TYPED, exact_form
+from fauna.shard.typed import BoundSelect, ColumnRef, Op, OutputColumn, Typed
+from fauna.sql import ast
+from fauna.sql.bind.forms import EXTRACTED, JSON_TYPED, exact_form, output_form
 from fauna.sql.convert import Mode
 
 
@@ -26,6 +27,18 @@ def without_json_type(node: Typed) -> Typed:
 
 def is_extracted(node: Typed) -> bool:
     return isinstance(node, Op) and node.name == "JSON_EXTRACT" or is_json_typed(node)
+
+
+def has_json_number(node: Typed) -> bool:
+    """Tell whether the value, where a number is wanted, is the JSON scalar that it holds."""
+    return is_extracted(node) or isinstance(node, ColumnRef) and node.form == EXTRACTED
+
+
+def merged_form(output: OutputColumn, query: object) -> str:
+    """Return the form of a column of `query`, bound or not, in FROM.  MariaDB merges a plain SELECT into the query around it."""
+    form = output_form(output)
+    is_merged = isinstance(query, (BoundSelect, ast.Select)) and not (query.group_by or query.distinct or query.limit)
+    return EXTRACTED if form == "json" and is_merged and has_json_number(output.expr) else form
 
 
 def unquoted(node: Typed) -> Typed:

@@ -38,6 +38,9 @@ HASH: Final = "hash"
 JSON_TYPED: Final = "JSON"
 """The form of JSON that has MySQL's JSON type and so compares by value, and the name of the Op that gives it that form.
 It starts at `->` and CAST AS JSON.  Clients are told 'json'."""
+EXTRACTED: Final = "extracted"
+"""The form of a view's or derived table's column that is a call of JSON_EXTRACT: it converts to a number as that call
+does.  Otherwise it counts as 'json'."""
 
 
 def form_of(node: Typed) -> str:
@@ -70,6 +73,8 @@ def _is_shown(node: Typed) -> bool:
 
 def _form_of(node: Typed) -> str:
     if isinstance(node, ColumnRef):
+        if node.form == EXTRACTED:
+            return "json"
         return node.form or (column_form(node.table, node.column) if node.column is not None else "")
     if isinstance(node, QueryOp):
         return output_form(node.query.outputs[0]) if node.name == "SUBQUERY" else ""

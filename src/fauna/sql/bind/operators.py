@@ -515,8 +515,9 @@ def in_list(b: BindContext, operand: Typed, items: list[Typed], negate: bool) ->
     if len(items) == 1:
         operand, items[0] = as_displayed(operand, items[0])
     forms = {_family(n) for n in items if n.type.kind is not Kind.NULL}
-    if len(forms) > 1 and not _one_class(operand, items) or hidden(operand) is not None:
-        # MySQL compares pair by pair when the list mixes types.
+    is_equality = len(items) == 1 and extracted.is_extracted(operand)
+    if len(forms) > 1 and not _one_class(operand, items) or hidden(operand) is not None or is_equality:
+        # MySQL compares pair by pair when the list mixes types, and reads a list of one value as `=`.
         tests = [compare(b, "=", operand, item) for item in items]
         result = any_of(tests)
         return not_(result) if negate else result

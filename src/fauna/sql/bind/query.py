@@ -45,6 +45,7 @@ from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integ
 from fauna.sql.bind.context import BindContext, SessionScope, SlotTypes
 from fauna.sql.bind.declared import as_declared, common_word
 from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.extracted import merged_form
 from fauna.sql.bind.forms import JSON_TYPED, common_form, output_form
 from fauna.sql.bind.fulltext import most_relevant_first
 from fauna.sql.bind.grouping import check_grouping, with_shared_literals
@@ -489,7 +490,8 @@ class QueryBinder:
             cte = self.ctes[name.lower()]
             if ref.system_time is not None:
                 return self._past_cte(cte, ref, scope)
-            return self._add_columns(scope, ref.alias or name, "", cte.columns, lambda alias: CteSource(cte.sql_name, alias))
+            read, query = partial(CteSource, cte.sql_name), cte.cte.query if cte.cte is not None else None
+            return self._add_columns(scope, ref.alias or name, "", cte.columns, read, query=query)
         schema = ref.table.schema or self.context.scope.database
         if schema is None:
             raise error("NO_DB")
@@ -606,7 +608,7 @@ class QueryBinder:
             context.needed.sources[alias] = view
             return DerivedSource(query, alias, has_random_column(query), view=ref.alias or view.name)
 
-        return self._add_columns(scope, ref.alias or view.name, view.schema, outputs, read, keep_origin=True)
+        return self._add_columns(scope, ref.alias or view.name, view.schema, outputs, read, keep_origin=True, query=query)
 
     def _derived(self, ref: ast.DerivedTable, scope: Scope) -> Source:
         if ref.alias is None:
@@ -633,7 +635,7 @@ class QueryBinder:
                 self.context.users.starters.add(alias)
             return DerivedSource(query, alias, materialized)
 
-        return self._add_columns(scope, ref.alias, "", outputs, stored)
+        return self._add_columns(scope, ref.alias, "", outputs, stored, query=query)
 
     def _derived_query(self, ref: ast.DerivedTable, scope: Scope) -> BoundQuery:
         times = self.context.times
@@ -657,6 +659,7 @@ class QueryBinder:
         make: Callable[[str], Source],
         *,
         keep_origin: bool = False,
+        query: BoundQuery | ast.Query | None = None,
     ) -> Source:
         alias = self.context.new_alias()
         columns: list[tuple[str, Typed]] = []
@@ -668,7 +671,7 @@ class QueryBinder:
                     output.name,
                     ColumnRef(
                         output.expr.type, output.expr.nullable, alias, output.alias, output.name, name, None, column,
-                        form=output_form(output), coercible=is_coercible(output),
+                        form=merged_form(output, query), coercible=is_coercible(output),
                     ),
                 )
             )
