@@ -55,6 +55,7 @@ class Alteration:
         self.new_name: tuple[str, str] | None = None
         self.placement: ast.TableOptions | None = None
         self.partitions: list[ast.PartitionAction] = []
+        self.rebuilds = False
 
     def position(self, name: str) -> int | None:
         """Where the column with this name before the statement, or added by it, now stands."""
@@ -325,6 +326,13 @@ def _order(alteration: Alteration, action: ast.OrderTable) -> None:
     if any(key.kind == "PRIMARY" for key in alteration.draft.keys):
         text = f"ORDER BY ignored as there is a user-defined clustered index in the table '{alteration.old.name}'"
         alteration.work.notes.add("UNKNOWN_ERROR", text, level="Warning")
+    else:
+        text = f"ORDER BY ignored: the rows of '{alteration.old.name}' keep their order; use INSERT … SELECT … ORDER BY"
+        alteration.work.notes.add("UNKNOWN_ERROR", text, level="Warning")
+
+
+def _rebuild(alteration: Alteration, action: ast.RebuildTable) -> None:
+    alteration.rebuilds = True
 
 
 def _enable_keys(alteration: Alteration, action: ast.EnableKeys) -> None:
@@ -354,6 +362,7 @@ _ACTIONS: Final[dict[type, Callable[[Alteration, Any], None]]] = {
     ast.EnforceCheck: _enforce_check,
     ast.AddCheck: _add_check,
     ast.OrderTable: _order,
+    ast.RebuildTable: _rebuild,
     ast.EnableKeys: _enable_keys,
     ast.RenameTableTo: _rename_to,
 }
@@ -414,7 +423,10 @@ def _drop_lonely_checks(alteration: Alteration) -> None:
 
 def _install(work: DdlWork, alteration: Alteration, new: Table, *, ignore: bool) -> None:
     old = alteration.old
-    new = rebuild.apply(work, old, new, renames=alteration.renames, auto_increment=alteration.auto_increment, ignore=ignore)
+    new = rebuild.apply(
+        work, old, new, renames=alteration.renames, auto_increment=alteration.auto_increment, ignore=ignore,
+        force=alteration.rebuilds,
+    )  # fmt: skip
     new = _partitioned(work, alteration, new)
     work.put(new)
     if alteration.renames:

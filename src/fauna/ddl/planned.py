@@ -77,6 +77,7 @@ class DdlContext:
     character_set_client, collation_connection  which views and procedures keep
     time_zone           the session's
     compile_instant     as compile_expression, for a TIMESTAMP column: a value of that type is in UTC
+    compile_default     as either, by its flag, for a default that fills existing rows: it may read the clock and the session
     now_utc, now_local  'YYYY-MM-DD HH:MM:SS.ffffff'
     temporaries         the session's temporary tables
     temporary_id        a number for a new one, from TEMPORARY_IDS: unlike other ids it is in no catalog
@@ -98,6 +99,7 @@ class DdlContext:
     sql_mode: frozenset[str] = STRICT_MODES
     time_zone: str = field(default="UTC", kw_only=True)
     compile_instant: Callable[[Table, ast.Expr], tuple[str, SqlType]] | None = field(default=None, kw_only=True)
+    compile_default: Callable[[Table, ast.Expr, bool], tuple[str, SqlType]] | None = field(default=None, kw_only=True)
     now_utc: str = "1970-01-01 00:00:00.000000"
     now_local: str = ""
     foreign_key_checks: bool = True

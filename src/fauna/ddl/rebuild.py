@@ -7,12 +7,13 @@ strict assignment does, and drops the old one.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
 from fauna.access.hashed_text import Cost, hash_of
-from fauna.answer import BYTES, CHARS, FLOATS, INTEGERS, Kind, SqlType, Stored
+from fauna.answer import BYTES, CHARS, FLOATS, INTEGERS, Kind, SqlType, Stored, varbinary
 from fauna.catalog import sqlite_schema
 from fauna.catalog.expressions import names_in, rename_columns
 from fauna.catalog.foreign_keys import at_query_node, is_self_reference
@@ -25,19 +26,21 @@ from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.drop import with_new_id
 from fauna.ddl.planned import OrderedCopy
 from fauna.ddl.stored_expressions import stored_expression, stored_value
+from fauna.sql.declared import BYTES_IN, TEXTUAL
 
-_NOW: Final = "current_timestamp("
+_NOW: Final = re.compile(r"current_timestamp\((\d?)\)")
 
 
 def apply(
-    work: DdlWork, old: Table, new: Table, *, renames: Mapping[str, str], auto_increment: int | None, ignore: bool
+    work: DdlWork, old: Table, new: Table, *, renames: Mapping[str, str], auto_increment: int | None, ignore: bool,
+    force: bool = False,
 ) -> Table:
     """Add to the script what makes SQLite's table fit `new`; gives `new` with the id it ends up with."""
     # IGNORE drops the rows that break a new key.  A parent's rows are never dropped.
     ignore = ignore and not work.catalog.references_to(old.schema, old.name)
     skips = ignore and not _unique_keys(new) <= _unique_keys(old)
     in_place = not skips and _in_place(work, old, new, renames)
-    if in_place and not (len(new.columns) > len(old.columns) and work.context.is_cheap_to_copy(old)):
+    if in_place and not force and not (len(new.columns) > len(old.columns) and work.context.is_cheap_to_copy(old)):
         _change_in_place(work, old, new)
         if auto_increment is not None and new.auto_column is not None:
             work.script += sqlite_tables.raise_auto_increment(new, auto_increment)
@@ -102,6 +105,8 @@ def _keeps_types(old: Table, new: Table) -> bool:
             return False
         if previous.generated != column.generated or previous.auto_increment != column.auto_increment:
             return False
+        if column.sql_type.kind is Kind.TIMESTAMP and previous.nullable and not column.nullable:
+            return False
     return set(new.checks) <= set(old.checks) and (old.primary_key is None or new.primary_key is not None)
 
 
@@ -165,7 +170,13 @@ def _addable(column: Column) -> bool:
         return not column.stored
     if column.is_encrypted and not (column.nullable and column.default is None and not column.default_expr):
         return False  # each row has a value of its own
-    return not column.auto_increment and (not column.default_expr or column.default_expr.startswith(_NOW))
+    return not column.auto_increment and (not column.default_expr or _is_now(column))
+
+
+def _is_now(column: Column) -> bool:
+    """Tell whether the column's default is the current time, with the column's own type and precision."""
+    found, sql_type = _NOW.fullmatch(column.default_expr), column.sql_type
+    return found is not None and sql_type.kind in (Kind.DATETIME, Kind.TIMESTAMP) and int(found[1] or 0) >= sql_type.scale
 
 
 def _same_storage(work: DdlWork, old: Column, new: Column, renames: Mapping[str, str]) -> bool:
@@ -222,15 +233,20 @@ def _change_in_place(work: DdlWork, old: Table, new: Table) -> None:
 
 def _value_for_old_rows(work: DdlWork, column: Column) -> int | float | str | bytes | None:
     """What an added column holds in the rows that are there."""
-    if column.default_expr.startswith(_NOW):
-        now = work.context.now_utc if column.sql_type.kind is Kind.TIMESTAMP else work.context.now_local or work.context.now_utc
-        scale = column.sql_type.scale
-        return now[:19] + ("." + now[20:20 + scale].ljust(scale, "0") if scale else "")
+    if _is_now(column):
+        return _now(work, column)
     if column.has_default and not column.default_expr:
         return _hashed(column, column.default)
     if column.declared_json and not column.nullable:
         return "null"  # as in MySQL: the empty text is no JSON
     return None if column.nullable else _hashed(column, implicit_default(column.sql_type))
+
+
+def _now(work: DdlWork, column: Column) -> str:
+    """Return the time of the statement as a DATETIME or TIMESTAMP column stores it."""
+    now = work.context.now_utc if column.sql_type.kind is Kind.TIMESTAMP else work.context.now_local or work.context.now_utc
+    scale = column.sql_type.scale
+    return now[:19] + ("." + now[20:20 + scale].ljust(scale, "0") if scale else "")
 
 
 def _hashed(column: Column, value: Stored) -> Stored:
@@ -282,6 +298,8 @@ def _null_guard(work: DdlWork, old: Table, new: Table, before: Mapping[int, Colu
         previous = before.get(column.number)
         if previous is None or column.nullable or not previous.nullable or column.auto_increment or previous.generated:
             continue
+        if column.sql_type.kind is Kind.TIMESTAMP:  # NULL becomes the current time
+            continue
         guard = f"null{new.id}_{column.number}_guard"
         numbered = f"SELECT row_number() OVER ({_order(old).strip()}) AS at, {previous.physical} AS value FROM {old.physical}"
         script += [
@@ -317,7 +335,10 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
         text, source = work.context.compile_expression(old, work.context.parse_expression(f"CONCAT({quote_name(previous.name)})"))
     if source.kind in CHARS | BYTES and column.sql_type.kind in INTEGERS:
         text = f"leading_integer({text})"
-    if not keeps_values(previous.sql_type, column.sql_type):
+    if previous.declared in TEXTUAL and column.sql_type.kind in BYTES:
+        text, source = f"declared_bytes({text}, '{previous.declared}')", varbinary(BYTES_IN[previous.declared])
+    is_parsed = column.declared in TEXTUAL and source.kind in BYTES  # `declared` reads the bytes of a UUID or an address
+    if not is_parsed and not keeps_values(source if previous.declared else previous.sql_type, column.sql_type):
         text = stored_value(work.context, source, text, column)
     if column.is_hashed and not previous.is_hashed:  # values that are hashes already are taken for those of its passwords
         text = f"hash_of({text}, {sqlite_literal(quote_name(column.name))}, 1)"
@@ -327,6 +348,8 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
         text = f"declared({text}, {place})"
     if column.auto_increment and not previous.auto_increment:
         return _given_number(work, text) if column is new.rowid_column else _numbered(work, old, text)
+    if previous.nullable and not column.nullable and column.sql_type.kind is Kind.TIMESTAMP:
+        return f"coalesce({text}, {sqlite_literal(_now(work, column))})"
     if previous.nullable and not column.nullable and not work.context.strict:
         return f"coalesce({text}, {sqlite_literal(implicit_default(column.sql_type))})"
     return text
@@ -335,7 +358,7 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
 def _added_value(work: DdlWork, old: Table, new: Table, column: Column) -> str:
     if column.auto_increment:
         return f"row_number() OVER ({_order(old).strip()})"
-    if column.default_expr and not column.default_expr.startswith(_NOW):
+    if column.default_expr and not _is_now(column):
         return _over_new_row(work, old, new, column.default_expr, column)
     return sqlite_literal(_value_for_old_rows(work, column))
 

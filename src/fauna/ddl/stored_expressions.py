@@ -21,6 +21,11 @@ def stored_value(context: DdlContext, source: SqlType, sql: str, column: Column)
 def stored_expression(context: DdlContext, table: Table, text: str, column: Column) -> str:
     """Compile a generated column's or a default's expression to the column's stored value."""
     expr = context.parse_expression(text)
+    if not column.generated and context.compile_default is not None:
+        sql, source = context.compile_default(table, expr, column.sql_type.kind is Kind.TIMESTAMP)
+        if column.sql_type.kind is Kind.TIMESTAMP:
+            return stored_value(context, source, sql, column)
+        return context.store_expression(source, column.sql_type, sql, column.name)
     if column.sql_type.kind is Kind.TIMESTAMP and context.compile_instant is not None:
         sql, source = context.compile_instant(table, expr)
         return stored_value(context, source, sql, column)

@@ -137,7 +137,7 @@ def _change(
     taken = claim(run, table, child.keys, new, shard)
     if taken is not None:
         raise taken.problem(table)
-    hold_parents(run, child.parents, new)
+    hold_parents(run, [check for check in child.parents if any(old[name] != new[name] for name in check.columns)], new)
     parents_changed(run, child.children(), old, new, depth + 1)
 
 

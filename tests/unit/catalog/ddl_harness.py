@@ -22,6 +22,7 @@ from fauna.sql.convert import Mode, StoreLabel, register_conversions, spec, stor
 from fauna.sql.convert.whole_numbers import leading_integer
 from fauna.sql.parse import parse, parse_expression
 from fauna.sql.parse.deparse import deparse
+from fauna.sql.value_callbacks import register_value_callbacks
 
 
 def literal_value(expr: ast.Expr) -> tuple[SqlType, Stored]:
@@ -84,6 +85,7 @@ class Server:
         self.connection.create_scalar_function("leading_integer", leading_integer, 1)
         register_collations(self.connection)
         register_conversions(self.connection)
+        register_value_callbacks(self.connection)
         self.connection.execute("PRAGMA recursive_triggers = ON")
         for sql, parameters in store.SYSTEM_TABLES:
             self.connection.execute(sql, parameters)

@@ -60,3 +60,14 @@ def test_only_the_changed_row_is_locked(node):
     assert ask(first, "SELECT COUNT(DISTINCT token) FROM t") == [(2,)]
     first.close()
     second.close()
+
+
+def test_force_makes_the_table_anew(node):
+    session = connect(node, "shop")
+    ask(session, "CREATE TABLE t (id INT PRIMARY KEY, u UUID, n INT AS (id * 2) STORED, KEY (u))")
+    ask(session, "INSERT INTO t (id, u) SELECT seq, UUID() FROM seq_1_to_9")
+    before, rows = node.storage.catalog.relation("shop", "t").physical, ask(session, "SELECT * FROM t ORDER BY u")
+    ask(session, "ALTER TABLE t FORCE")
+    assert node.storage.catalog.relation("shop", "t").physical != before
+    assert ask(session, "SELECT * FROM t ORDER BY u") == rows
+    session.close()

@@ -48,6 +48,7 @@ def ddl_context(session: State) -> DdlContext:
         now_local=session.now(),
         time_zone=session.zone(),
         compile_instant=lambda table, expr: compile_expression(session, table, expr, as_instant=True),
+        compile_default=lambda table, expr, instant: compile_expression(session, table, expr, as_instant=instant, once=True),
         foreign_key_checks=bool(session.variables.values["foreign_key_checks"]),
         character_set_client=str(session.variables.values["character_set_client"]),
         collation_connection=str(session.variables.values["collation_connection"]),

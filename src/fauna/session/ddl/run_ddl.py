@@ -233,7 +233,7 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
     context.catalog = plan.catalog if plan.commits else catalog
     binder = InsertBinder(context, plan.fill)  # of the table that is made, even if a temporary one hides it
     context.catalog = catalog
-    context.locking.collects = True
+    context.statement, context.locking.collects = plan.fill, True
     insert = binder.bind()
     assert isinstance(insert, InsertPlan)
     insert = replace(insert, needs=Needs((), (), (), calls=bool(context.needed.functions)))

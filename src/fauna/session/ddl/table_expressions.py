@@ -10,10 +10,12 @@ from fauna.answer import Kind, SqlType, Stored
 from fauna.catalog.schema import Column, Table
 from fauna.errors import error
 from fauna.plan.context import current, using
+from fauna.plan.parameters import value_of
 from fauna.session.binding import bind_context
 from fauna.shard.typed import ColumnRef, Const, SessionValue, Typed
 from fauna.sql import ast
 from fauna.sql.bind.assignment import stored
+from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext, SlotTypes
 from fauna.sql.bind.expressions import ExpressionBinder
@@ -41,10 +43,17 @@ def parse_expression(text: str) -> ast.Expr:
     return statement.query.items[0].expr
 
 
-def compile_expression(session: State, table: Table, expr: ast.Expr, *, as_instant: bool = False) -> tuple[str, SqlType]:
+def compile_expression(
+    session: State, table: Table, expr: ast.Expr, *, as_instant: bool = False, once: bool = False
+) -> tuple[str, SqlType]:
     """SQLite text over the table's own columns; for generated columns and CHECKs.
 
-    as_instant  the value is for a TIMESTAMP column.  It is in UTC if its type is TIMESTAMP, and a local time otherwise."""
+    as_instant  the value is for a TIMESTAMP column.  It is in UTC if its type is TIMESTAMP, and a local time otherwise.
+    once        only the running statement evaluates the text, so NOW() and the like become constants"""
+
+    def fixed(node: object) -> Typed | None:
+        return Const(node.type, node.nullable, value_of(node)((), session.supply)) if isinstance(node, SessionValue) else None
+
     context = fresh_context(session)
     scope = Scope(clause=STORED_CLAUSE)
     columns: list[tuple[str, Typed]] = [
@@ -55,6 +64,7 @@ def compile_expression(session: State, table: Table, expr: ast.Expr, *, as_insta
     with using(replace(current(), muted=True)):  # nothing is left for a run to say
         bound = unrounded(ExpressionBinder(context, scope, QueryBinder(context).subquery).scalar(expr))
         bound = instant_or_datetime(context, bound) if as_instant else bound
+        bound = rewritten(bound, fixed) if once else bound
     text = context.compiler.expression(bound)
     if text is None:
         raise error("GENERATED_FUNCTION_NOT_ALLOWED", deparse(expr), "CHECK or GENERATED ALWAYS AS", table.name)

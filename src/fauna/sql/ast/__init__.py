@@ -849,6 +849,11 @@ class OrderTable:
 
 
 @dataclass(frozen=True, slots=True)
+class RebuildTable:
+    """FORCE: copy the table, so that its generated columns, indexes and foreign keys are made anew."""
+
+
+@dataclass(frozen=True, slots=True)
 class EnableKeys:
     """ENABLE KEYS / DISABLE KEYS: no effect in InnoDB and none here."""
 
@@ -858,7 +863,7 @@ class EnableKeys:
 AlterAction = (
     AddColumn | ChangeColumn | RenameColumn | AlterColumnDefault | DropColumn | AddKey | AddForeignKey | AddCheck | DropKey
     | DropForeignKey | DropConstraint | RenameKey | IgnoreKey | RenameTableTo | ConvertCharset | SetTableOptions | OrderTable
-    | EnableKeys | EnforceCheck
+    | RebuildTable | EnableKeys | EnforceCheck
     | PartitionAction
 )
 

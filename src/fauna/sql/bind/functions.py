@@ -227,6 +227,8 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
     if not entry.takes(len(args)):
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", name)
     args = [_prepared(entry, a, form) for a, form in zip(args, _forms(entry, len(args)), strict=True)]
+    if name in _WITH_INTERVAL and args[1].type.kind in TEMPORAL:
+        args[1] = _interval_amount(args[1], args[2] if len(args) > 2 else None)
     if name.startswith("JSON_"):
         args = [_json_text(a) if a.type.kind in BYTES else a for a in args]
     elif len(args) > 1:
@@ -263,6 +265,7 @@ _OF_TIMES: Final = frozenset(
     {"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD", "ADDTIME", "SUBTIME", "TIMEDIFF", "TIMESTAMP"}
 )
 """These functions read dates and times from arguments of any type."""
+_WITH_INTERVAL: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE"})
 _ALL_DIGITS: Final = frozenset({Arg.REAL, Arg.INTEGER, Arg.BITS, Arg.DECIMAL})
 _LOCAL_NAME_FACTOR: Final = 4  # no locale has a name that is so many times as long as the English one can be
 _NATIVE_CONCAT_MAX: Final = 1 << 18
@@ -289,6 +292,12 @@ def _prepared(entry: Function, node: Typed, form: Arg) -> Typed:
     if form is Arg.ANY and entry.name.startswith("JSON_") and entry.name != "JSON_QUOTE":
         return json_operand(node)
     return node if form in _ALL_DIGITS or form is Arg.ANY and entry.name in ("FORMAT", "FIELD") else shown(node)
+
+
+def _interval_amount(time: Typed, unit: Typed | None) -> Typed:
+    """Return a time as the amount of an INTERVAL: its text for a unit such as HOUR_SECOND, else its digits as a number."""
+    is_compound = isinstance(unit, Const) and "_" in str(unit.value)
+    return to_text(time, "utf8mb4_bin") if is_compound else numeric_operand(time)
 
 
 def _json_text(node: Typed) -> Typed:

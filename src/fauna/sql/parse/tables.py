@@ -33,6 +33,7 @@ from fauna.sql.ast import (
     KeyDef,
     OrderTable,
     Query,
+    RebuildTable,
     RenameColumn,
     RenameKey,
     RenameTable,
@@ -505,11 +506,10 @@ def _keys(p: Stream) -> list[AlterAction]:
 
 
 def _force(p: Stream) -> list[AlterAction]:
-    """FORCE rebuilds the table in MariaDB; there is nothing to rebuild."""
     if p.peek().key == "ROW":
         return [SetTableOptions(table_options(p))]
     p.advance()
-    return []
+    return [RebuildTable()]
 
 
 def _no_tablespace(p: Stream) -> list[AlterAction]:
