@@ -24,7 +24,11 @@ from fauna.txn.spread import SpreadTransaction
 from fauna.txn.storage import Storage
 
 _ROWS: Final = 500
-_SCHEMA: Final = "SELECT name, sql FROM sqlite_schema WHERE sql IS NOT NULL AND name NOT GLOB 'i*_*_*' ORDER BY rowid"
+# The engine creates its own tables of statistics, and those behind a full-text or spatial index.
+_SCHEMA: Final = (
+    "SELECT name, sql FROM sqlite_schema WHERE sql IS NOT NULL AND name NOT GLOB 'i*_*_*' AND name NOT GLOB 'sqlite_*' "
+    "ORDER BY rowid"
+)
 
 
 def copied_tables(catalog: Catalog) -> list[Table]:
