@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _WRITING: Final = frozenset({"INSERT", "UPDATE", "DELETE", "CREATE", "DROP", "ALTER", "INDEX", "TRIGGER"})
+_ROUTINES: Final = ("mysql", "proc")
 # The only definitions that a session may run while it holds table locks.
 _UNDER_LOCK: Final = frozenset({
     "CreateTable", "AlterTable", "DropTable", "TruncateTable", "CreateTrigger", "DropTrigger", "LoadData", "FlashbackTable",
@@ -56,6 +57,9 @@ def check_statement(session: State, statement: ast.Statement, needs: Iterable[Ne
     elif isinstance(statement, ast.FlashbackTransaction):
         wanted[EVERYTHING] = True
     held = session.table_locks.held_by(session.client.connection_id)
+    if held is not None and held.get(_ROUTINES) and isinstance(statement, ast.CreateProcedure):
+        request(session, wanted)  # a dump's rows of `mysql.proc` become routines while it holds that table
+        return
     if held is not None and EVERYTHING not in held:
         raise error("LOCK_OR_ACTIVE_TRANSACTION")
     _check(session, wanted)

@@ -431,10 +431,10 @@ INERT: Final[Mapping[str, tuple[str, ...]]] = {
         net_buffer_size net_retry_count optimizer_prune_level optimizer_search_depth optimizer_switch query_cache_limit
         query_cache_size query_cache_type read_buffer_size read_rnd_buffer_size slow_launch_time sort_buffer_size
         sql_buffer_result table_definition_cache table_open_cache thread_cache_size tmp_table_size transaction_alloc_block_size
-        use_stat_tables""".split()),
+        use_stat_tables max_length_for_sort_data old_alter_table""".split()),
     "concerns a log that is off: the binary, general or slow log": (
         "binlog_format", "log_bin_trust_function_creators", "log_slow_filter", "log_warnings", "server_id", "sql_log_bin",
-        "sql_log_off",
+        "sql_log_off", "log_slow_verbosity",
     ),
     "permits what is always allowed, or allows skipping a check that is always made": (
         "show_compatibility_56", "system_versioning_alter_history", "unique_checks",
