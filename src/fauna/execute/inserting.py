@@ -73,7 +73,9 @@ def _queried(run: Run, plan: InsertPlan, args: Args) -> Iterator[Row]:
     assert selected is not None
     run.context.row = 0  # tick() counts
     reads = selected.reads(args, run.supply)
-    rows = run.read(selected.statement, selected.distribution, args, reads, _guards_target(run, plan, reads))
+    # With conflict checks on, a transaction that has read from its snapshot copies from it too.
+    locks = _guards_target(run, plan, reads) and not run.transaction.writer(SINGLE_SHARD).branch.snapshot.is_binding
+    rows = run.read(selected.statement, selected.distribution, args, reads, locks)
     first = selected.reads_target or plan.place or plan.upsert or plan.replacement or plan.ignore or plan.triggered
     source: Iterable[Row] = RowsKept(rows.fetch) if first else rows
     for row in source:

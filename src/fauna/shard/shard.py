@@ -385,6 +385,11 @@ class Snapshot(Protocol):
     conditions: list[MatchCheck]
     provisional: bool
 
+    @property
+    def is_binding(self) -> bool:
+        """Whether a plain read has fixed it, and writes are checked against it."""
+        ...
+
     def confirm(self) -> None:
         """Make a provisional snapshot final."""
         ...

@@ -35,7 +35,8 @@ def sessions(request, tmp_path):
 )
 def test_numbers_are_not_given_twice(sessions, definition, insert):
     def work(session):
-        for text in ("BEGIN", "SELECT COUNT(*) FROM t", insert, "COMMIT") * 10:
+        first = "SELECT COUNT(*) FROM t" if "VALUES" in insert else "DO 0"  # INSERT … SELECT would read that snapshot
+        for text in ("BEGIN", first, insert, "COMMIT") * 10:
             ask(session, text)
 
     ask(sessions[0], definition)

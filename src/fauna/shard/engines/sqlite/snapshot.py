@@ -174,6 +174,11 @@ class Snapshot:
         return self.reader is not None and not self.overwrites
 
     @property
+    def is_binding(self) -> bool:
+        """Whether a plain read has fixed it, and writes are checked against it."""
+        return self.checks_writes and not self.provisional
+
+    @property
     def reads(self) -> ReadSet | None:
         if self._read_later:
             later, self._read_later = self._read_later, []
