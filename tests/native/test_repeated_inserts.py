@@ -34,6 +34,7 @@ def story(path: Path, *, in_c: bool, mode: str) -> list[object]:
     found: list[object] = []
     with database.connect(path=path, database="d", settings=Settings(shards=1, native=in_c)) as db:
         db.execute(f"SET sql_mode = {mode}")
+        db.execute("SET timestamp = 1700000000")  # NULL in a TIMESTAMP NOT NULL column stores the current time
         for column in COLUMNS:
             db.execute(f"CREATE TABLE {column.name} (id INT PRIMARY KEY, a {column.type} NOT NULL, b {column.type})")
             sql = f"INSERT INTO {column.name} VALUES (%s, %s, %s)"
