@@ -32,6 +32,8 @@ DIFFERENT = {
     ("query/found_rows_elsewhere", 22): "the node has read the variable that the SELECT has set",
     ("query/fetch_first", 93): "the server's own text of the view, which names the table once more",
     **{("session/prepared_elsewhere", line): _IN_PREPARED for line in (120, 331, 338, 349, 352)},
+    **{("session/prepared", line): "a query node refuses to prepare a text that is only a comment" for line in (100, 102, 104)},
+    **{("transactions/lock_tables", line): "FLUSH … WITH READ LOCK locks nothing on a cluster" for line in (49, 173, 178, 180)},
     **{("transactions/basics", line): _XA for line in (201, 203, 205)},
     **{("transactions/one_row", line): _SNAPSHOT for line in (242, 245, 251)},
     **{("transactions/queue_snapshot", line): _SNAPSHOT for line in (17, 22, 29)},

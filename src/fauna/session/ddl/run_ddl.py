@@ -94,6 +94,9 @@ def run(session: State, statement: ast.Statement) -> Result:
     plan = plan_ddl(statement, session.storage.catalog, planning)
     if may_be_reading and not plan.commits:
         plan = _dropping_later(session, plan)
+    elif not plan.commits and session.transactions.explicit:  # ROLLBACK would bring a dropped table back, without its name
+        dropped = [table for table in session.temporaries.by_name.values() if (f"DROP TABLE {table.physical}", ()) in plan.script]
+        session.node.sessions.temporaries_left += dropped
     if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent)) and statement.definer is not None:
         note_missing(session, "@".join(planning.user))
     if isinstance(statement, ast.CreateProcedure) and statement.returns and is_native(statement.procedure.name.upper()):

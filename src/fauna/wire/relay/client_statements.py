@@ -76,6 +76,7 @@ class ClientStatements:
 
     def __init__(self, session: Session, server: ServerSession, shared: Shared) -> None:
         self.session = session
+        session.table_locks.relays = True
         self.server = server
         self.permission = Permission(session, shared.definitions.hashed_tables)
         self.settings = shared.settings
