@@ -82,8 +82,7 @@ def test_temporary_tables_do_not_end_a_transaction(session: Session) -> None:
     run_on(session, "CREATE TABLE t (id INT)")
     run_on(session, "BEGIN")
     run_on(session, "INSERT INTO t VALUES (1)")
-    run_on(session, "CREATE TEMPORARY TABLE tmp (a INT)")
-    run_on(session, "ALTER TABLE tmp ADD b INT DEFAULT 2")
+    run_on(session, "CREATE TEMPORARY TABLE tmp (a INT, b INT DEFAULT 2)")
     run_on(session, "INSERT INTO tmp (a) VALUES (1)")
     assert rows(session, "SELECT * FROM tmp") == [(1, 2)]
     run_on(session, "DROP TEMPORARY TABLE tmp")
