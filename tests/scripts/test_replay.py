@@ -11,6 +11,7 @@ from tests.servers import faunadb
 from tests.servers.replay import differences
 
 
+@pytest.mark.timeout(900)  # one test runs every golden script
 @pytest.mark.parametrize("shards", [1, 4])
 def test_the_golden_suite(tmp_path: Path, shards: int) -> None:
     with faunadb.start("--shards", str(shards), data=tmp_path / "data") as server:
