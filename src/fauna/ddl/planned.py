@@ -77,7 +77,7 @@ class DdlContext:
     character_set_client, collation_connection  which views and procedures keep
     time_zone           the session's
     compile_instant     as compile_expression, for a TIMESTAMP column: a value of that type is in UTC
-    compile_default     as either, by its flag, for a default that fills existing rows: it may read the clock and the session
+    compile_default     (table, default, for a TIMESTAMP column) -> text that fills existing rows; NOW() becomes a constant
     now_utc, now_local  'YYYY-MM-DD HH:MM:SS.ffffff'
     temporaries         the session's temporary tables
     temporary_id        a number for a new one, from TEMPORARY_IDS: unlike other ids it is in no catalog

@@ -64,8 +64,7 @@ def _guards_target(run: Run, plan: InsertPlan, reads: Sequence[TableAccess]) -> 
     """Tell whether others must not add rows until the transaction ends, because the new row depends on the rows that are there.
 
     InnoDB's gap locks make `MAX(n) + 1` and `WHERE NOT EXISTS (…)` safe at REPEATABLE READ."""
-    ranges = [access for access in reads if access.low is None or access.low != access.high]
-    return run.is_repeatable_read and any(each.table == plan.table.physical for each in ranges)
+    return run.is_repeatable_read and any(each.table == plan.table.physical and not each.is_one_row for each in reads)
 
 
 def _queried(run: Run, plan: InsertPlan, args: Args) -> Iterator[Row]:

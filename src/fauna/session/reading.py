@@ -44,10 +44,10 @@ def read_in_body(
     """Read the subqueries of a routine's SET, IF or RETURN.  In the middle of a write they see the latest rows, as in InnoDB.
 
     of_target  they read a table of that write, as `MAX(n) + 1` does: nobody else may add rows until the transaction ends"""
-    in_write = transaction is not None and session.statement.writes
+    in_write = session.statement.writes
     if transaction is None or not in_write or session.transactions.opened.isolation is not Isolation.REPEATABLE_READ:
         return read(session, transaction, statement, distribution, args, reads)
-    locks = of_target and any(access.low is None or access.low != access.high for access in reads)
+    locks = of_target and not all(access.is_one_row for access in reads)
     return lock_and_read(session, transaction, statement, distribution, args, reads, LOCKED if locks else Locking(LATEST))
 
 

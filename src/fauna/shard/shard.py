@@ -41,6 +41,10 @@ class TableAccess:
     low: int | None = None
     high: int | None = None
 
+    @property
+    def is_one_row(self) -> bool:
+        return self.low is not None and self.low == self.high
+
 
 @dataclass(frozen=True, slots=True)
 class MatchCheck:

@@ -850,7 +850,7 @@ class OrderTable:
 
 @dataclass(frozen=True, slots=True)
 class RebuildTable:
-    """FORCE: copy the table, so that its generated columns, indexes and foreign keys are made anew."""
+    """FORCE: copy the table, so that its generated columns, indexes and foreign keys are rebuilt."""
 
 
 @dataclass(frozen=True, slots=True)
