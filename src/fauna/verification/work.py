@@ -289,8 +289,18 @@ class Bench:
         return _lines(messages())
 
     def check_indexes(self, number: int, versions: bool, table: str) -> list[str]:
-        """Where the indexes of a table are not what its rows are."""
-        return _lines(indexes.problems(self._file(number, versions), table, self._hashes))
+        """Where the indexes of a table are not what its rows are.
+
+        Workers take their snapshots at different times, so this one may lack a table that another has listed.  That is no
+        damage: a table that the chain has and the file lacks is reported when the definitions are compared.
+        """
+        connection = self._file(number, versions)
+
+        def messages() -> Iterator[str]:
+            if _has(connection, table):
+                yield from indexes.problems(connection, table, self._hashes)
+
+        return _lines(messages())
 
     def _file(self, number: int, versions: bool) -> apsw.Connection:
         return (self._versions if versions else self._rows)[number]

@@ -1,0 +1,55 @@
+"""Verification of a running database: its worker processes take their snapshots at different times."""
+
+from contextlib import closing
+
+import pytest
+
+from fauna.execute.engine import configure
+from fauna.verification.benches import Processes
+from fauna.verification.verify import verify
+from fauna.verification.work import Bench
+from tests.unit.session.test_shards import ask, connect, opened
+
+CHANGES = {
+    "a table is dropped": ["DROP TABLE t"],
+    "row versions of a new table are indexed": [
+        "CREATE TABLE u (id INT PRIMARY KEY)",
+        "INSERT INTO u VALUES (1)",
+        "ALTER TABLE u ADD n INT DEFAULT 1",
+        "SELECT * FROM u FOR SYSTEM_TIME ALL",
+    ],
+}
+
+
+@pytest.mark.parametrize("change", CHANGES)
+def test_ddl_between_the_snapshots_of_two_workers_is_no_finding(tmp_path, monkeypatch, change):
+    setups, start_workers, open_workers = [], Processes.__init__, Processes.open
+
+    def start(workers, setup, *arguments):
+        setups.append(setup)
+        start_workers(workers, setup, *arguments)
+
+    monkeypatch.setattr(Processes, "__init__", start)
+    with closing(opened(tmp_path / "data", 1)) as node:
+        session = connect(node)
+        for sql in (
+            "CREATE DATABASE d",
+            "USE d",
+            "CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9), KEY (s))",
+            "INSERT INTO t VALUES (1, 'a')",
+            "SELECT * FROM t FOR SYSTEM_TIME ALL",
+        ):
+            ask(session, sql)
+
+        def open_around_the_change(workers):
+            """The worker has the earlier snapshot of the row versions, or the later one of the tables."""
+            early = open_workers(workers) if change.startswith("row versions") else []
+            for sql in CHANGES[change]:
+                ask(session, sql)
+            if not early:
+                return open_workers(workers)
+            with closing(Bench(setups[0])) as late:
+                return [*early, late.open()]
+
+        monkeypatch.setattr(Processes, "open", open_around_the_change)
+        assert verify(tmp_path / "data", configure, at_rest=False, processes=1).findings == []
