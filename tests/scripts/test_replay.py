@@ -1,4 +1,4 @@
-"""The chain of all golden scripts, fed to an empty database, gives the same rows byte for byte."""
+"""The chain of the golden scripts, fed to an empty database, gives the same rows byte for byte."""
 
 from __future__ import annotations
 
@@ -11,11 +11,13 @@ from tests.servers import faunadb
 from tests.servers.replay import differences
 
 
-@pytest.mark.timeout(900)  # one test runs every golden script
 @pytest.mark.parametrize("shards", [1, 4])
-def test_the_golden_suite(tmp_path: Path, shards: int) -> None:
+@pytest.mark.parametrize(
+    "step", [pytest.param(8, id="sample"), pytest.param(1, id="all", marks=[pytest.mark.long, pytest.mark.timeout(900)])]
+)
+def test_the_golden_suite(tmp_path: Path, shards: int, step: int) -> None:
     with faunadb.start("--shards", str(shards), data=tmp_path / "data") as server:
-        for name in script.names():
+        for name in script.names()[shards % step :: step]:
             if not name.startswith("transactions/"):  # they wait for each other, and change a few rows
                 run.differences(server, script.load(name), shards=shards)
     found, blocks = differences(tmp_path / "data", tmp_path / "copy")
