@@ -12,12 +12,14 @@ class ViewNeeds(NamedTuple):
 
     schema, name  the view that the statement names, which may read others
     definer       `user@host` whose rights count; "" for those of who runs the statement
+    secrets       DECRYPT on the HASHED and ENCRYPTED columns that it reads
     """
 
     schema: str
     name: str
     definer: str
     needs: tuple[Need, ...]
+    secrets: tuple[Need, ...] = ()
 
 
 class Needs:

@@ -192,7 +192,7 @@ def change_password(session: State, statement: ast.SetPassword) -> Result:
     if statement.user is not None:
         name = existing(session, Name(statement.user, (statement.host or "%").lower()))
     if name != current_account(session) and lacks(session, Need("UPDATE", "mysql")):
-        raise error("DBACCESS_DENIED", *session.security.account, "mysql")
+        raise error("DBACCESS_DENIED", *session.security.effective, "mysql")
     if statement.retains:
         must_administer(session)
     passwords = NewPasswords(session)

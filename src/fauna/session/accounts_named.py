@@ -18,8 +18,7 @@ ROOT_HERE: Final = Name(ROOT, "localhost")
 
 def current_account(session: State) -> Name:
     """Return CURRENT_USER: the definer inside a definer's routine, else the session's own account."""
-    user, _, host = session.security.definer.rpartition("@")
-    return existing(session, Name(user, host)) if session.security.definer else session.security.account
+    return session.security.effective
 
 
 def account_of(session: State, name: AccountName) -> Name:
@@ -40,7 +39,7 @@ def account_or_role(session: State, roster: Roster, name: AccountName) -> Name:
     """A name without a host is a role's, if there is such a role."""
     if name == CURRENT_ROLE:
         if not session.security.role:
-            raise error("NONEXISTING_GRANT", *session.security.account)
+            raise error("NONEXISTING_GRANT", *session.security.effective)
         return Name(session.security.role)
     if name[1] == UNSAID and name[0] in roster.roles and name[0] != PUBLIC:
         return Name(name[0])
@@ -54,4 +53,4 @@ def lacks(session: State, need: Need) -> bool:
 def must_see_accounts(session: State) -> None:
     """Error 1044 for who may not know of others: MariaDB asks for SELECT on its database `mysql`."""
     if lacks(session, Need("SELECT", "mysql")):
-        raise error("DBACCESS_DENIED", *session.security.account, "mysql")
+        raise error("DBACCESS_DENIED", *session.security.effective, "mysql")

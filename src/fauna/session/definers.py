@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from fauna.access.roster import NO_RIGHTS, ROOT, Roster
 from fauna.errors import SqlError, error
 from fauna.session.accounts_named import account_of, current_account
+from fauna.session.security_context import Principal
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -40,13 +41,19 @@ def note_missing(session: State, definer: str) -> None:
 
 @contextmanager
 def in_the_name_of(session: State, definer: str) -> Iterator[None]:
-    """Its rights count inside, not the session's; "": they are the session's own."""
+    """Act with the definer's privileges inside; "" keeps the current ones."""
     if definer:
         must_exist(session.node.accounts.roster, definer)
-    before, session.security.definer = session.security.definer, definer
+    security = session.security
+    before = security.principal
     try:
-        session.ask_rights()
+        act_as(session, security.principal_of(definer))
         yield
     finally:
-        session.security.definer = before
+        act_as(session, before)
+
+
+def act_as(session: State, principal: Principal) -> None:
+    if principal != session.security.principal:
+        session.security.switch(principal, None, None)
         session.ask_rights()

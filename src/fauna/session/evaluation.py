@@ -65,6 +65,8 @@ def queried(session: State, query: ast.Query) -> tuple[list[SqlType], list[Row]]
         begin_calls(session, plan)
     if plan.locking:
         rows = locking_reads.all_rows(session, plan, args)
+    elif plan.past:
+        rows = list(reading.read_past(session, plan.statement, plan.distribution, args))
     else:
         transaction = session.transactions.for_reading() if plan.tables else None
         reads = plan.reads(args, session.supply)

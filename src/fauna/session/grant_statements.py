@@ -68,7 +68,7 @@ def _receiver(session: State, roster: Roster, spec: AccountSpec, passwords: NewP
         if lacks(session, Need("CREATE USER")) and name not in roster.accounts:
             raise error("CANT_CREATE_USER_WITH_GRANT")
         if lacks(session, Need("CREATE USER")):
-            raise error("DBACCESS_DENIED", *session.security.account, "mysql")
+            raise error("DBACCESS_DENIED", *session.security.effective, "mysql")
         account = roster.accounts.get(name) or StoredAccount(*name, "", "")
         return roster.with_account(passwords.given(account, spec.authentication)), name
     if roster.document(name) is None and name != Name(PUBLIC):
@@ -184,7 +184,7 @@ def _level(session: State, written: PrivilegeLevel) -> Level:
     if database is None:
         raise error("NO_DB")
     if database.lower() == _INFORMATION_SCHEMA:
-        raise error("DBACCESS_DENIED", *session.security.account, _INFORMATION_SCHEMA)
+        raise error("DBACCESS_DENIED", *session.security.effective, _INFORMATION_SCHEMA)
     if written.kind == "TABLE":
         return Level(database, written.name)
     if not written.name:
@@ -256,12 +256,12 @@ def _may_grant(session: State, level: Level, privileges: Granted) -> None:
     if rights is None or lacking is None:
         return
     if level == SERVER:
-        raise error("ACCESS_DENIED_GLOBALLY", *session.security.account)
+        raise error("ACCESS_DENIED_GLOBALLY", *session.security.effective)
     if level.routine:
         command = _shown(lacking.privilege).lower()
-        raise error("PROCACCESS_DENIED", command, *session.security.account, f"{level.database}.{table}")
+        raise error("PROCACCESS_DENIED", command, *session.security.effective, f"{level.database}.{table}")
     if not table:
-        raise error("DBACCESS_DENIED", *session.security.account, level.database)
+        raise error("DBACCESS_DENIED", *session.security.effective, level.database)
     client = session.client
     lacked = [need.privilege for need in needs if rights.lacks(need._replace(columns=()))]  # on each of its columns, too
     if not lacked and lacking.columns:

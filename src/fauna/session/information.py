@@ -12,6 +12,7 @@ from typing import Any
 import apsw
 
 from fauna.access.privileges import Need
+from fauna.access.readers import Reader
 from fauna.access.sight import seen_by
 from fauna.answer import MustMove
 from fauna.catalog.partitions import number as partition_number
@@ -42,16 +43,18 @@ SIZES_INLINE_MAX = 4
 
 
 def info_context(session: State) -> InfoContext:
-    node = session.node
+    """Return what the current principal sees.  Its callbacks may be called after a view's definer has been left."""
+    node, reader = session.node, session.security.reader()
+    only_of = session.security.effective.user if session.security.definer else session.client.user
     return InfoContext(
         session.catalog if session.security.rights is None else seen_by(session.security.rights, session.catalog),
-        session.security.account,
+        session.security.effective,
         session.database,
-        _Statistics(session),
+        _Statistics(session, reader),
         session.variables.rows,
         partial(status_rows, session),
         lambda: (),
-        partial(_processes, session),
+        partial(_processes, session, only_of if lacks(session, Need("PROCESS")) else None),
         node.accounts.roster,
         session.security.role,
         lambda: session.now()[:19],
@@ -63,16 +66,14 @@ def info_context(session: State) -> InfoContext:
         is_hidden=lambda name: session.storage.catalog.database(name) is not None,
         last_executed=node.event_runs.last_executed,
         transactions=partial(open_transactions, session),
-        partition_rows=partial(_partition_rows, session),
+        partition_rows=partial(_partition_rows, session, reader),
     )
 
 
-def _processes(session: State) -> list[Process]:
-    """Those of others are for who has PROCESS."""
+def _processes(session: State, only_of: str | None) -> list[Process]:
+    """List the connections of one user, or of all."""
     found = with_waits(session, session.node.sessions.processes(secret_names(session.storage.catalog)))
-    if not lacks(session, Need("PROCESS")):
-        return found
-    return [process for process in found if process.user == session.client.user]
+    return [process for process in found if only_of in (None, process.user)]
 
 
 def info_argument(session: State) -> Any:
@@ -146,17 +147,18 @@ def _shard_facts(node: Node, number: int) -> fauna_schema.ShardFacts:
 class _Statistics:
     """Sizes of tables for one question.  They are read from the shards, so the event loop does it for a few at most."""
 
-    __slots__ = ("_left", "_session")
+    __slots__ = ("_left", "_reader", "_session")
 
-    def __init__(self, session: State) -> None:
+    def __init__(self, session: State, reader: Reader) -> None:
         self._session = session
+        self._reader = reader
         self._left = SIZES_INLINE_MAX
 
     def __call__(self, table: Table) -> TableStatistics:
         self._left -= 1
         if self._left < 0 and self._session.statement.inline:
             raise MustMove
-        if is_held(self._session, table):
+        if is_held(self._reader, table):
             return TableStatistics()  # how many rows there are is nobody's business who does not see them
         try:
             size = size_of(table, readers_of(self._session, table))
@@ -165,8 +167,8 @@ class _Statistics:
         return TableStatistics(size.rows, size.data_bytes, size.index_bytes)
 
 
-def _partition_rows(session: State, table: Table) -> dict[tuple[int, int], int]:
-    if table.partitioning is None or is_held(session, table):
+def _partition_rows(session: State, reader: Reader, table: Table) -> dict[tuple[int, int], int]:
+    if table.partitioning is None or is_held(reader, table):
         return {}
     if session.statement.inline:
         raise MustMove

@@ -31,7 +31,8 @@ class TogetherOnly(Exception):
 
 def plan_key(session: State) -> int:
     """Return the key of the session's scope in plan caches.  Plans with `constants_by_row` have a key of their own."""
-    return -session.scope.key if session.statement.constants_by_row else session.scope.key
+    key = (session.current_scope() if session.scope_is_old else session.scope).key  # a body may have changed the context
+    return -key if session.statement.constants_by_row else key
 
 
 def plan_of(session: State, lifted: Lifted, parsed: Parsed | None) -> Plan:

@@ -28,6 +28,12 @@ def read(
     return session.executor.read(transaction, step, statement, args, reads, inline=False)
 
 
+def read_past(session: State, statement: ShardStatement, distribution: Distribution | None, args: Args) -> Rows:
+    """Read a query that has past states alone.  A transaction's connection may be unable to attach the row versions."""
+    step = to_read(distribution, args, session.supply, session.scope.slots.shards)
+    return session.executor.read_past(step, statement, args, inline=False)
+
+
 def lock_and_read(
     session: State, transaction: Transaction, statement: ShardStatement, distribution: Distribution | None, args: Args,
     reads: Sequence[TableAccess], locking: Locking,

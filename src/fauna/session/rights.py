@@ -39,6 +39,9 @@ def must_hold_all(session: State, needs: Needs) -> None:
         whose = rights if not view.definer else session.node.accounts.roster.rights_of_definer(view.definer)
         if whose is not None and whose.first_lacking(view.needs) is not None:
             raise error("VIEW_INVALID", view.schema, view.name)
+        # A function that the definer has put into the view must not be handed what only the reader may decrypt.
+        if needs.calls and whose is not None and any(whose.lacks(need) and not lacks(session, need) for need in view.secrets):
+            raise error("VIEW_INVALID", view.schema, view.name)
     if rights is not None:
         must_hold(session, needs.columns)
     if not needs.views:
@@ -55,7 +58,7 @@ def _must_have_definer(session: State, definer: str) -> None:
         must_exist(session.node.accounts.roster, definer)
     except SqlError:
         if lacks(session, Need("SUPER")):
-            raise error("ACCESS_DENIED", *session.security.account, "YES") from None
+            raise error("ACCESS_DENIED", *session.security.effective, "YES") from None
         raise
 
 
@@ -103,7 +106,8 @@ def refusal_of_failed(
     for node in walk(statement):
         if isinstance(node, ast.NamedTable) and (node.table.schema is not None or node.table.name.lower() not in common):
             table = (node.table.schema or session.database or "", node.table.name)
-            if table not in known and table not in session.temporaries.by_name and table[0].lower() != "information_schema":
+            is_free = table in session.temporaries.by_name or table[0].lower() in ("", "information_schema")
+            if table not in known and not is_free:
                 tables.append(Need("SELECT", *table, ()))
     try:
         must_hold(session, tables)

@@ -11,7 +11,9 @@ from fauna.answer.result import Result
 from fauna.errors import SqlError, error
 from fauna.session.accounts_named import account_of, account_or_role, lacks
 from fauna.session.changed_accounts import cannot, change, told
+from fauna.session.definers import act_as
 from fauna.session.policy_grantees import must_be_unnamed
+from fauna.session.security_context import Principal
 from fauna.sql.ast.accounts import (
     CURRENT_ROLE,
     CURRENT_USER,
@@ -118,13 +120,13 @@ def revoke_role(session: State, statement: RevokeRole) -> Result:
 
 def may_grant_roles(session: State, roster: Roster, roles: tuple[str, ...]) -> None:
     """Who has them WITH ADMIN OPTION may, and who may do everything."""
-    document = roster.document(session.security.account) or Document()
+    document = roster.document(session.security.effective) or Document()
     reached = [document, *(roster.roles[role] for role in roster.reached(document))]
     for role in roles:
         if role not in roster.roles or role == PUBLIC:
             raise error("INVALID_ROLE", role)
         if not (session.security.rights is None or any(each.roles.get(role, False) for each in reached)):
-            raise error("ACCESS_DENIED_HERE", *session.security.account)
+            raise error("ACCESS_DENIED_HERE", *session.security.effective)
 
 
 # ── the session's ──
@@ -133,17 +135,16 @@ def may_grant_roles(session: State, roster: Roster, roles: tuple[str, ...]) -> N
 def set_role(session: State, statement: SetRole) -> Result:
     """What it may do changes at once."""
     if statement.role is not None:
-        _must_have(session, session.security.account, statement.role)
-    session.security.role = statement.role or ""
-    session.ask_rights()
+        _must_have(session, session.security.effective, statement.role)
+    act_as(session, Principal(session.security.definer, statement.role or ""))
     return session.done()
 
 
 def set_default_role(session: State, statement: SetDefaultRole) -> Result:
     """Sessions have it from their start on."""
     name = account_of(session, statement.user)
-    if name != session.security.account and lacks(session, Need("UPDATE", "mysql")):
-        raise error("DBACCESS_DENIED", *session.security.account, "mysql")
+    if name != session.security.effective and lacks(session, Need("UPDATE", "mysql")):
+        raise error("DBACCESS_DENIED", *session.security.effective, "mysql")
 
     def changed(roster: Roster) -> Roster:
         document = roster.document(name)
@@ -164,7 +165,7 @@ def _must_have(session: State, name: Name, role: str) -> None:
         raise error("INVALID_ROLE", role)
     if document is None and session.client.account is None:
         return  # a program that has the files itself
-    if document is None or role not in roster.reached(document):
-        if lacks(session, Need("SELECT", "mysql")):
+    if document is None or role not in document.roles:
+        if lacks(session, Need("SELECT", "mysql")) and role not in roster.reached(document or Document()):
             raise error("INVALID_ROLE", role)
         raise error("ROLE_NOT_GRANTED", name.user, name.host, role)

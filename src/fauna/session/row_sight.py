@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from fauna.access.readers import Reader
 from fauna.answer import Stored
 from fauna.catalog.schema import Table
 from fauna.changes import event as events
@@ -68,14 +69,13 @@ class RowSight:
         return found[1]
 
 
-def is_held(session: State, table: Table) -> bool:
-    """Whether row policies of the table are for the session."""
-    forced = table.row_security.forced
-    return table.row_security.enabled and not session.security.reader().passes_by(table.schema, table.name, forced=forced)
+def is_held(reader: Reader, table: Table) -> bool:
+    """Tell whether the table's row policies apply to the reader."""
+    return table.row_security.enabled and not reader.passes_by(table.schema, table.name, forced=table.row_security.forced)
 
 
 def must_see_all(session: State, tables: Iterable[Table], what: str) -> None:
     """Error 1142 for whom row policies hold on one of the tables, of what works on all rows."""
     for table in tables:
-        if is_held(session, table):
+        if is_held(session.security.reader(), table):
             raise error("POLICY_HOLDS", what, table.schema, table.name)

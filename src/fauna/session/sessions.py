@@ -123,7 +123,7 @@ class Sessions:
         """An account has another name."""
         for session in list(self._by_id.values()):
             if session.security.account == before:
-                session.security.account = after
+                session.security.renamed(after)
                 session.ask_rights()
 
     def ask_rights(self) -> None:

@@ -47,9 +47,9 @@ def show(session: State, statement: ast.Show) -> Iterator[Need]:
     elif what in _IN_DATABASE:
         database, rights = _database(session, statement.database), session.security.rights
         if rights is not None and database.lower() != INFORMATION_SCHEMA and not may_list(rights, database):
-            raise error("DBACCESS_DENIED", *session.security.account, database)
+            raise error("DBACCESS_DENIED", *session.security.effective, database)
     elif what == "CREATE DATABASE":
-        client = Name(session.security.account.user, session.client.host)
+        client = Name(session.security.effective.user, session.client.host)
         must_see(session.security.rights, client, _database(session, statement.database))
 
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fauna.access.privileges import ANY_OF_ROWS, Need
 from fauna.access.readers import GOVERNING
+from fauna.catalog.schema import Table
 from fauna.errors import error
 from fauna.session.accounts_named import account_of, current_account, lacks
 from fauna.sql import ast
@@ -82,7 +83,17 @@ def _parents(session: State, statement: ast.Statement) -> Iterator[Need]:
     """Of foreign keys: a child's rows tell which of its parent's there are."""
     for part in walk(statement, without=(ast.Query,)):
         if isinstance(part, ast.ReferenceClause):
-            yield from on_table(session, part.table, "REFERENCES", instead=ANY_OF_ROWS)
+            for need in on_table(session, part.table, "REFERENCES", instead=ANY_OF_ROWS):
+                yield need
+                yield need._replace(columns=_referenced(session, need, part.columns))
+
+
+def _referenced(session: State, need: Need, names: tuple[str, ...]) -> tuple[str, ...] | None:
+    """Return a parent's columns as the catalog spells them; None, for the whole table, if one is unknown."""
+    parent = session.catalog.relation(need.database, need.table)
+    if not isinstance(parent, Table) or not names or any(parent.column(name) is None for name in names):
+        return None
+    return tuple([parent.by_name[name.lower()].name for name in names])
 
 
 def alter_table(session: State, statement: ast.AlterTable) -> Iterator[Need]:
@@ -223,7 +234,7 @@ def lock_tables(session: State, statement: ast.LockTables) -> Iterator[Need]:
 def load_data(session: State, statement: ast.LoadData) -> Iterator[Need]:
     """Its columns and assignments are an INSERT's, which has a plan."""
     if not statement.local and lacks(session, Need("FILE")):
-        raise error("ACCESS_DENIED", *session.security.account, "YES")
+        raise error("ACCESS_DENIED", *session.security.effective, "YES")
     yield from on_table(session, statement.table, "INSERT", *(("DELETE",) if statement.duplicates == "REPLACE" else ()))
 
 

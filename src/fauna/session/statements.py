@@ -116,7 +116,7 @@ def _kill(session: State, statement: ast.Kill) -> Result:
     if not isinstance(value, int):
         raise error("NO_SUCH_THREAD", value)
     owner = session.node.sessions.owner(value)
-    if owner is not None and owner != session.security.account and lacks(session, Need("CONNECTION ADMIN", instead=("SUPER",))):
+    if owner is not None and owner != session.security.effective and lacks(session, Need("CONNECTION ADMIN", instead=("SUPER",))):
         raise error("KILL_DENIED", value)
     session.node.sessions.kill(value, query_only=statement.query_only)
     return session.done()

@@ -9,7 +9,9 @@ from fauna.answer import Stored, to_unsigned
 from fauna.plan.context import ROW_VALUE
 from fauna.plan.query import TAKEN
 from fauna.session import information
+from fauna.session.definers import in_the_name_of
 from fauna.session.variables import SERVER_VERSION
+from fauna.shard.typed import OF_DEFINER
 from fauna.sql.user_variables import kept
 
 if TYPE_CHECKING:
@@ -30,9 +32,17 @@ def supplied(session: State, name: str) -> Any:
         return supply(session)
     if name.startswith(ROW_VALUE):
         return session.diagnostics.context.row_values[int(name.removeprefix(ROW_VALUE))]
+    if name.startswith(OF_DEFINER):
+        return _as_definer(session, name.removeprefix(OF_DEFINER))
     if name.startswith(TAKEN):
         return (session.statement.taken or {}).get(name, "[]")
     return session.statement.times[int(name.removeprefix("moment:"))]
+
+
+def _as_definer(session: State, asked: str) -> Any:
+    name, _, definer = asked.partition(" ")
+    with in_the_name_of(session, definer):
+        return supplied(session, name)
 
 
 _SUPPLIES: dict[str, Callable[[State], Stored]] = {

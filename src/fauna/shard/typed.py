@@ -65,6 +65,14 @@ class RawText(Const):
     """A character string as a client wrote it, with bytes that are no characters: its value is bytes, and equal to no text."""
 
 
+OF_DEFINER = "#definer:"
+
+
+def of_definer(name: str, definer: str) -> str:
+    """Return the name of the `SessionValue` that is `name` as seen by a view's definer; "" is no definer."""
+    return f"{OF_DEFINER}{name} {definer}" if definer else name
+
+
 @dataclass(frozen=True, slots=True)
 class SessionValue(Typed):
     """A value the session supplies when the statement starts: 'now', 'user', '@name' …"""
@@ -216,12 +224,14 @@ class InfoSource:
     """A table of information_schema or of `fauna`.
 
     rows  how the engine is given them: TABLE as a table of its own, STREAM while they are read, LIST all at once
+    definer  of the view that names it, whose privileges decide which rows there are; "" for who runs the statement
     """
 
     name: str
     alias: str
     columns: tuple[str, ...]
     rows: Literal["TABLE", "STREAM", "LIST"]
+    definer: str = ""
 
 
 @dataclass(frozen=True, slots=True)

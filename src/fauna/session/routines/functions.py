@@ -14,6 +14,7 @@ from fauna.errors import SqlError, error
 from fauna.session.definers import must_exist
 from fauna.session.routines import program
 from fauna.session.routines.frame import Frame, Value
+from fauna.session.routines.isolation import isolated
 from fauna.session.routines.linked import Linked
 from fauna.session.routines.procedures import Called, linked, parameter_value
 from fauna.session.routines.values import FITS, SLOWLY, give_back, quickly
@@ -43,18 +44,21 @@ def _at_once(found: Linked, given: list[Value]) -> Any:
 class _Signature(NamedTuple):
     """Of a call: its arguments' types, and where each parameter's value goes afterwards; none: no parameter has one.
 
-    view: the schema and name of the view that makes the call, and its definer; None: no view does."""
+    view: the schema and name of the view that makes the call, and its definer; None: no view does.
+    in_policy: a row policy makes the call."""
 
     types: tuple[SqlType, ...]
     targets: tuple[Target | None, ...]
     view: tuple[str, ...] | None
+    in_policy: bool
 
 
 @lru_cache(maxsize=1024)
 def _signature(text: str) -> _Signature:
-    keys, targets, view = json.loads(text)
+    keys, targets, view, in_policy = json.loads(text)
     gives_back = any(target is not None for target in targets)
-    return _Signature(tuple([type_of_key(key) for key in keys]), tuple(targets) if gives_back else (), view and tuple(view))
+    types = tuple([type_of_key(key) for key in keys])
+    return _Signature(types, tuple(targets) if gives_back else (), view and tuple(view), in_policy)
 
 
 def value_of(session: State, schema: str, name: str, label: str, signature: str, values: tuple[Any, ...]) -> Stored:
@@ -63,7 +67,10 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
     if not schema:
         return program.value_of(session.node.functions.by_name[name.upper()], list(zip(call.types, values, strict=True)))
     try:
-        return _stored_value(session, schema, name, label, call, values)
+        if call.view is None and not call.in_policy:
+            return _stored_value(session, schema, name, label, call, values)
+        with isolated(session, in_policy=call.in_policy):
+            return _stored_value(session, schema, name, label, call, values)
     except SqlError as problem:
         if call.view is not None and problem.errno in _HIDDEN_BY_VIEWS:
             raise error("VIEW_INVALID", *call.view[:2]) from None

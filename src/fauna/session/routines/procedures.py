@@ -135,7 +135,7 @@ def parameter_value(session: State, found: Linked, parameter: Parameter, value: 
     if parameter.is_row:
         raise error("OPERAND_COLUMNS", 1)
     if parameter.type_of:
-        with in_the_name_of(session, found.surroundings.definer or session.security.definer):
+        with in_the_name_of(session, found.surroundings.definer):
             sql_type = column_type(session, found.surroundings.database or "", parameter.type_of)
     else:
         sql_type = variable_type(parameter.sql_type, parameter.text)

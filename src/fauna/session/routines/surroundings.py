@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from fauna.session.definers import must_exist
+from fauna.session.definers import act_as, must_exist
 from fauna.session.routines.linked import Surroundings
+from fauna.session.security_context import Principal
 
 if TYPE_CHECKING:
     from fauna.access.privileges import Rights
@@ -24,14 +25,14 @@ class Inside(NamedTuple):
 
     database: str | None
     settings: tuple[Any, ...]
-    definer: str
+    principal: Principal
 
 
 def inside(session: State, surroundings: Surroundings, invoker: str = "") -> Inside:
     """Of a body that begins now."""
     values = session.variables.values
     settings = surroundings.settings or tuple([values[name] for name in OWN[:-1]])
-    return Inside(surroundings.database, (*settings, _ALL_ROWS), surroundings.definer or invoker or session.security.definer)
+    return Inside(surroundings.database, (*settings, _ALL_ROWS), session.security.principal_of(surroundings.definer or invoker))
 
 
 class Hop(NamedTuple):
@@ -47,7 +48,10 @@ class Hop(NamedTuple):
 def exchange(session: State, other: Inside) -> Inside:
     """Put the session there; returns where it was."""
     values, security = session.variables.values, session.security
-    present = Inside(session.database, tuple([values[name] for name in OWN]), security.definer)
+    present = Inside(session.database, tuple([values[name] for name in OWN]), security.principal)
+    switches = other.principal.definer != security.definer
+    if not switches and other.principal.role != security.role:  # SET ROLE outlasts a body that runs as its caller
+        other = other._replace(principal=present.principal)
     if present == other:
         return present
     origin, hops, roster = session.scope, session.bodies.hops, session.node.accounts.roster
@@ -56,17 +60,16 @@ def exchange(session: State, other: Inside) -> Inside:
     if isinstance(known, Hop) and known.origin is origin and known.roster is roster:
         session.database = other.database
         values.update(zip(OWN, other.settings, strict=True))
-        security.definer, security.rights, security.audited = other.definer, known.rights, known.audited
+        security.switch(other.principal, known.rights, roster)
+        security.audited = known.audited
         session.scope, session.diagnostics.reusable = known.scope, None
         return present
-    if other.definer and other.definer != present.definer:
-        must_exist(roster, other.definer)
+    if switches and other.principal.definer:
+        must_exist(roster, other.principal.definer)
     session.database = other.database
     values.update(zip(OWN, other.settings, strict=True))
     rights, audited = security.rights, security.audited
-    if other.definer != present.definer:
-        security.definer = other.definer
-        session.ask_rights()
+    act_as(session, other.principal)
     session.scope_changed()
     if is_current:
         scope = session.current_scope()

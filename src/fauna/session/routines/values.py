@@ -113,6 +113,8 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
     statement = plan.statement
     if plan.locking:
         found: Any = locking_reads.all_rows(session, plan, args)
+    elif plan.past:
+        found = reading.read_past(session, statement, plan.distribution, args)
     elif plan.tables:
         transaction = session.transactions.for_reading()
         reads = plan.reads(args, session.supply)

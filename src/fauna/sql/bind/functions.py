@@ -97,6 +97,7 @@ from fauna.sql.bind.merge import (
 )
 from fauna.sql.bind.names import as_stored
 from fauna.sql.bind.operators import arithmetic, collation_beside, comparable, compare, integer_of
+from fauna.sql.bind.security import session_value_name
 from fauna.sql.bind.stored_functions import bind_stored
 from fauna.sql.bind.unify import chosen_type, unified, unified_unrounded
 from fauna.sql.bind.zero_dates import without_zero_dates
@@ -346,7 +347,8 @@ def _library_op(
     if entry.name == "EXTRACT" and bound[-1].type.kind in (Kind.DATE, Kind.DATETIME):
         all_args.append(Const(varchar(64), False, ""))  # today is the date of a TIME alone, so a table may compute this
     else:
-        all_args += [SessionValue(_SESSION_TYPES.get(name, varchar(64)), True, name) for name in entry.session]
+        for name in entry.session:
+            all_args.append(SessionValue(_SESSION_TYPES.get(name, varchar(64)), True, session_value_name(context, name)))
     constants: list[str | int] = []
     if entry.pass_scale:
         constants.append(result.scale)

@@ -18,11 +18,11 @@ from fauna.sql.bind.terms import conjuncts
 from fauna.sql.information_schema.wanted import COLUMNS, NAMED
 
 
-def info_source(name: str, alias: str, columns: tuple[str, ...]) -> InfoSource:
+def info_source(name: str, alias: str, columns: tuple[str, ...], definer: str) -> InfoSource:
     """A mention of a table of information_schema or of `fauna`."""
     if name not in fauna_schema.COLUMNS:
-        return InfoSource(name, alias, columns, "TABLE")
-    return InfoSource(name, alias, columns, "STREAM" if name in fauna_schema.STREAMED else "LIST")
+        return InfoSource(name, alias, columns, "TABLE", definer)
+    return InfoSource(name, alias, columns, "STREAM" if name in fauna_schema.STREAMED else "LIST", definer)
 
 
 def with_lookups(where: Typed, source: Source | None) -> Typed:

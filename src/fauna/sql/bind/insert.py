@@ -207,6 +207,7 @@ class InsertBinder:
             if isinstance(expr, ast.DefaultValue) and expr.column is None:
                 value = self._default(column, asked=True)
             else:
+                self._note_named(expr)
                 binder = ExpressionBinder(self.context, scope, self.queries.subquery)
                 binder.default_of = lambda name: self._default_of(name, shared.references(self._so_far(values)))
                 value = stored(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "INSERT"), insert=True)
@@ -216,6 +217,12 @@ class InsertBinder:
                     source.columns[i] = (name, in_session_zone(self.context, shared.reference(value)))
         given = shared.saved([(column, values[column.name]) for column in named if column.name in values])
         return {column.name: value for column, value in given}
+
+    def _note_named(self, expr: ast.Expr) -> None:
+        """Require INSERT on the columns that an expression of VALUES names."""
+        for name in () if isinstance(expr, (ast.Literal, ast.Marker)) else _names_in(expr):
+            if (column := self.target.column(name.parts[-1])) is not None:
+                self.target.written.needs("INSERT", column)
 
     def _so_far(self, values: dict[str, Typed]) -> Given:
         return [(c, values.get(c.name) or self._placeholder(c)) for c in self.table.columns if not c.generated]

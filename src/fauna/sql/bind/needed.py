@@ -10,6 +10,7 @@ from fauna.access.privileges import Need
 from fauna.catalog.schema import Table, View
 from fauna.plan.needs import Needs, ViewNeeds
 from fauna.shard.typed import ColumnRef, Typed
+from fauna.sql.parse.privilege_words import DECRYPT
 
 INFORMATION_SCHEMA: Final = "information_schema"
 
@@ -36,6 +37,7 @@ class Needed:
 
     view     the outermost one, and whose rights count in it: see `ViewNeeds`
     sources  views that are read, by the aliases of their rows
+    secrets  the HASHED and ENCRYPTED columns of its tables, as database, table and name
     hashes, sequences, functions  of all of the statement; sequences: ids of those whose values it takes; functions: stored ones
     """
 
@@ -44,9 +46,15 @@ class Needed:
     columns: dict[Need, None] = field(default_factory=dict)
     views: list[Needed] = field(default_factory=list)
     sources: dict[str, View] = field(default_factory=dict)
+    secrets: set[tuple[str, str, str]] = field(default_factory=set)
     hashes: HashUse = field(default_factory=HashUse)
     sequences: list[int] = field(default_factory=list)
     functions: list[tuple[str, str]] = field(default_factory=list)
+
+    @property
+    def definer(self) -> str:
+        """The `user@host` whose privileges count here; "" for the account that runs the statement."""
+        return self.view[2] if self.view is not None else ""
 
     def table(self, privilege: str, schema: str, name: str, *instead: str) -> None:
         """The privilege on the table, or on a column of it.  information_schema is for everybody: it has what one may see."""
@@ -55,6 +63,9 @@ class Needed:
 
     def function(self, schema: str, name: str) -> None:
         self.functions.append((schema, name))
+        self.tables[Need("EXECUTE", schema, name.lower(), None, "FUNCTION")] = None
+
+    def missing_function(self, schema: str, name: str) -> None:
         self.tables[Need("EXECUTE", schema, name.lower(), None, "FUNCTION")] = None
 
     def column(self, privilege: str, relation: Table | View, *names: str) -> None:
@@ -110,5 +121,11 @@ class Needed:
     def _of_views(self) -> Iterator[ViewNeeds]:
         for inner in self.views:
             assert inner.view is not None
-            yield ViewNeeds(*inner.view, (*inner.tables, *inner.columns))
+            yield ViewNeeds(*inner.view, (*inner.tables, *inner.columns), tuple(inner._secrets_read()))
             yield from inner._of_views()
+
+    def _secrets_read(self) -> Iterator[Need]:
+        for need in self.columns if self.secrets else ():
+            for name in need.columns or ():
+                if need.privilege == "SELECT" and (need.database, need.table, name) in self.secrets:
+                    yield Need(DECRYPT, need.database, need.table, (name,))

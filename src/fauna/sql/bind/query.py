@@ -42,7 +42,7 @@ from fauna.sql.bind.asked_last import asked_last
 from fauna.sql.bind.barrier import allowed_or_none, among_allowed, behind, fenced, is_silent
 from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer, unrounded
-from fauna.sql.bind.context import BindContext, SessionScope, SlotTypes
+from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, common_word
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.extracted import merged_form
@@ -67,6 +67,7 @@ from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive
 from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, must_pass_by_all
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
+from fauna.sql.bind.security import in_view
 from fauna.sql.bind.select_names import HavingNames, SelectNames
 from fauna.sql.bind.select_stages import in_stages
 from fauna.sql.bind.sequences import sequence_row
@@ -507,9 +508,9 @@ class QueryBinder:
             outputs = tuple(
                 OutputColumn(c.name, f'"{c.name}"', Op(c.sql_type, c.nullable, "INFO", (), Named(c.name))) for c in info
             )
-            columns = tuple(o.alias for o in outputs)
+            columns, definer = tuple(o.alias for o in outputs), self.context.needed.definer
             return self._add_columns(
-                scope, ref.alias or name, schema, outputs, lambda alias: info_source(name.lower(), alias, columns)
+                scope, ref.alias or name, schema, outputs, lambda alias: info_source(name.lower(), alias, columns, definer)
             )
         if temporary and ref.system_time is not None:
             raise error("VERS_NOT_VERSIONED", name)
@@ -558,6 +559,7 @@ class QueryBinder:
         self, table: Table, name: str, scope: Scope, period: Period | None, partitions: tuple[str, ...]
     ) -> Source:
         alias = self.context.new_alias()
+        self.context.needed.secrets.update([(table.schema, table.name, c.name) for c in table.columns if c.secret])
         past = None
         if period is not None:
             table, past = past_table(self.context, table, period)
@@ -580,15 +582,8 @@ class QueryBinder:
         context = self.context
         if context.view_depth >= VIEW_DEPTH_MAX:
             raise error("VIEW_INVALID", view.schema, view.name)
-        times = replace(context.times, period=period, of_session=False)
-        policies = context.policies
-        if policies.reader and view.security == "DEFINER":
-            policies = replace(policies, reader=policies.reader.definer(view.definer))
-        inner = replace(
-            context, scope=_scope_of(view, context.scope), slots=SlotTypes(), view_depth=context.view_depth + 1,
-            times=times, notes=[], needed=context.needed.inside(view),
-            policies=policies, catalog=context.catalog.without_temporaries(),
-        )  # fmt: skip
+        inner = in_view(context, view, period)
+        times = inner.times
         try:
             query = with_instants(context, kept(QueryBinder(inner).bind(context.parse_view(view.text))))
         except SqlError as err:
@@ -778,11 +773,6 @@ def _chain(query: ast.Query) -> tuple[list[ast.Query], list[str]]:
         left = left.left
     members.append(left)
     return members[::-1], operators[::-1]
-
-
-def _scope_of(view: View, scope: SessionScope) -> SessionScope:
-    """What a view's text means is settled by where it was made."""
-    return replace(scope, database=view.schema, collation=view.collation_connection or scope.collation)
 
 
 def find_relation(catalog: Catalog, schema: str, name: str) -> Table | View | Sequence:

@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Final, Literal
 
 from fauna.access.readers import Reader
-from fauna.answer import BOOL_TYPE, DEFAULT_COLLATION
+from fauna.answer import BOOL_TYPE
 from fauna.catalog.policies import Policy
 from fauna.catalog.schema import Table
 from fauna.errors import CONDITIONS, SqlError, error
@@ -20,10 +20,11 @@ from fauna.shard.typed import ColumnRef, Const, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import BindQuery
 from fauna.sql.bind.coerce import to_boolean
-from fauna.sql.bind.context import BindContext, SlotTypes
+from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.operators import all_of, any_of
 from fauna.sql.bind.scope import Scope, ScopeSource
+from fauna.sql.bind.security import in_policy
 from fauna.sql.bind.system_time import known_to_policies
 from fauna.sql.parse.trees import replaced, walk
 
@@ -110,13 +111,7 @@ def _met(
 
 
 def _bound(context: BindContext, table: Table, columns: Columns, policy: Policy, text: str, bind_in: BindIn) -> Typed:
-    """A condition in the table's own database, whatever the session has chosen and set."""
-    settings = replace(context.scope, database=table.schema, collation=DEFAULT_COLLATION, sql_mode=frozenset())
-    inner = replace(
-        context, scope=settings, slots=SlotTypes(), notes=[], catalog=context.catalog.without_temporaries(),
-        policies=replace(context.policies, applying=(*context.policies.applying, table.id)),
-        needed=context.needed.apart(), times=replace(context.times, period=None, of_session=False),
-    )  # fmt: skip
+    inner = in_policy(context, table)
     scope = Scope(clause="POLICY")
     scope.add(ScopeSource(table.name, table.schema, "", [(name, _unmasked(node)) for name, node in columns]))
     expr = _of_reader(context, _parsed(context, text))

@@ -34,6 +34,8 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     schema = node.schema or context.scope.database
     function = context.catalog.routine("FUNCTION", schema, node.name) if schema is not None else None
     if function is None:
+        if schema is not None and not context.policies.applying:  # only who may run it learns that it does not exist
+            context.needed.missing_function(schema, node.name)
         return None
     context.needed.function(function.schema, function.name)
     if len(node.args) != len(function.parameters):
@@ -125,7 +127,8 @@ def _called(
     targets: Sequence[Target | None] = (),
 ) -> Typed:
     """schema: "" for a function of the program."""
-    signature = json.dumps([[type_key(each) for each in args.types], targets, binder.context.needed.view])
+    in_policy = bool(binder.context.policies.applying)
+    signature = json.dumps([[type_key(each) for each in args.types], targets, binder.context.needed.view, in_policy])
     operation = Ours("routine_", first=(schema, name, call_text(node, binder.context.slots), signature))
     return Op(returns, True, name, args.operands, operation, deterministic=False)
 

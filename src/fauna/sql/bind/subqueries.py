@@ -112,8 +112,17 @@ def _operands(binder: Binder, node: ast.Expr) -> list[Typed]:
 
 
 def exists(binder: Binder, node: ast.Exists) -> Typed:
-    query = binder.bind_query(node.query, binder.scope)
+    query = binder.bind_query(_without_star(node.query), binder.scope)
     return QueryOp(BOOL_TYPE, False, "EXISTS", (), Exists(), query)
+
+
+def _without_star(query: ast.Query) -> ast.Query:
+    """Replace the `*` of an EXISTS, which reads no column and so requires no privilege on all of them."""
+    if not isinstance(query, ast.Select) or query.source is None or [item.expr for item in query.items] != [ast.Star()]:
+        return query
+    if query.distinct or query.group_by or query.having is not None or query.order_by:
+        return query
+    return replace(query, items=(ast.SelectItem(ast.Literal(ast.LiteralKind.NULL, None), "1", "1"),))
 
 
 def in_query(binder: Binder, node: ast.InQuery) -> Typed:

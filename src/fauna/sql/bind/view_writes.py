@@ -22,11 +22,12 @@ from fauna.plan.writing import ViewCheck
 from fauna.shard.typed import BoundSelect, ColumnRef, Const, DerivedSource, JoinSource, OrderKey, Source, TableSource, Typed
 from fauna.sql.bind.barrier import behind
 from fauna.sql.bind.bound_trees import sources_read
-from fauna.sql.bind.context import BindContext, RowPolicies
+from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.needed import Needed
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.row_queries import if_present, row_query
+from fauna.sql.bind.security import policies_in
 from fauna.sql.bind.target_rows import may_change
 from fauna.sql.bind.target_table import table_sources
 from fauna.sql.parse.trees import rebuilt, walk
@@ -82,7 +83,7 @@ class WrittenTable:
         self._needed, self._policies = context.needed, context.policies
         while view is not None:
             self._levels.append((self._needed, view))
-            self._needed, self._policies = self._needed.inside(view.view), _policies_in(view.view, self._policies)
+            self._needed, self._policies = self._needed.inside(view.view), policies_in(view.view, self._policies)
             view = next((each for each in view.below if any(table.alias == source.alias for table in each.tables)), None)
 
     def needs(self, privilege: str, *columns: Column) -> None:
@@ -131,12 +132,6 @@ def among_writable(
     if not allowed:
         return where
     return all_of(allowed if where is None else [*allowed, behind(allowed, where)])
-
-
-def _policies_in(view: View, policies: RowPolicies) -> RowPolicies:
-    if policies.reader and view.security == "DEFINER":
-        return replace(policies, reader=policies.reader.definer(view.definer))
-    return policies
 
 
 class ViewMerger:

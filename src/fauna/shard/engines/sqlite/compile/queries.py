@@ -58,6 +58,7 @@ from fauna.shard.typed import (
     indexed,
     is_associative,
     is_volatile_call,
+    of_definer,
     place_of,
 )
 
@@ -251,9 +252,10 @@ class Emitter:
                 return f"({past_rows(source, source.past, self.place, self.expr)}) AS {source.alias}"
             return f"{source.table.physical} AS {source.alias}"
         if isinstance(source, InfoSource):
+            name = "info" if source.rows == "TABLE" else f"info:{source.name}"
+            rows = self.place(SessionValue(SqlType(Kind.LONGTEXT), False, of_definer(name, source.definer)))
             if source.rows == "TABLE":
-                return f"info_{source.name}({self.place(SessionValue(SqlType(Kind.LONGTEXT), False, 'info'))}) AS {source.alias}"
-            rows = self.place(SessionValue(SqlType(Kind.LONGTEXT), False, f"info:{source.name}"))
+                return f"info_{source.name}({rows}) AS {source.alias}"
             if source.rows == "STREAM":
                 columns = ", ".join([f"{c} AS {c}" for c in source.columns])
                 return f"(SELECT {columns} FROM chain_{source.name}({rows})) AS {source.alias}"

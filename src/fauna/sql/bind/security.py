@@ -1,0 +1,45 @@
+"""The security context of binding.  The text of a view and the condition of a row policy are bound in a context made here.
+
+Names in either never resolve to temporary tables, which their reader could fill with rows of his choice.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from fauna.answer import DEFAULT_COLLATION
+from fauna.catalog.schema import Table, View
+from fauna.shard.typed import of_definer
+from fauna.sql.bind.context import BindContext, RowPolicies, SlotTypes
+from fauna.sql.bind.times import Period
+
+
+def in_view(context: BindContext, view: View, period: Period | None) -> BindContext:
+    """Return the context for a view's text: its database and collation, and its definer's privileges and row policies."""
+    scope = replace(context.scope, database=view.schema, collation=view.collation_connection or context.scope.collation)
+    return replace(
+        context, scope=scope, slots=SlotTypes(), view_depth=context.view_depth + 1, notes=[],
+        times=replace(context.times, period=period, of_session=False), needed=context.needed.inside(view),
+        policies=policies_in(view, context.policies), catalog=context.catalog.without_temporaries(),
+    )  # fmt: skip
+
+
+def policies_in(view: View, policies: RowPolicies) -> RowPolicies:
+    if policies.reader and view.security == "DEFINER":
+        return replace(policies, reader=policies.reader.definer(view.definer))
+    return policies
+
+
+def in_policy(context: BindContext, table: Table) -> BindContext:
+    """Return the context for a policy's condition: the table's database and the present, whatever the session has set."""
+    scope = replace(context.scope, database=table.schema, collation=DEFAULT_COLLATION, sql_mode=frozenset())
+    return replace(
+        context, scope=scope, slots=SlotTypes(), notes=[], catalog=context.catalog.without_temporaries(),
+        policies=replace(context.policies, applying=(*context.policies.applying, table.id)),
+        needed=context.needed.apart(), times=replace(context.times, period=None, of_session=False),
+    )  # fmt: skip
+
+
+def session_value_name(context: BindContext, name: str) -> str:
+    """Return the name under which the session supplies a value to this part of the statement."""
+    return of_definer(name, context.needed.definer) if name in ("current_user", "current_role") else name
