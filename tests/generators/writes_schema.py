@@ -44,7 +44,7 @@ class ForeignKey:
 
 @dataclass(eq=False)
 class Table:
-    """`key` identifies a row: the primary key, or a unique key of NOT NULL columns.  Column `n` is in no key.
+    """`key` identifies a row: the primary key, or a unique key of NOT NULL columns.  Column `n` is in no unique key.
 
     `family` has the names of the tables that foreign keys connect with this one; they share the set."""
 
@@ -53,6 +53,7 @@ class Table:
     key: list[Column]
     primary: bool
     unique: list[list[Column]] = field(default_factory=list)
+    indexed: list[list[Column]] = field(default_factory=list)
     foreign: list[ForeignKey] = field(default_factory=list)
     check: str = ""
     placement: str = ""
@@ -67,6 +68,7 @@ class Table:
         items = [column.definition() for column in self.columns]
         items.append(f"{'PRIMARY KEY' if self.primary else 'UNIQUE'} ({names(self.key)})")
         items += [f"UNIQUE ({names(key)})" for key in self.unique]
+        items += [f"KEY ({names(key)})" for key in self.indexed]
         items += [key.definition() for key in self.foreign]
         items += [f"CHECK ({self.check})"] if self.check else []
         return f"CREATE TABLE {self.name} ({', '.join(items)}){placed(self.placement)}"
@@ -109,6 +111,7 @@ def _table(random: Random, name: str) -> Table:
     n = Column("n", nullable=random.random() < 0.7, default="0")
     table = Table(name, [*key, u, s, n], key, primary=random.random() < 0.9, family={name})
     table.unique = random.choice([[], [], [[u]], [[s]], [[u, s]], [[u], [s]]])
+    table.indexed = random.choice([[], [], [[n]], [[n], [u]], [[n, u]]])
     table.check = random.choice(["", "", "n < 11", "n <> 7"])
     return table
 

@@ -115,6 +115,11 @@ class Statements:
         return " AND ".join(f"{c.name} = {value}" for c, value in zip(table.key, self._existing(table, table.key), strict=True))
 
     def _condition(self, table: Table, alias: str = "") -> str:
+        if self.random.random() < 0.4:
+            return f"({self._term(table, alias)} {self.random.choice(['AND', 'OR'])} {self._term(table, alias)})"
+        return self._term(table, alias)
+
+    def _term(self, table: Table, alias: str) -> str:
         random, prefix = self.random, f"{alias}." if alias else ""
         column = random.choice([each for each in table.columns if each.name != "boss"])
         name, (value,) = prefix + column.name, self._existing(table, [column])

@@ -39,11 +39,19 @@ def named(emitter: Emitter, statement: s.Named) -> str:
 def update(emitter: Emitter, statement: s.Update) -> str:
     source, sets = statement.source, statement.sets
     settings = assignments(source.table, {column.physical: emitter.value(value) for column, value in sets}, f"{source.alias}.")
-    condition = f"({emitter.expr(statement.where)}) AND " if statement.where is not None else ""
-    if any(_converts(value) for _, value in sets):
-        condition += "um_row() AND "
+    wanted = emitter.expr(statement.where) if statement.where is not None else ""
     matched = _matched(emitter, source.table, source.alias, sets)
-    return f"UPDATE {source.table.physical} AS {source.alias} SET {settings} WHERE {condition}{matched}"
+    if any(_converts(value) for _, value in sets):
+        matched = f"um_row() AND {matched}"
+    return f"UPDATE {source.table.physical} AS {source.alias} SET {settings} WHERE {_tested_after(wanted, matched)}"
+
+
+def _tested_after(condition: str, test: str) -> str:
+    """Return `condition AND test`, where `test` has effects and so must run once for each row that meets the condition.
+
+    SQLite runs the terms that an index covers first, and copies terms into each branch of an indexed OR.  It copies no CASE, and
+    the branch that is never taken makes the CASE depend on all that the condition reads."""
+    return f"({condition}) AND CASE WHEN 0 THEN ({condition}) WHEN {test} THEN 1 END" if condition else test
 
 
 def new_values(emitter: Emitter, statement: s.NewValues) -> str:
