@@ -49,6 +49,8 @@ from fauna.shard.typed import (
 )
 from fauna.sql import ast
 from fauna.sql.bind.assignment import implicit_default
+from fauna.sql.bind.barrier import is_silent
+from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.coerce import is_utf8, mapped
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.exact_constants import MIRRORED
@@ -66,6 +68,7 @@ _LARGE_STRINGS: Final = TEXTS | BLOBS | {Kind.JSON}
 _BY_CHARACTER: Final = ("binary", "_bin", "_general_ci", "_general_nopad_ci", "latin1_swedish_ci")
 """Endings of the collations under which equal strings have equal prefixes."""
 _PAGING_BRANCHES_MAX: Final = 6
+_OR_BRANCHES_MAX: Final = 16
 _SCALE_NOT_FIXED: Final = 31
 
 
@@ -80,7 +83,7 @@ def with_index_conditions(context: BindContext, condition: Typed, *, of_outer_jo
         args = [with_index_conditions(context, arg, of_outer_join=of_outer_join) for arg in condition.args]
         if any(new is not old for new, old in zip(args, condition.args, strict=True)):
             condition = replace(condition, args=tuple(args))
-        return _with_paging_bound(condition) if condition.name == "OR" else condition
+        return all_of([*_conditions_by_table(condition), _with_paging_bound(condition)]) if condition.name == "OR" else condition
     if isinstance(operation, (Comparison, Between, Among)) and has_call_with_effects(context, condition):
         # An index would have the function called once, instead of once for each row.
         return Op(condition.type, True, "COALESCE", (condition, Const(condition.type, True, None)), Native("COALESCE"))
@@ -385,6 +388,24 @@ def _is_test(test: Op, operation: Is, *, of_outer_join: bool) -> Typed:
     # In a NOT NULL column, IS NULL finds the zero date: ODBC drivers show that date as NULL.
     zero = _compared(operand, "=", Const(operand.type, False, implicit_default(operand.column)))
     return any_of([test, zero]) if operand.nullable or operand.table is None else zero
+
+
+# ── OR over several tables ───────────────────────────────────────────────────────────────────────────────────────
+
+
+def _conditions_by_table(test: Op) -> list[Typed]:
+    """Derive `a.x = 1 OR a.x = 2` from `a.x = 1 AND b.y = 2 OR a.x = 2 AND b.y = 1`, so that a join filters `a` before it reads `b`."""
+    if len(test.args) > _OR_BRANCHES_MAX or len(sources_read(test)) < 2:
+        return []
+    branches = [
+        [(sources_read(term), term) for term in conjuncts(arg) if _is_repeatable(term) and is_silent(term)] for arg in test.args
+    ]
+    implied = []
+    for source in sorted({source for sources, _ in branches[0] for source in sources}):
+        own = [[term for sources, term in branch if sources == {source}] for branch in branches]
+        if all(own):
+            implied.append(any_of([all_of(terms) for terms in own]))
+    return implied
 
 
 # ── keyset pagination ────────────────────────────────────────────────────────────────────────────────────────────
