@@ -18,6 +18,7 @@ from fauna.catalog.schema import Table
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.ddl.planned import STRICT_MODES, DdlPlan
 from fauna.errors import SqlError, error
+from fauna.plan.context import StatementContext
 from fauna.plan.needs import Needs
 from fauna.plan.writing import InsertPlan
 from fauna.session import locking_reads, run_plans
@@ -59,50 +60,18 @@ def run(session: State, statement: ast.Statement) -> Result:
     # Of the statements on temporary tables, only CREATE and DROP leave the transaction open.
     ends_transaction = not temporary or isinstance(statement, (ast.AlterTable, ast.TruncateTable))
     if ends_transaction:
-        session.transactions.must_be_ordinary()
-        if session.transactions.explicit:
-            ended = session.transactions.commit()
-            if ended is not None:
-                ended.wait()
-        elif session.transactions.next.is_read_only and not temporary:
-            raise error("READ_ONLY_TRANSACTION")
+        _commit_open_transaction(session, temporary=temporary)
     if temporary:
         session.transactions.must_repeat()
     transaction = session.transactions.for_writing() if temporary else session.transactions.for_statement()
     transaction.lock_wait_timeout_s = min(transaction.lock_wait_timeout_s, float(session.variables.values["lock_wait_timeout"]))
     may_be_reading = session.transactions.within > 0 and transaction.holds_lock
-    try:
-        transaction.lock()
-    except SqlError as problem:
-        if temporary or problem.errno != _DEADLOCK:
-            raise
-        # A commit over several shards needed a write lock that this statement had already; nothing is done yet.
-        session.transactions.rollback()
-        raise MustWait(done_ticket()) from None
-    if not temporary:  # a row that it has waited for is now its own, and another DDL statement would wait for that in turn
-        for shard in range(len(session.storage.shards)):
-            transaction.writer(shard).release_rows()
+    _lock_shards(session, transaction, temporary=temporary)
     lost_temporary_tables.make_missing(session, transaction.writer(SINGLE_SHARD))
     context = session.new_context(storing=True)
-    planning = replace(ddl_context(session), is_cheap_to_copy=partial(_is_cheap_to_copy, session, transaction))
-    if isinstance(statement, ast.AlterTable) and statement.ignore:
-        context.strict = False
-        planning = replace(planning, sql_mode=planning.sql_mode - STRICT_MODES)
-    if isinstance(statement, (ast.CreateView, ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)):
-        columns_of = partial(view_columns, session)
-        planning = replace(planning, user=definer_of(session, statement.definer), select_columns=columns_of)
-    plan = plan_ddl(statement, session.storage.catalog, planning)
-    if may_be_reading and not plan.commits:
-        plan = _dropping_later(session, plan)
-    elif not plan.commits and session.transactions.explicit:  # ROLLBACK would bring a dropped table back, without its name
-        dropped = [table for table in session.temporaries.by_name.values() if (f"DROP TABLE {table.physical}", ()) in plan.script]
-        session.node.sessions.temporaries_left += dropped
-    if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent)) and statement.definer is not None:
-        note_missing(session, "@".join(planning.user))
-    if isinstance(statement, ast.CreateProcedure) and statement.returns and is_native(statement.procedure.name.upper()):
-        context.warn("NATIVE_FCT_NAME_COLLISION", statement.procedure.name, level="Note")
-    for warning in plan.warnings:
-        context.add(warning)
+    plan = _plan(session, transaction, statement, context)
+    if not plan.commits and (may_be_reading or session.transactions.explicit):
+        plan = _dropping_later(session, plan, only_empty=may_be_reading)
     shards = range(len(session.storage.shards)) if plan.commits else (SINGLE_SHARD,)
 
     def publish() -> None:
@@ -122,20 +91,7 @@ def run(session: State, statement: ast.Statement) -> Result:
     counted = shards[:1] if any(spread_of(session.storage.catalog, table) == "BROADCAST" for table in lost) else shards
     if plan.ordered_copy is not None and not context.strict:
         read = _count(transaction, f"SELECT count(*) FROM {plan.ordered_copy.old.physical}", counted)
-    try:
-        with session.hashes.ahead() if plan.hashes and plan.commits else nullcontext():
-            run_on_shards(session.storage, transaction, plan, shards)
-        keys_over_shards.find_duplicates(session, transaction, plan.catalog)
-        keys_over_shards.find_orphans(session, transaction, plan.catalog)
-    except HashesWanted:
-        session.transactions.rollback()
-        raise awaited(session) from None
-    except MustWait:
-        transaction.retreat()  # nothing of it is to be there when it is begun anew
-        raise
-    session.hashes.forget()
-    if session.statement.note is not None:
-        noted.sealed(session)
+    _run_script(session, transaction, plan, shards)
     affected = _count(transaction, plan.count_rows, counted) if plan.count_rows else plan.affected_rows
     skipped = max(read - affected, 0) if plan.count_rows else 0
     affected += skipped
@@ -159,13 +115,78 @@ def run(session: State, statement: ast.Statement) -> Result:
     return result
 
 
-def _dropping_later(session: State, plan: DdlPlan) -> DdlPlan:
-    """Empty the temporary tables that a function drops, and leave their removal to `drop_temporaries`.  SQLite drops no table
-    while the statement that called the function is reading on the same connection."""
-    drops = {f"DROP TABLE {table.physical}": table for table in session.temporaries.by_name.values()}
-    session.node.sessions.temporaries_left += [drops[sql] for sql, _ in plan.script if sql in drops]
-    script = [(f"DELETE FROM {drops[sql].physical} WHERE 1" if sql in drops else sql, params) for sql, params in plan.script]
-    return replace(plan, script=tuple(script))
+def _commit_open_transaction(session: State, *, temporary: bool) -> None:
+    session.transactions.must_be_ordinary()
+    if session.transactions.explicit:
+        ended = session.transactions.commit()
+        if ended is not None:
+            ended.wait()
+    elif session.transactions.next.is_read_only and not temporary:
+        raise error("READ_ONLY_TRANSACTION")
+
+
+def _lock_shards(session: State, transaction: Transaction, *, temporary: bool) -> None:
+    try:
+        transaction.lock()
+    except SqlError as problem:
+        if temporary or problem.errno != _DEADLOCK:
+            raise
+        # A commit over several shards needed a write lock that this statement had already; nothing is done yet.
+        session.transactions.rollback()
+        raise MustWait(done_ticket()) from None
+    if not temporary:  # a row that it has waited for is now its own, and another DDL statement would wait for that in turn
+        for shard in range(len(session.storage.shards)):
+            transaction.writer(shard).release_rows()
+
+
+def _plan(session: State, transaction: Transaction, statement: ast.Statement, context: StatementContext) -> DdlPlan:
+    """Plan the statement against the current catalog, and put its warnings into `context`."""
+    planning = replace(ddl_context(session), is_cheap_to_copy=partial(_is_cheap_to_copy, session, transaction))
+    if isinstance(statement, ast.AlterTable) and statement.ignore:
+        context.strict = False
+        planning = replace(planning, sql_mode=planning.sql_mode - STRICT_MODES)
+    if isinstance(statement, (ast.CreateView, ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)):
+        columns_of = partial(view_columns, session)
+        planning = replace(planning, user=definer_of(session, statement.definer), select_columns=columns_of)
+    plan = plan_ddl(statement, session.storage.catalog, planning)
+    if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent)) and statement.definer is not None:
+        note_missing(session, "@".join(planning.user))
+    if isinstance(statement, ast.CreateProcedure) and statement.returns and is_native(statement.procedure.name.upper()):
+        context.warn("NATIVE_FCT_NAME_COLLISION", statement.procedure.name, level="Note")
+    for warning in plan.warnings:
+        context.add(warning)
+    return plan
+
+
+def _run_script(session: State, transaction: Transaction, plan: DdlPlan, shards: Sequence[int]) -> None:
+    try:
+        with session.hashes.ahead() if plan.hashes and plan.commits else nullcontext():
+            run_on_shards(session.storage, transaction, plan, shards)
+        keys_over_shards.find_duplicates(session, transaction, plan.catalog)
+        keys_over_shards.find_orphans(session, transaction, plan.catalog)
+    except HashesWanted:
+        session.transactions.rollback()
+        raise awaited(session) from None
+    except MustWait:
+        transaction.retreat()  # nothing of it is to be there when it is retried
+        raise
+    session.hashes.forget()
+    if session.statement.note is not None:
+        noted.sealed(session)
+
+
+def _dropping_later(session: State, plan: DdlPlan, *, only_empty: bool) -> DdlPlan:
+    """Have `drop_temporaries` remove the temporary tables that the plan drops: ROLLBACK would bring them back without a name.
+
+    only_empty  the script deletes their rows instead.  SQLite drops no table while the statement that called a function is
+                reading on the same connection"""
+    kept = {table.physical for table in plan.temporaries.values()}
+    dropped = [table for table in session.temporaries.by_name.values() if table.physical not in kept]
+    session.node.sessions.temporaries_left += dropped
+    if not only_empty:
+        return plan
+    emptying = {f"DROP TABLE {table.physical}": f"DELETE FROM {table.physical} WHERE 1" for table in dropped}
+    return replace(plan, script=tuple([(emptying.get(sql, sql), params) for sql, params in plan.script]))
 
 
 def _count(transaction: Transaction, sql: str, shards: Sequence[int]) -> int:
