@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from fauna.errors import FaunaError
+from fauna.errors import FaunaError, error
 
 _LOG = logging.getLogger(__name__)
 
@@ -92,6 +92,23 @@ class SharedWork(OneShot):
         super().on_done(callback)
         if not self._done:
             self._wake()
+
+
+class TimedWait(OneShot):
+    """A statement's wait that KILL can interrupt.  Its owner ends it at `deadline_s`, on the clock's monotonic scale."""
+
+    __slots__ = ("deadline_s",)
+
+    def __init__(self, deadline_s: float) -> None:
+        super().__init__()
+        self.deadline_s = deadline_s
+
+    @property
+    def is_waiting(self) -> bool:
+        return not self.done()
+
+    def interrupt(self) -> None:
+        self.complete(error("QUERY_INTERRUPTED"))
 
 
 def done_ticket() -> OneShot:

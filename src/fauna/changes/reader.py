@@ -33,7 +33,8 @@ from fauna.errors import error
 from fauna.shard.reading_blocks import Blocks, Chain
 from fauna.shard.row_versions import Past as RowVersions
 from fauna.sql import fauna_schema
-from fauna.txn.growth import Growth, News
+from fauna.ticket import TimedWait
+from fauna.txn.growth import Growth
 from fauna.txn.past import Past
 
 _DEFINITIONS_MAX: Final = 8
@@ -380,7 +381,7 @@ class ChangeReader:
             ticket.complete()
         return self.is_behind
 
-    def news(self, deadline_s: float) -> News:
+    def news(self, deadline_s: float) -> TimedWait:
         """A ticket that is done once there may be something that `fetch` has not looked at, or at that time, by time.monotonic().
         Complete it when nobody waits any more."""
         ticket = self._source.growth.news(deadline_s)

@@ -11,9 +11,10 @@ from fauna.answer import MustWait
 from fauna.errors import error
 from fauna.plan.needs import Needs
 from fauna.session.accounts_named import lacks
-from fauna.session.table_locks import EVERYTHING, NO_TABLE, Accesses, TableKey, TableWait
+from fauna.session.table_locks import EVERYTHING, NO_TABLE, Accesses, TableKey
 from fauna.shard.postponed import Postponed
 from fauna.sql import ast
+from fauna.ticket import TimedWait
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -113,7 +114,7 @@ def request(session: State, wanted: Accesses, *, timeout_s: float | None = None,
         _wait(session, wait)
 
 
-def _wait(session: State, wait: TableWait) -> NoReturn:
+def _wait(session: State, wait: TimedWait) -> NoReturn:
     if session.transactions.within:
         raise Postponed(lambda: _wait(session, wait))
     session.transactions.statement_failed()

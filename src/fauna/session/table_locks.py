@@ -11,7 +11,7 @@ from typing import Final
 from fauna.clock import Clock
 from fauna.errors import error
 from fauna.shard.deadlines import Deadlines
-from fauna.ticket import OneShot
+from fauna.ticket import TimedWait
 
 TableKey = tuple[str, str]
 """Schema and table.  An empty table name stands for the whole schema."""
@@ -41,24 +41,8 @@ class Lock:
         return False
 
 
-class TableWait(OneShot):
-    """A statement's wait; it is done when any lock is released, and fails at its deadline."""
-
-    __slots__ = ("deadline_s",)
-
-    def __init__(self, deadline_s: float) -> None:
-        super().__init__()
-        self.deadline_s = deadline_s
-
-    @property
-    def is_waiting(self) -> bool:
-        return not self.done()
-
-    def interrupt(self) -> None:
-        self.complete(error("QUERY_INTERRUPTED"))
-
-    def expire(self) -> None:
-        self.complete(error("LOCK_WAIT_TIMEOUT"))
+def _time_out(wait: TimedWait) -> None:
+    wait.complete(error("LOCK_WAIT_TIMEOUT"))
 
 
 class TableLocks:
@@ -73,8 +57,8 @@ class TableLocks:
         self.relays = False
         self._mutex = threading.Lock()
         self._locks: dict[int, Lock] = {}
-        self._waits: dict[int, TableWait] = {}
-        self._deadlines: Deadlines[TableWait] = Deadlines(TableWait.expire, clock)
+        self._waits: dict[int, TimedWait] = {}
+        self._deadlines: Deadlines[TimedWait] = Deadlines(_time_out, clock)
 
     def held_by(self, session: int) -> Accesses | None:
         lock = self._locks.get(session)
@@ -82,7 +66,7 @@ class TableLocks:
 
     def request(
         self, session: int, wanted: Accesses, timeout_s: float, *, in_transaction: bool = False, locking: bool = False
-    ) -> TableWait | None:
+    ) -> TimedWait | None:
         """Return None if no other session's lock excludes this access, else what to wait for before asking again.
 
         Raises the error that ended the session's previous wait.  locking: the access becomes the session's pending lock."""
@@ -96,7 +80,7 @@ class TableLocks:
                     self._locks[session] = Lock(wanted)
                     self.active = True
                 return None
-            wait = self._waits[session] = TableWait(previous.deadline_s if previous else time.monotonic() + timeout_s)
+            wait = self._waits[session] = TimedWait(previous.deadline_s if previous else time.monotonic() + timeout_s)
         self._deadlines.add(wait)
         return wait
 

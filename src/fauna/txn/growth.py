@@ -6,28 +6,10 @@ import threading
 from typing import Final
 
 from fauna.clock import Clock, SystemClock
-from fauna.errors import error
 from fauna.shard.deadlines import Deadlines
-from fauna.ticket import OneShot
+from fauna.ticket import TimedWait
 
 _SWEEP_FROM: Final = 1024
-
-
-class News(OneShot):
-    """Done when something has been committed since it was asked for, or at `deadline_s`; error 1317 when it was interrupted."""
-
-    __slots__ = ("deadline_s",)
-
-    def __init__(self, deadline_s: float) -> None:
-        super().__init__()
-        self.deadline_s = deadline_s
-
-    @property
-    def is_waiting(self) -> bool:
-        return not self.done()
-
-    def interrupt(self) -> None:
-        self.complete(error("QUERY_INTERRUPTED"))
 
 
 class Growth:
@@ -36,17 +18,17 @@ class Growth:
     def __init__(self, clock: Clock | None = None) -> None:
         self._clock: Final = clock if clock is not None else SystemClock()
         self._lock = threading.Lock()
-        self._waiting: list[News] = []
+        self._waiting: list[TimedWait] = []
         self._sweep_at = _SWEEP_FROM
         self._closed = False
-        self._deadlines: Deadlines[News] = Deadlines(News.complete, self._clock)
+        self._deadlines: Deadlines[TimedWait] = Deadlines(TimedWait.complete, self._clock)
 
     def now_s(self) -> float:
         return self._clock.monotonic_s()
 
-    def news(self, deadline_s: float) -> News:
+    def news(self, deadline_s: float) -> TimedWait:
         """A ticket for what is committed from now on: ask for it first, then look, then wait."""
-        ticket = News(deadline_s)
+        ticket = TimedWait(deadline_s)
         with self._lock:
             if self._closed:
                 ticket.complete()

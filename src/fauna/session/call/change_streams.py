@@ -28,7 +28,7 @@ from fauna.errors import error, unsupported
 from fauna.session.rights import must_hold
 from fauna.session.row_sight import RowSight
 from fauna.sql.convert.timestamp import timestamp_from_utc
-from fauna.txn.growth import News
+from fauna.ticket import TimedWait
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -55,7 +55,7 @@ class OpenStream:
         self._reader = reader
         self._begin = begin
         self._tables = tables
-        self._ticket: News | None = None
+        self._ticket: TimedWait | None = None
         self._deadline_s = 0.0
 
     def serves(self, begin: str | None, tables: Sequence[str]) -> bool:

@@ -8,7 +8,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from fauna.sql import ast
-    from fauna.txn.growth import News
+    from fauna.ticket import TimedWait
 
 
 class UnfinishedCalls:
@@ -23,6 +23,6 @@ class UnfinishedCalls:
 
     def __init__(self) -> None:
         self.procedure: object | None = None
-        self.news: News | None = None
+        self.news: TimedWait | None = None
         self.stream: object | None = None
         self.using: Sequence[ast.Expr] | None = None
