@@ -394,7 +394,7 @@ def _is_test(test: Op, operation: Is, *, of_outer_join: bool) -> Typed:
 
 
 def _conditions_by_table(test: Op) -> list[Typed]:
-    """Derive `a.x = 1 OR a.x = 2` from `a.x = 1 AND b.y = 2 OR a.x = 2 AND b.y = 1`, so that a join filters `a` before it reads `b`."""
+    """Derive `a.x = 1 OR a.x = 2` from `a.x = 1 AND b.y = 2 OR a.x = 2 AND b.y = 1`, so that a join filters `a` early."""
     if len(test.args) > _OR_BRANCHES_MAX or len(sources_read(test)) < 2:
         return []
     branches = [
