@@ -26,6 +26,7 @@ class Need(NamedTuple):
     columns   all of these; (): any one of the table is enough, as for COUNT(*); None: the table itself, as for DELETE
     routine   "PROCEDURE" or "FUNCTION", of which `table` is then the name
     instead   privileges any of which will do as well
+    level     "DATABASE" or "SERVER": a grant below that level does not count
     """
 
     privilege: str
@@ -34,6 +35,7 @@ class Need(NamedTuple):
     columns: tuple[str, ...] | None = None
     routine: str = ""
     instead: tuple[str, ...] = ()
+    level: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,6 +78,8 @@ class Rights:
 
     def _lacks(self, privilege: str, need: Need) -> bool:
         database, table = need.database, need.table
+        if need.level:
+            database, table = database if need.level == "DATABASE" else "", ""
         for each in self.of:
             if privilege in each.server or (database and privilege in each.on_database(database)):
                 return False

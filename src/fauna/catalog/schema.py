@@ -165,7 +165,7 @@ class Table:
     created: str = ""  # UTC
     temporary: bool = False
     row_format: str = ""  # as written: 'DYNAMIC' …
-    origin: int = 0  # the id that it had before ALTER first copied it, to which its encrypted values are bound; 0: its own
+    origin: int = 0  # its id before ALTER or TRUNCATE first changed it, to which its encrypted values are bound; 0: its own
     retention: str = ""  # how long its changes are kept: '90 days', see catalog.retention; '' for good
     row_security: RowSecurity = RowSecurity()
     triggers: Triggers = ()
@@ -309,7 +309,9 @@ class Procedure:
 
 @dataclass(frozen=True, slots=True)
 class Database:
-    """procedures, functions, events: by lower-case name."""
+    """procedures, functions, events: by lower-case name.
+
+    generation: the catalog version at which CREATE OR REPLACE made it, which tells it from the one that it replaced; else 0."""
 
     name: str
     collation: str = DEFAULT_COLLATION
@@ -318,6 +320,7 @@ class Database:
     procedures: Mapping[str, Procedure] = field(default_factory=dict)
     functions: Mapping[str, Procedure] = field(default_factory=dict)
     events: Mapping[str, Event] = field(default_factory=dict)
+    generation: int = 0
 
     def routines(self, kind: OneOf["PROCEDURE", "FUNCTION"]) -> Mapping[str, Procedure]:
         return self.procedures if kind == "PROCEDURE" else self.functions

@@ -95,7 +95,7 @@ def save_statements(old: Catalog, new: Catalog) -> tuple[ScriptLine, ...]:
         before = old.databases.get(name)
         if before is database:
             continue
-        if before is None or (before.collation, before.comment) != (database.collation, database.comment):
+        if before is None or _database_json(before) != _database_json(database):
             script.append((_SAVE, ("database", name, "", _dump(_database_json(database)))))
         script += [
             (_SAVE, (kind.lower(), name, key, _dump(_procedure_json(procedure))))
@@ -124,7 +124,8 @@ def _dump(definition: dict[str, Any]) -> str:
 
 
 def _database_json(database: Database) -> dict[str, Any]:
-    return {"collation": database.collation, "comment": database.comment}
+    generation = {"generation": database.generation} if database.generation else {}
+    return {"collation": database.collation, "comment": database.comment, **generation}
 
 
 def _relation_json(relation: Relation) -> dict[str, Any]:
@@ -247,7 +248,7 @@ def load(meta: tuple[int, int], rows: Iterable[tuple[str, str, str, str]]) -> Ca
     made = {
         name: Database(
             name, saved["collation"], saved["comment"], of_database, routines.get(("procedure", name), {}),
-            routines.get(("function", name), {}), of_databases.get(name, {}),
+            routines.get(("function", name), {}), of_databases.get(name, {}), saved.get("generation", 0),
         )
         for name, (saved, of_database) in databases.items()
     }

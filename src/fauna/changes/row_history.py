@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from fauna.answer import BYTES, Kind, SqlType, Stored
 from fauna.catalog import store
+from fauna.catalog.lineage import continues
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.row_versions import CURRENT, ROW_START, Layout
 from fauna.catalog.schema import Column, Table
@@ -35,10 +36,12 @@ Key = Sequence[tuple[SqlType, Stored]]
 @dataclass(frozen=True, slots=True)
 class Secrets:
     """reveal  what a secret column of a row, given by physical names, holds for whoever asks; it is one if it is one now
-    find    what a DETERMINISTIC column of that secret name holds for a value"""
+    find    what a DETERMINISTIC column of that secret name holds for a value
+    today   the latest definition of a table, whatever its name is now; it may refuse who asks"""
 
     reveal: Callable[[Table, Column, Mapping[str, Stored]], Stored] = lambda table, column, row: None
     find: Callable[[Stored, str], Stored] = lambda value, name: value
+    today: Callable[[Table], Table] = lambda table: table
 
 
 _UNKNOWN: Final = Secrets()
@@ -94,13 +97,15 @@ def row_history(
     past.catch_up(past.now_us())
     definitions = _definitions(shards[SINGLE_SHARD], schema, name)
     latest = next(each.table for each in reversed(definitions) if (each.table.schema, each.table.name) == (schema, name))
+    today = secrets.today(latest)
+    secret = {column.number for column in (*latest.columns, *today.columns) if column.secret}
     names = _key_columns(latest, key)
     found: list[_Found] = []
     for shard in shards if placement_of(latest).kind == "HASH" else shards[:1]:
         for each in {each.table.id: each.table for each in definitions}:
             for layout in shard.past.versions.layouts(f"t{each}"):
                 table = _table_at(definitions, each, layout.row_start)
-                found += _versions(shard, layout, table, latest, names, key, secrets)
+                found += _versions(shard, layout, table, latest, names, key, secrets, secret)
     if not found:
         shown = ", ".join([str(value) for _, value in key])
         raise error("NO_SUCH_ROW", f"{schema}.{name}", shown)
@@ -128,7 +133,8 @@ def _definitions(first: ChainedShard, schema: str, name: str) -> list[_Definitio
         found += of_number
         began = of_number[0]
         before = catalogs.ended_at(began.table.schema, began.table.name, began.row_start)
-        waiting |= {_number(definition) for definition in before} - seen  # made anew, it has another number
+        earlier = [store.load_table(began.table.schema, began.table.name, definition) for definition in before]
+        waiting |= {each.id for each in earlier if continues(each, began.table)} - seen  # made anew, it has another number
     return sorted(found, key=lambda each: each.row_start)
 
 
@@ -152,9 +158,10 @@ def _key_columns(table: Table, key: Key) -> list[Column]:
 
 
 def _versions(
-    shard: ChainedShard, layout: Layout, table: Table, latest: Table, names: Sequence[Column], key: Key, secrets: Secrets
-) -> Iterator[_Found]:
-    """Those of one layout."""
+    shard: ChainedShard, layout: Layout, table: Table, latest: Table, names: Sequence[Column], key: Key, secrets: Secrets,
+    secret_now: set[int],
+) -> Iterator[_Found]:  # fmt: skip
+    """Those of one layout.  secret_now: the numbers of the columns that are secret today."""
     by_number = {column.physical: column for column in table.columns}
     if not names:
         number = store_conversion(key[0][0], SqlType(Kind.BIGINT, 20), StoreLabel(latest.schema, latest.name, "_rowid"))
@@ -176,7 +183,7 @@ def _versions(
                 return  # no row can have had that key then
     if not wanted:
         return
-    secret = {column.number for column in (*table.columns, *latest.columns) if column.secret}
+    secret = secret_now | {column.number for column in table.columns if column.secret}
     for *row, row_start, row_end in shard.past.versions.of_row(layout, wanted):
         stored: dict[str, Stored] = {**dict(zip(layout.columns, row, strict=True)), ROW_START: row_start}
         values = {

@@ -233,6 +233,10 @@ def _told(column: Column) -> Convert:
     return to_json(_CIPHERTEXT if column.is_encrypted else column.sql_type)
 
 
+def _mask(value: Stored) -> str:
+    return MASK
+
+
 class _Shape:
     """How the stored rows of a table on a shard are read."""
 
@@ -253,6 +257,12 @@ class _Shape:
         self._key = [(column.name, place[column.physical]) for column in columns if column.physical in place]
         self._row_id = place.get(_ROW_ID, -1)
         self.is_keyed_by_row_id = key is None or table.rowid_column is not None
+
+    def masking(self, names: frozenset[str]) -> _Shape:
+        """Return this shape with a mask in the place of these columns' values."""
+        masked = _Shape(self.table, self._layout)
+        masked._columns = [(name, at, _mask if name in names else convert) for name, at, convert in self._columns]
+        return masked
 
     def row(self, encoded: bytes) -> tuple[Stored, ...]:
         row, _ = decode_row(encoded)

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from fauna.catalog.foreign_keys import constraint_text, naming
+from fauna.catalog.lineage import lineage
 from fauna.catalog.number_table import numbers_of
 from fauna.catalog.schema import Relation, Table, View
 from fauna.ddl import foreign_keys, sqlite_tables
@@ -68,7 +69,7 @@ def truncate_table(work: DdlWork, statement: ast.TruncateTable) -> None:
     if work.context.foreign_key_checks and not relation.temporary:
         for child, key in foreign_keys.other_references(work.catalog, relation):
             raise naming(error("TRUNCATE_ILLEGAL_FK", constraint_text(child, key, whole_parent=True)), child, key)
-    table = with_new_id(relation, work.new_id(temporary=relation.temporary))
+    table = replace(with_new_id(relation, work.new_id(temporary=relation.temporary)), origin=lineage(relation))
     work.put(table)
     work.script += sqlite_tables.drop_table(relation)
     work.script += sqlite_tables.create_whole(table, work.context)

@@ -20,6 +20,7 @@ from fauna.access.privileges import ANY_OF_ROWS, Need
 from fauna.answer import MustWait, Stored
 from fauna.answer.result import Result
 from fauna.catalog.foreign_keys import is_self_reference
+from fauna.catalog.lineage import lineage
 from fauna.catalog.placement import placement_of
 from fauna.catalog.row_versions import SCHEMA as VERSIONS
 from fauna.catalog.row_versions import Layout
@@ -34,10 +35,11 @@ from fauna.session.audit import noted
 from fauna.session.ddl import keys_over_shards
 from fauna.session.evaluation import evaluate
 from fauna.session.rights import must_hold
-from fauna.session.row_sight import must_see_all
+from fauna.session.row_sight import must_read_past, must_see_all
 from fauna.shard.shard import Params, Transaction
 from fauna.sql import ast
 from fauna.sql.bind.place import found_place, spread_keys, spread_of
+from fauna.sql.parse.privilege_words import DECRYPT
 from fauna.txn.past import Past
 
 if TYPE_CHECKING:
@@ -115,6 +117,7 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     then = catalog.relation(schema, name.name)
     if not isinstance(then, Table):
         raise error("WRONG_SYSTEM_TIME", shown(time_us), f"there was no table {schema}.{name.name} then")
+    _must_own_past(session, then, now)
     past.check_kept(then.id, time_us)
     if _form(then) != _form(now):
         raise unsupported(f"FLASHBACK TABLE to a time before the definition of {schema}.{name.name} was changed")
@@ -128,6 +131,16 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     past.check_kept(then.id, time_us)  # again, now that the versions have been read
     _check(session, transaction, [now])
     return _end(session, changes)
+
+
+def _must_own_past(session: State, then: Table, now: Table) -> None:
+    """Refuse rows of another table that had the name, unless the session may see all of them in plain text."""
+    last = must_read_past(session, then)
+    if last.id != now.id:
+        must_see_all(session, [last], "FLASHBACK")
+        must_hold(session, [Need(DECRYPT, last.schema, last.name, (each.name,)) for each in last.columns if each.secret])
+        if lineage(then) != lineage(now) and any(column.is_encrypted for column in then.columns):
+            raise unsupported(f"FLASHBACK TABLE of ENCRYPTED columns to an earlier table named {now.schema}.{now.name}")
 
 
 def _form(table: Table) -> object:

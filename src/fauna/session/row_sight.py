@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
+from fauna.access.past_rights import need_of_past
+from fauna.access.privileges import Rights
 from fauna.access.readers import Reader
 from fauna.answer import Stored
 from fauna.catalog.schema import Table
@@ -15,6 +18,8 @@ from fauna.errors import error
 from fauna.plan.query import QueryPlan
 from fauna.session import run_plans
 from fauna.session.binding import bind_context
+from fauna.session.rights import must_hold
+from fauna.session.system_time import fate_of
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.row_sight import sight_plan
 
@@ -22,31 +27,56 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
+class _Visible(NamedTuple):
+    """What a session may see of a table as it once was.
+
+    plan    tells which rows; None: all
+    masked  the columns that were plain then and are secret now, and that it may not decrypt"""
+
+    table: Table
+    is_granted: bool
+    plan: QueryPlan | None
+    masked: frozenset[str]
+
+
 class RowSight:
-    """Of one session, in its own thread.  The policies are those that hold when it is asked."""
+    """Of one session, in its own thread.  The privileges, policies and masks are those that hold when it is asked."""
 
     def __init__(self, session: State) -> None:
         self._session = session
         self._scope = -1
-        self._plans: dict[int, tuple[Table, QueryPlan | None]] = {}  # the table keeps its id its own
+        self._rights: Rights | None = None
+        self._tables: dict[int, _Visible] = {}  # by the id of a table, which the entry keeps alive
 
     def sees(self, table: Table, row: Mapping[str, Stored]) -> bool:
         """row: by physical names."""
-        plan = self._plan(table)
+        plan = self._visible(table).plan
         if plan is None:
             return True
-        statement = self._session.statement
-        inline, statement.inline = statement.inline, False  # it has no better thread to go to: what is told is told once
-        try:
+        with self._in_this_thread():
             result = run_plans.query(self._session, plan, [row.get(column.physical) for column in table.columns])
             return next(result.rows)[0] == 1
+
+    @contextmanager
+    def _in_this_thread(self) -> Iterator[None]:
+        """Prevent MustMove: an event is read only once."""
+        statement = self._session.statement
+        inline, statement.inline = statement.inline, False
+        try:
+            yield
         finally:
             statement.inline = inline
 
     def told(self, event: Told) -> Told | None:
         """The event as far as its row is seen: one that comes into sight is new, one that leaves it is gone."""
-        shape = event.shape
+        visible, shape = self._visible(event.table), event.shape
+        if not visible.is_granted:
+            return None
         if shape is None or not (event.before or event.after):
+            return event
+        if visible.masked:
+            event = replace(event, shape=shape.masking(visible.masked))
+        if visible.plan is None:
             return event
         before = bool(event.before) and self.sees(event.table, shape.stored(event.before))
         after = bool(event.after) and self.sees(event.table, shape.stored(event.after))
@@ -58,15 +88,33 @@ class RowSight:
             return replace(event, op=events.CREATE, before=b"")
         return replace(event, op=events.DELETE, after=b"")
 
-    def _plan(self, table: Table) -> QueryPlan | None:
+    def _visible(self, table: Table) -> _Visible:
         session = self._session
-        key = session.current_scope().key
-        if key != self._scope:
-            self._scope, self._plans = key, {}
-        found = self._plans.get(id(table))
+        key, rights = session.current_scope().key, session.security.rights
+        if key != self._scope or rights is not self._rights:
+            self._scope, self._rights, self._tables = key, rights, {}
+        found = self._tables.get(id(table))
         if found is None:
-            found = self._plans[id(table)] = table, sight_plan(bind_context(session, SlotTypes()), table)
-        return found[1]
+            found = _Visible(table, True, None, frozenset()) if rights is None else self._restricted(table, rights)
+            self._tables[id(table)] = found
+        return found
+
+    def _restricted(self, table: Table, rights: Rights) -> _Visible:
+        session = self._session
+        with self._in_this_thread():
+            fate = fate_of(session, table, session.scope.catalog)
+        now, may_decrypt = fate.table, session.security.may_decrypt
+        hidden = {each.number for each in now.columns if each.secret and not may_decrypt(now.schema, now.name, each.name)}
+        masked = frozenset([each.name for each in table.columns if each.number in hidden and not each.secret])
+        plan = sight_plan(bind_context(session, SlotTypes()), table, now)
+        return _Visible(table, not rights.lacks(need_of_past(fate)), plan, masked)
+
+
+def must_read_past(session: State, then: Table) -> Table:
+    """Raise error 1142 unless the session may read all columns of a table's past.  Return its latest definition."""
+    fate = fate_of(session, then, session.storage.catalog)
+    must_hold(session, (need_of_past(fate),))
+    return fate.table
 
 
 def is_held(reader: Reader, table: Table) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from fauna.access.roster import Name
+from fauna.access.roster import Name, Roster
 from fauna.changes.reader import ChangeReader, ChangeSource
 from fauna.changes.transaction_events import Told
 from fauna.session.client_info import ClientInfo
@@ -29,7 +29,7 @@ class SeenChanges:
 
 
 class _Sight:
-    """That of a session which is made when there are row policies.  It reads single rows, and holds nothing in between."""
+    """That of a session which is made for the first event.  It reads single rows, and holds nothing in between."""
 
     def __init__(self, node: Node, user: str, host: str) -> None:
         self._node = node
@@ -37,15 +37,16 @@ class _Sight:
         self._host = host
         self._session: Session | None = None
         self._rows: RowSight | None = None
+        self._roster: Roster | None = None
 
     def told(self, event: Told) -> Told | None:
-        if not self._node.storage.catalog.is_secured and not event.table.row_security.enabled:
-            return event
         if self._session is None or self._rows is None:
             account = self._node.accounts.find(self._user, self._host)
             name = account.name if account is not None else Name(self._user, self._host)
             self._session = Session(self._node, ClientInfo(0, self._user, self._host, None, account=name))
             self._node.sessions.closed(self._session)  # it is no connection, to be counted or killed
             self._rows = RowSight(self._session)
-        self._session.ask_rights()  # nobody else tells it of changed accounts
+        if self._roster is not self._node.accounts.roster:  # nobody else tells it of changed accounts
+            self._roster = self._node.accounts.roster
+            self._session.ask_rights()
         return self._rows.told(event)

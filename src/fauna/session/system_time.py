@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from fauna.answer import MustMove, Stored
+from fauna.catalog.lineage import Fate, present_table
 from fauna.catalog.row_versions import Layout
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import error
@@ -47,10 +48,13 @@ class SessionPastReader:
     def catalog_at(self, us: int) -> Catalog:
         return self._past.catalog_at(us)
 
-    def last_definition(self, table_id: int) -> Table | None:
+    def fate(self, then: Table) -> Fate:
+        return fate_of(self._session, then, self._present)
+
+    def was_database_dropped(self, schema: str, us: int) -> bool:
         if self._session.statement.inline:
             raise MustMove
-        return self._past.last_definition(table_id)
+        return self._past.was_database_dropped(schema, us)
 
     def layouts(self, table_id: int) -> Sequence[Layout]:
         return self._past.layouts(table_id)
@@ -59,6 +63,18 @@ class SessionPastReader:
         if self._args is not None:
             self._past.check_kept(table_id, us)
             self._session.statement.past_states.append((table_id, us))
+
+
+def fate_of(session: State, then: Table, present: Catalog) -> Fate:
+    """Find what has become of a table of the past.  MustMove if it was dropped, and the statement runs on the event loop."""
+    now, past = present_table(present, then), session.node.past
+    if now is not None or past is None:
+        return Fate(now or then)
+    if session.statement.inline:
+        raise MustMove
+    fate = past.fate(then)
+    is_reused = not isinstance(present.relation(fate.table.schema, fate.table.name), (Table, type(None)))  # by a view, say
+    return Fate(fate.table, fate.level or "DATABASE") if is_reused else fate
 
 
 def kept_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Stored], text: str = "") -> Plan | None:

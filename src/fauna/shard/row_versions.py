@@ -38,6 +38,14 @@ class CatalogVersions(Protocol):
         """What a table has been: schema, name, definition, row_start and row_end, oldest first."""
         ...
 
+    def last_of_lineage(self, lineage: int) -> Sequence[tuple[str, str, str, int]]:
+        """Return the latest definition of the table that was created with this id, if any: schema, name, definition, row_end."""
+        ...
+
+    def databases_named(self, schema: str, since_us: int) -> Sequence[tuple[int | None, int, int]]:
+        """Return generation, row_start and row_end of a database's definitions from that time on, oldest first."""
+        ...
+
     def ended_at(self, schema: str, name: str, time_us: int) -> list[str]:
         """The definitions of tables of that name that ended at that time."""
         ...

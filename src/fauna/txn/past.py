@@ -10,10 +10,12 @@ import logging
 import threading
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
+from itertools import pairwise
 from typing import Final
 
 from fauna.catalog import store
-from fauna.catalog.row_versions import Layout
+from fauna.catalog.lineage import Fate, continues, lineage
+from fauna.catalog.row_versions import CURRENT, Layout
 from fauna.catalog.schema import Catalog, Table
 from fauna.clock import HybridClock, shown
 from fauna.errors import error
@@ -133,11 +135,29 @@ class Past:
             self._catalogs[start] = catalog
             return catalog
 
-    def last_definition(self, table_id: int) -> Table | None:
-        """It may take long."""
+    def fate(self, then: Table) -> Fate:
+        """Find what has become of a table, from the history of the catalog.  It may take long."""
         self.catch_up(self.now_us())
-        found = self._shards()[0].past.catalogs.definitions_of(table_id)
-        return store.load_table(*found[-1][:3]) if found else None
+        catalogs = self._shards()[0].past.catalogs
+        last, ended_us = then, CURRENT
+        while True:
+            for schema, name, definition, row_end in catalogs.last_of_lineage(lineage(last)):
+                last, ended_us = store.load_table(schema, name, definition), row_end
+            later = [each for each in catalogs.tables_named(last.schema, last.name) if each[1] >= ended_us]
+            following = store.load_table(last.schema, last.name, later[0][0]) if later and later[0][1] == ended_us else None
+            if following is None or not continues(last, following):
+                break
+            last = following
+        if ended_us != CURRENT and self.was_database_dropped(last.schema, ended_us - 1):
+            return Fate(last, "SERVER")
+        return Fate(last, "DATABASE" if later else "")
+
+    def was_database_dropped(self, schema: str, time_us: int) -> bool:
+        """Tell whether the database that had this name at that time is gone.  It may take long."""
+        self.catch_up(self.now_us())
+        found = self._shards()[0].past.catalogs.databases_named(schema, time_us)
+        unbroken = all(one[0] == other[0] and one[2] == other[1] for one, other in pairwise(found))
+        return not (found and unbroken and found[-1][2] == CURRENT)
 
     def layouts(self, table_id: int) -> Sequence[Layout]:
         """The layouts that a table has had, oldest first.  Every shard has what they are in."""

@@ -8,6 +8,7 @@ from typing import Any, cast
 
 import apsw
 
+from fauna.catalog.lineage import Fate, present_table
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite_schema import ROWID, collate_clause, storage_class
 from fauna.errors import error
@@ -146,6 +147,13 @@ class RecordedPast:
         return found[-1]
 
     last = FOREVER
+
+    def fate(self, then: Table) -> Fate:
+        found = [present_table(catalog, then) for _, catalog in self._catalogs]
+        return Fate([table for table in found if table is not None][-1])
+
+    def was_database_dropped(self, schema: str, time_us: int) -> bool:
+        return any(start > time_us and catalog.database(schema) is None for start, catalog in self._catalogs)
 
     def layouts(self, table_id: int) -> list[RecordedLayout]:
         return self._layouts.get(table_id, [])

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping, Sequence
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.change_rights import needs_of_stream
@@ -26,7 +25,7 @@ from fauna.changes.reader import ChangeReader
 from fauna.clock import shown
 from fauna.errors import error, unsupported
 from fauna.session.rights import must_hold
-from fauna.session.row_sight import RowSight
+from fauna.session.row_sight import RowSight, must_read_past
 from fauna.sql.convert.timestamp import timestamp_from_utc
 from fauna.ticket import TimedWait
 
@@ -154,7 +153,8 @@ def history(session: State, args: Args) -> Result:
     chain = session.node.chain
     if chain is None:
         raise unsupported("fauna.history in a database without a chain")
-    secrets = row_history.Secrets(partial(_revealed, session), session.node.secrets.find)
+    access = _HistoryAccess(session)
+    secrets = row_history.Secrets(access.reveal, session.node.secrets.find, access.today)
     found = row_history.row_history(session.storage.shards, chain.past, schema, name, args[1:], secrets)
     zone = session.current_scope().settings.time_zone
     versions = _seen(session, found)
@@ -180,17 +180,29 @@ def _seen(session: State, found: row_history.RowHistory) -> Sequence[row_history
     return seen[::-1]
 
 
-def _revealed(session: State, table: Table, column: Column, row: Mapping[str, Stored]) -> Stored:
-    """As a SELECT gives it."""
-    stored = row[column.physical]
-    if stored is None:
-        return None
-    if not session.security.may_decrypt(table.schema, table.name, column.name):
-        return MASK if column.sql_type.kind in CHARS else None
-    if not column.is_encrypted:
-        return stored
-    key = [] if column.is_deterministic else [row[part.physical] for part in key_columns(table)]
-    return session.node.secrets.decrypt(stored, table.secret_name(column), *key)
+class _HistoryAccess:
+    """Applies the privileges on a table as it is today to the versions of a row."""
+
+    def __init__(self, session: State) -> None:
+        self._session = session
+        self._now: Table
+
+    def today(self, table: Table) -> Table:
+        self._now = must_read_past(self._session, table)
+        return self._now
+
+    def reveal(self, table: Table, column: Column, row: Mapping[str, Stored]) -> Stored:
+        """Return a secret value as a SELECT gives it."""
+        session, now, stored = self._session, self._now, row[column.physical]
+        if stored is None:
+            return None
+        name = next((each.name for each in now.columns if each.number == column.number), "")
+        if not session.security.may_decrypt(now.schema, now.name, name):
+            return MASK if column.sql_type.kind in CHARS else None
+        if not column.is_encrypted:
+            return stored
+        key = [] if column.is_deterministic else [row[part.physical] for part in key_columns(table)]
+        return session.node.secrets.decrypt(stored, table.secret_name(column), *key)
 
 
 def _local(value: Stored, sql_type: SqlType, zone: str) -> Stored:

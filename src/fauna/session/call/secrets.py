@@ -21,6 +21,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.changes.row_history import Secrets, row_history
 from fauna.errors import SqlError, StartError, error, unsupported
 from fauna.session.rights import must_hold
+from fauna.session.row_sight import must_see_all
 from fauna.sql.convert import StoreLabel, store_conversion
 
 if TYPE_CHECKING:
@@ -104,6 +105,7 @@ def _table(session: State, text: str) -> Table:
     relation = session.catalog.relation(schema, name)
     if not isinstance(relation, Table):
         raise error("NO_SUCH_TABLE", schema, name)
+    must_see_all(session, [relation], "fauna.shred")
     return relation
 
 

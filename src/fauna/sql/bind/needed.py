@@ -13,6 +13,8 @@ from fauna.shard.typed import ColumnRef, Typed
 from fauna.sql.parse.privilege_words import DECRYPT
 
 INFORMATION_SCHEMA: Final = "information_schema"
+PSEUDO_NUMBER: Final = 1 << 40
+"""The number of `row_start`, beyond that of every column."""
 
 
 @dataclass(slots=True)
@@ -37,6 +39,7 @@ class Needed:
 
     view     the outermost one, and whose rights count in it: see `ViewNeeds`
     sources  views that are read, by the aliases of their rows
+    past     by the aliases of tables of the past: the latest name of each column that still exists, by its number
     secrets  the HASHED and ENCRYPTED columns of its tables, as database, table and name
     hashes, sequences, functions  of all of the statement; sequences: ids of those whose values it takes; functions: stored ones
     """
@@ -46,6 +49,7 @@ class Needed:
     columns: dict[Need, None] = field(default_factory=dict)
     views: list[Needed] = field(default_factory=list)
     sources: dict[str, View] = field(default_factory=dict)
+    past: dict[str, dict[int, str]] = field(default_factory=dict)
     secrets: set[tuple[str, str, str]] = field(default_factory=set)
     hashes: HashUse = field(default_factory=HashUse)
     sequences: list[int] = field(default_factory=list)
@@ -83,7 +87,7 @@ class Needed:
         if isinstance(node, ColumnRef):
             relation = node.table or self.sources.get(node.source)
             if relation is not None:
-                self.column("SELECT", relation, node.name)
+                self._reads(relation, [node])
 
     def read_all(self, nodes: Iterable[Typed]) -> None:
         """`*` means these."""
@@ -94,7 +98,17 @@ class Needed:
         for source, columns in named.items():
             relation = columns[0].table or self.sources.get(source)
             if relation is not None:
-                self.column("SELECT", relation, *[column.name for column in columns])
+                self._reads(relation, columns)
+
+    def _reads(self, relation: Table | View, columns: list[ColumnRef]) -> None:
+        today = self.past.get(columns[0].source)
+        if today is None:
+            self.column("SELECT", relation, *[column.name for column in columns])
+            return
+        numbers = [each.column.number for each in columns if each.column is not None and each.column.number < PSEUDO_NUMBER]
+        # No column grant is about a column that was dropped.
+        names = tuple([today[number] for number in numbers]) if all(number in today for number in numbers) else None
+        self.columns[Need("SELECT", relation.schema, relation.name, names)] = None
 
     def inside(self, view: View) -> Needed:
         """For the text of a view.  One by INVOKER has the rights of who reads it, which may be the definer of another view."""

@@ -67,7 +67,7 @@ from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive
 from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, must_pass_by_all
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
-from fauna.sql.bind.security import in_view
+from fauna.sql.bind.security import in_view, past_of_table, past_of_view
 from fauna.sql.bind.select_names import HavingNames, SelectNames
 from fauna.sql.bind.select_stages import in_stages
 from fauna.sql.bind.sequences import sequence_row
@@ -524,7 +524,8 @@ class QueryBinder:
             return self._add_columns(scope, ref.alias or name, schema, nothing.outputs, partial(DerivedSource, nothing))
         relation = find_relation(catalog, schema, name)
         if isinstance(relation, View):
-            return self._view(relation, ref, scope, period)
+            view = relation if period is None else past_of_view(self.context, relation, period)
+            return self._view(view, ref, scope, period)
         if isinstance(relation, Sequence):
             if ref.system_time is not None:
                 raise error("VERS_NOT_VERSIONED", name)
@@ -560,18 +561,19 @@ class QueryBinder:
     ) -> Source:
         alias = self.context.new_alias()
         self.context.needed.secrets.update([(table.schema, table.name, c.name) for c in table.columns if c.secret])
-        past = None
+        past, now, schema = None, table, table.schema
         if period is not None:
-            table, past = past_table(self.context, table, period)
+            now = past_of_table(self.context, table, alias, period)
+            table, past = past_table(self.context, table, period, now)
         columns: list[tuple[str, Typed]] = [
             (c.name, ColumnRef(c.sql_type, c.nullable, alias, c.physical, c.name, name, table, c)) for c in table.columns
         ]
         invisible = {c.name.lower() for c in table.columns if c.invisible}
-        scope.add(ScopeSource(name, table.schema, alias, [each for each in columns if each[0]], invisible=invisible))
+        scope.add(ScopeSource(name, schema, alias, [each for each in columns if each[0]], invisible=invisible))
         self.context.tables[alias] = table, name
         if partitions:
             scope.allowed.append(Allowed(alias, in_partitions(self.context, table, name, columns, partitions)))
-        home, known = (table, columns) if past is None else as_now(self.context, table, columns)
+        home, known = (table, columns) if past is None else as_now(self.context, now, columns)
         for command in scope.commands if home.row_security.enabled else ():
             condition = allowed(self.context, home, known, command, subqueries)
             if condition is not None:

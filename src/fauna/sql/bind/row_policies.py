@@ -77,8 +77,6 @@ def _that_hold(context: BindContext, table: Table, command: Command) -> list[Pol
     found = policies_for(reader, table, command) if reader is not None else None
     if found is None:
         return None
-    if context.scope.reader is None:  # for the table's sake alone, which is gone
-        context.volatile = True
     if table.id in context.policies.applying:
         raise error("POLICY_RECURSION", f"{table.schema}.{table.name}")
     return found
@@ -155,20 +153,17 @@ def must_pass_by_all(context: BindContext) -> None:
             raise error("POLICY_HOLDS", "fauna.changes", table.schema, table.name)
 
 
-def as_now(context: BindContext, then: Table, columns: Columns) -> tuple[Table, Columns]:
-    """The table whose policies hold for rows of the past, and its columns there: those of today, also for what was before them.
-    A table that is gone has those that it had last."""
-    if context.policies.reader is None or context.policies.reader.holds_everything:
-        return then, columns
-    now = context.catalog.table_by_id(then.id) or context.catalog.relation(then.schema, then.name)
-    if now is then:
-        return then, columns
-    same = isinstance(now, Table) and (now.origin or now.id) == (then.origin or then.id)
-    if not isinstance(now, Table) or not same and not now.row_security.enabled:
-        past = context.times.past
-        now, same = past.last_definition(then.id) if past is not None else None, True
-    now = now or then
-    return now, [(column.name, _column_then(column.number if same else 0, column.name, columns)) for column in now.columns]
+def as_now(context: BindContext, now: Table, columns: Columns) -> tuple[Table, Columns]:
+    """Return the table whose policies hold for rows of the past, and its columns in such a row.
+
+    now: the latest definition of their table.  A dropped table without policies has those of the table that took its name."""
+    named = context.catalog.relation(now.schema, now.name)
+    home = named if not now.row_security.enabled and isinstance(named, Table) and named.row_security.enabled else now
+    if not home.row_security.enabled:
+        return home, columns
+    if context.scope.reader is None:  # no table has policies today, so that plans are not kept by reader
+        context.volatile = True
+    return home, [(c.name, _column_then(c.number if home is now else 0, c.name, columns)) for c in home.columns]
 
 
 def _column_then(number: int, name: str, columns: Columns) -> Typed:

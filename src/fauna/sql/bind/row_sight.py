@@ -15,10 +15,10 @@ from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import allowed, as_now
 
 
-def sight_plan(context: BindContext, table: Table) -> QueryPlan | None:
+def sight_plan(context: BindContext, table: Table, now: Table) -> QueryPlan | None:
     """A query for 1 or 0, whose arguments are the stored values of the table's columns; None: all rows may be seen.
 
-    table: as it was when the row was told"""
+    table: as it was when the row was told; now: its latest definition"""
     alias = context.new_alias()
     outputs = [
         OutputColumn(column.name, column.physical, Slot(column.sql_type, True, place, literal=False))
@@ -27,8 +27,8 @@ def sight_plan(context: BindContext, table: Table) -> QueryPlan | None:
     columns: list[tuple[str, Typed]] = [
         (c.name, ColumnRef(c.sql_type, True, alias, c.physical, c.name, table.name, table, c)) for c in table.columns
     ]
-    now, known = as_now(context, table, columns)
-    asked = allowed(context, now, known, "SELECT", subqueries)
+    home, known = as_now(context, now, columns)
+    asked = allowed(context, home, known, "SELECT", subqueries)
     if asked is None:
         return None
     answer = OutputColumn("seen", "k1", is_test(asked, "TRUE", False))

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from fauna.access.past_rights import need_of_past
+from fauna.access.privileges import Need
 from fauna.answer import DEFAULT_COLLATION
 from fauna.catalog.schema import Table, View
 from fauna.shard.typed import of_definer
@@ -43,3 +45,31 @@ def in_policy(context: BindContext, table: Table) -> BindContext:
 def session_value_name(context: BindContext, name: str) -> str:
     """Return the name under which the session supplies a value to this part of the statement."""
     return of_definer(name, context.needed.definer) if name in ("current_user", "current_role") else name
+
+
+def past_of_table(context: BindContext, then: Table, alias: str, period: Period) -> Table:
+    """Require the privileges for a table's past, which are those on what it is today.  Return its latest definition."""
+    assert context.times.past is not None
+    fate = context.times.past.fate(then)
+    now, needed = fate.table, context.needed
+    needed.tables[need_of_past(fate, ())] = None
+    if fate.level:  # a view does not pass on an earlier table that had the name of its own
+        period.asker.tables[need_of_past(fate)] = None
+    needed.past[alias] = {column.number: column.name for column in now.columns}
+    hidden = {column.number for column in (*then.columns, *now.columns) if column.secret}
+    needed.secrets.update([(now.schema, now.name, column.name) for column in now.columns if column.number in hidden])
+    return now
+
+
+def past_of_view(context: BindContext, then: View, period: Period) -> View:
+    """Return a view of the past as it is read.  Neither today's grants on its name nor its definer stand for a former text."""
+    past, now = context.times.past, context.catalog.relation(then.schema, then.name)
+    if past is None or isinstance(now, View) and _meaning(now) == _meaning(then):
+        return then
+    level = "SERVER" if past.was_database_dropped(then.schema, period.until) else "DATABASE"
+    period.asker.tables[Need("SELECT", then.schema, then.name, level=level)] = None
+    return replace(then, security="INVOKER")
+
+
+def _meaning(view: View) -> tuple[object, ...]:
+    return view.text, view.columns, view.security, view.definer

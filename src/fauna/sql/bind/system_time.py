@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Final, NoReturn
 
 from fauna.answer import BIGINT_TYPE, CHARS, Kind, SqlType, datetime_type
+from fauna.catalog.lineage import continues
 from fauna.catalog.placement import placement_of
 from fauna.catalog.row_versions import ROW_END, ROW_START, Layout
 from fauna.catalog.schema import Catalog, Column, Table
@@ -24,7 +25,7 @@ from fauna.sql.bind.coerce import converted, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.instants import instant_or_datetime
-from fauna.sql.bind.needed import Needed
+from fauna.sql.bind.needed import PSEUDO_NUMBER, Needed
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.bind.times import PastReader, Period
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
@@ -32,8 +33,7 @@ from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 IDS_MAX: Final = 64
 """So many earlier ids of a table are followed."""
 
-_PSEUDO_NUMBER: Final = 1 << 40  # beyond every column's number
-_KNOWN_NUMBER: Final = 1 << 41  # beyond those
+_KNOWN_NUMBER: Final = 1 << 41  # beyond the pseudo-columns
 _SHOWN: Final = "SHOWN"
 _NO_TARGETS: Final = frozenset({Kind.ENUM, Kind.SET, Kind.BIT, Kind.YEAR})
 
@@ -48,14 +48,14 @@ def bind_period(context: BindContext, clause: ast.SystemTime, bind_query: BindQu
         raise unsupported("FOR SYSTEM_TIME")
     if clause.kind == "ALL":
         _, until, catalog = _taken(context, past, Moment("NOW", context.scope.time_zone))
-        return Period("ALL", (), until, catalog)
+        return Period("ALL", (), until, catalog, context.needed)
     assert clause.start is not None
     if clause.kind == "AS OF":
         return _as_of(context, past, _moment(context, clause.start, "POINT", bind_query))
     assert clause.end is not None
     first = _start(context, past, _moment(context, clause.start, "START", bind_query))
     last, until, catalog = _taken(context, past, _moment(context, clause.end, "END", bind_query))
-    return Period(clause.kind, (first, last), until, catalog)
+    return Period(clause.kind, (first, last), until, catalog, context.needed)
 
 
 def session_period(context: BindContext) -> Period:
@@ -69,7 +69,7 @@ def session_period(context: BindContext) -> Period:
 
 def _as_of(context: BindContext, past: PastReader, moment: Moment) -> Period:
     time, until, catalog = _taken(context, past, moment)
-    return Period("AS OF", (time,), until, catalog)
+    return Period("AS OF", (time,), until, catalog, context.needed)
 
 
 def _start(context: BindContext, past: PastReader, moment: Moment) -> SessionValue:
@@ -103,37 +103,38 @@ def _moment(context: BindContext, expr: ast.Expr, kind: MomentKind, bind_query: 
 # ── the rows ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def past_table(context: BindContext, table: Table, period: Period) -> tuple[Table, PastRows]:
-    """A table of the period's catalog, with the pseudo-columns that it has there, and where its rows are."""
+def past_table(context: BindContext, table: Table, period: Period, now: Table) -> tuple[Table, PastRows]:
+    """Return a table of the period's catalog, with its pseudo-columns, and where its rows are.
+
+    now: its latest definition, whose masks apply.  The result has that one's name, by which privileges are looked up."""
     past = context.times.past
     assert past is not None
     at_once = period.kind == "AS OF"
     pseudo = [
-        Column(name, _PSEUDO_NUMBER + i, SqlType(Kind.TIMESTAMP, scale=6), nullable=False, invisible=True)
+        Column(name, PSEUDO_NUMBER + i, SqlType(Kind.TIMESTAMP, scale=6), nullable=False, invisible=True)
         for i, name in enumerate((ROW_START, ROW_END))
         if table.column(name) is None
     ]
     if at_once:
         _note_read(context, past, table, period)
-    now = context.catalog.relation(table.schema, table.name)
     secret = _encrypted_now(now) | {column.number for column in table.columns if column.is_encrypted}
     asked = context.policies.reader is not None and not context.policies.reader.holds_everything
     known = [_known(column) for column in table.columns if asked and column.number in secret]
-    versions = tuple(_versions(context, past, table, period, pseudo, known))
+    versions = tuple(_versions(context, table, now, period, pseudo, known))
     # Of a range there may be several versions of a row: no key holds.  And there are no other indexes than those of unique keys.
     indexes = tuple([index for index in table.indexes if index.unique]) if at_once else ()
     indexes += tuple([replace(index, physical="") for index in table.indexes if index.kind == "FULLTEXT"])
     # What was encrypted is decrypted where versions are read: see `_values`.
     plain = [replace(column, secret="") if column.is_encrypted else column for column in table.columns]
     # A column that is HASHED now is no more readable in its past, when its passwords were plain.
-    hashed = {column.number for column in now.columns if column.is_hashed} if isinstance(now, Table) else set[int]()
+    hashed = {column.number for column in now.columns if column.is_hashed}
     plain = [replace(column, secret="HASHED") if column.number in hashed else column for column in plain]
-    seen = replace(table, columns=(*plain, *pseudo, *known), indexes=indexes)
+    seen = replace(table, schema=now.schema, name=now.name, columns=(*plain, *pseudo, *known), indexes=indexes)
     return seen, PastRows(period.kind, period.times, versions, period.catalog.slots if at_once else None)
 
 
-def _encrypted_now(now: object) -> set[int]:
-    return {column.number for column in now.columns if column.is_encrypted} if isinstance(now, Table) else set()
+def _encrypted_now(now: Table) -> set[int]:
+    return {column.number for column in now.columns if column.is_encrypted}
 
 
 def _known(column: Column) -> Column:
@@ -161,14 +162,16 @@ def _note_read(context: BindContext, past: PastReader, table: Table, period: Per
 
 
 def _versions(
-    context: BindContext, past: PastReader, table: Table, period: Period, pseudo: list[Column], to_policies: list[Column]
+    context: BindContext, table: Table, now: Table, period: Period, pseudo: list[Column], to_policies: list[Column]
 ) -> Iterator[PastVersions]:
+    past = context.times.past
+    assert past is not None
     times = [(column, _time_of(column)) for column in pseudo]
     for known in _with_earlier_ids(past, table, period):
         for layout in past.layouts(known.id):
             if layout.row_start > period.until or period.kind == "AS OF" and layout.row_end <= period.until:
                 continue
-            values = _values(context, table, known, layout)
+            values = _values(context, table, replace(known, schema=now.schema, name=now.name), now, layout)
             rowid = known.rowid_column.physical if known.rowid_column is not None else ROWID
             by_number = {column.number + _KNOWN_NUMBER: node for column, node in values}
             told = [(column, _unmasked(by_number[column.number])) for column in to_policies]
@@ -204,36 +207,37 @@ def _with_earlier_ids(past: PastReader, table: Table, period: Period) -> Iterato
 
 
 def _table_before(past: PastReader, table: Table, start: int) -> Table | None:
-    """What stood under the table's name just before it came, at `start`."""
+    """Return what the table was just before it got its id, at `start`."""
     try:
         first = past.catalog_at(start).table_by_id(table.id) or table
         relation = past.catalog_at(start - 1).relation(first.schema, first.name)
     except SqlError:  # before the first block
         return None
-    return relation if isinstance(relation, Table) and relation.id != table.id else None
+    return relation if isinstance(relation, Table) and relation.id != table.id and continues(relation, first) else None
 
 
-def _values(context: BindContext, table: Table, known: Table, layout: Layout) -> list[tuple[Column, Typed]]:
+def _values(context: BindContext, table: Table, known: Table, now: Table, layout: Layout) -> list[tuple[Column, Typed]]:
     """What a table of row versions has for each column of `table`.
 
     known: the table as it was when the layout's id was its own.  Columns are known by their numbers."""
-    numbers = {column.number: column for column in known.columns} if known is not table else {}
+    numbers = {column.number: column for column in known.columns}
+    names = {column.number: column.name for column in now.columns}
     values: list[tuple[Column, Typed]] = []
     nodes: list[tuple[str, Typed]] = []
     scope = Scope(clause=STORED_CLAUSE)
     scope.add(ScopeSource(table.name, table.schema, "", nodes))
-    now = context.catalog.relation(table.schema, table.name)
     secret = _encrypted_now(now)
     for column in table.columns:
-        was = column if known is table else numbers.get(column.number)
+        was, name = numbers.get(column.number), names.get(column.number, column.name)
         if column.generated and not column.stored:
             node: Typed = generated_value(context, table, column, scope)
         elif was is None or was.physical not in layout.columns:
             node = _before_it_was(column)
         else:
-            node = _as_now(ColumnRef(was.sql_type, True, "", was.physical, was.name, table.name, known, was), column)
+            ref = ColumnRef(was.sql_type, True, "", was.physical, name, table.name, known, replace(was, name=name))
+            node = _as_now(ref, column)
             if column.number in secret and not was.is_encrypted:  # it was plain then
-                place = (int(column.sql_type.kind in CHARS), table.schema, table.name, column.name)
+                place = (int(column.sql_type.kind in CHARS), now.schema, now.name, name)
                 node = Op(column.sql_type, True, _SHOWN, (node,), Ours("shown_", place))
         values.append((column, node))
         nodes.append((column.name, node))

@@ -6,10 +6,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Literal, Protocol
 
+from fauna.catalog.lineage import Fate
 from fauna.catalog.row_versions import Layout
 from fauna.catalog.schema import Catalog, Table
 from fauna.plan.plan import Moment
 from fauna.shard.typed import SessionValue
+from fauna.sql.bind.needed import Needed
 
 
 class PastReader(Protocol):
@@ -26,8 +28,9 @@ class PastReader(Protocol):
 
     def catalog_at(self, us: int) -> Catalog: ...
     def layouts(self, table_id: int) -> Sequence[Layout]: ...
-    def last_definition(self, table_id: int) -> Table | None:
-        """What a table was last that is gone."""
+    def fate(self, then: Table) -> Fate: ...
+    def was_database_dropped(self, schema: str, us: int) -> bool:
+        """Tell whether the database that had this name at that time is gone."""
         ...
 
     def check_kept(self, table_id: int, us: int) -> None:
@@ -42,12 +45,14 @@ class Period:
     times    its start and end, or AS OF's one time, as parameters; none for ALL
     until    its end in the run that is bound for: plans are shared among runs with the same `catalog`
     catalog  of the end
+    asker    collects the needs of who chose the time, who may be the reader of the view that names a table
     """
 
     kind: Literal["AS OF", "BETWEEN", "FROM", "ALL"]
     times: tuple[SessionValue, ...]
     until: int
     catalog: Catalog
+    asker: Needed
 
 
 @dataclass(slots=True)

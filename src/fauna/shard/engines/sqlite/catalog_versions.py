@@ -19,6 +19,14 @@ _NUMBERED: Final = (
     "SELECT schema, name, definition, row_start, row_end FROM h_catalog_entries "
     "WHERE kind = 'table' AND json_extract(definition, '$.id') = ?1 ORDER BY row_start"
 )
+_LAST: Final = (
+    "SELECT schema, name, definition, row_end FROM h_catalog_entries WHERE kind = 'table' "
+    "AND ?1 IN (json_extract(definition, '$.id'), json_extract(definition, '$.origin')) ORDER BY row_end DESC LIMIT 1"
+)
+_DATABASES: Final = (
+    "SELECT json_extract(definition, '$.generation'), row_start, row_end FROM h_catalog_entries "
+    "WHERE kind = 'database' AND schema = ?1 AND row_end > ?2 ORDER BY row_start"
+)
 _BEFORE: Final = (
     "SELECT definition FROM h_catalog_entries WHERE kind = 'table' AND schema = ?1 AND name = ?2 AND row_end = ?3"
 )
@@ -49,6 +57,12 @@ class CatalogVersions:
 
     def definitions_of(self, table_id: int) -> Sequence[tuple[str, str, str, int, int]]:
         return self._versions.rows(_NUMBERED, (table_id,))
+
+    def last_of_lineage(self, lineage: int) -> Sequence[tuple[str, str, str, int]]:
+        return self._versions.rows(_LAST, (lineage,))
+
+    def databases_named(self, schema: str, since_us: int) -> Sequence[tuple[int | None, int, int]]:
+        return self._versions.rows(_DATABASES, (schema, since_us))
 
     def ended_at(self, schema: str, name: str, time_us: int) -> list[str]:
         return [str(row[0]) for row in self._versions.rows(_BEFORE, (schema, name, time_us))]

@@ -1,0 +1,43 @@
+"""The identity of a table over time.  ALTER and TRUNCATE may give it a new id, RENAME a new name; it stays the same table."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Literal, NamedTuple
+
+from fauna.catalog.schema import Catalog, Table
+
+GrantLevel = Literal["", "DATABASE", "SERVER"]
+
+
+class Fate(NamedTuple):
+    """What has become of a table of the past.
+
+    table  its definition today, or the last one if it was dropped
+    level  the lowest at which a grant is still about it: "DATABASE" if it was dropped and its name has been used again,
+           "SERVER" if its database was dropped too"""
+
+    table: Table
+    level: GrantLevel = ""
+
+
+def lineage(table: Table) -> int:
+    """Return the id that the table was created with."""
+    return table.origin or table.id
+
+
+def continues(earlier: Table, later: Table) -> bool:
+    """Tell whether `later`, which took the place of `earlier`, is the same table.
+
+    Catalogs of older releases record no origin for TRUNCATE, which leaves all else as it was, the time of creation included."""
+    if lineage(earlier) == lineage(later):
+        return True
+    return replace(earlier, id=later.id, indexes=later.indexes) == later
+
+
+def present_table(catalog: Catalog, then: Table) -> Table | None:
+    """Find a table of the past in a later catalog."""
+    named = catalog.table_by_id(then.id) or catalog.relation(then.schema, then.name)
+    if isinstance(named, Table) and lineage(named) == lineage(then):
+        return named
+    return next((each for each in catalog.tables() if lineage(each) == lineage(then)), None)

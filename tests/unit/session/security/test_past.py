@@ -1,0 +1,126 @@
+"""Access to the past follows a table's identity, and today's masks and policies apply to it."""
+
+from __future__ import annotations
+
+import json
+
+from tests.unit.session.security.stories import OWNED, Story
+
+
+def changed_rows(story: Story, name: str, table: str) -> list[dict[str, object]]:
+    events = [json.loads(event) for _, event in story.rows(name, f"CALL fauna.changes('start', 100, 0, '{table}')") if event]
+    return [event["after"] for event in events if event["op"] == "c"]
+
+
+def test_a_replaced_table_keeps_its_policies(story: Story) -> None:
+    story.tell(OWNED)
+    moment = story.rows("root", "SELECT NOW(6)")[0][0]
+    story.tell(f"""
+        ann: CREATE OR REPLACE TABLE o (id INT PRIMARY KEY, owner VARCHAR(40), s VARCHAR(50), n INT, KEY (n))
+        ann: SELECT id FROM o FOR SYSTEM_TIME ALL => []
+        SELECT id FROM o FOR SYSTEM_TIME AS OF '{moment}' ORDER BY id => [(1,), (2,)]
+        USE d
+        ann: SELECT id FROM o FOR SYSTEM_TIME AS OF '{moment}' ORDER BY id => [(1,)]
+        bob: SELECT id FROM o FOR SYSTEM_TIME AS OF '{moment}' ORDER BY id => [(2,)]
+        ann: FLASHBACK TABLE o TO TIMESTAMP '{moment}' => 1142
+        ann: CALL fauna.history('o', 2) => 1032
+        FLASHBACK TABLE o TO TIMESTAMP '{moment}'
+    """)
+
+
+def test_a_reused_name_does_not_open_the_past(story: Story) -> None:
+    story.tell("""
+        CREATE DATABASE site
+        CREATE DATABASE shop
+        CREATE TABLE site.t (id INT PRIMARY KEY, s TEXT)
+        INSERT INTO site.t VALUES (1, 'last customer')
+        CREATE VIEW site.v AS SELECT * FROM site.t
+        CREATE TABLE site.gone AS SELECT * FROM site.t
+        CREATE TABLE shop.t AS SELECT * FROM site.t
+        CREATE TABLE t AS SELECT * FROM site.t
+        CREATE TABLE dropped AS SELECT * FROM site.t
+        GRANT SELECT ON d.dropped TO u
+        CREATE TABLE staff (id INT, pay INT, old INT)
+        INSERT INTO staff VALUES (1, 1000, 7)
+        CREATE VIEW sv AS SELECT * FROM staff
+    """)
+    then = "FOR SYSTEM_TIME AS OF '{}'".format(story.rows("root", "SELECT NOW(6)")[0][0])
+    story.tell(f"""
+        DROP DATABASE site
+        CREATE DATABASE site
+        CREATE OR REPLACE DATABASE shop
+        GRANT ALL ON site.* TO u
+        GRANT ALL ON shop.* TO u
+        u: CALL fauna.history('site.t', 1) => 1142
+        u: CREATE TABLE site.t (id INT PRIMARY KEY, s TEXT)
+        CREATE VIEW site.v AS SELECT * FROM site.t
+        SELECT s FROM site.t {then} => [('last customer',)]
+        u: SELECT s FROM site.t {then} => 1142
+        u: SELECT s FROM site.v {then} => 1142
+        u: SELECT nothing FROM site.gone {then} => 1142
+        u: SELECT s FROM shop.t {then} => 1142
+        u: FLASHBACK TABLE site.t TO TIMESTAMP {then.split("OF ")[1]} => 1142
+        u: INSERT INTO site.t VALUES (1, 'mine')
+        u: SELECT s FROM site.t FOR SYSTEM_TIME ALL => [('mine',)]
+
+        CREATE OR REPLACE TABLE t (id INT, s TEXT, more INT)
+        GRANT SELECT ON d.t TO u
+        u: SELECT s FROM d.t {then} => 1142
+        ann: SELECT s FROM d.t {then} => [('last customer',)]
+        DROP TABLE dropped
+        u: SELECT s FROM d.dropped {then} => [('last customer',)]
+
+        CREATE OR REPLACE VIEW sv AS SELECT id FROM staff
+        GRANT SELECT ON d.sv TO u
+        u: SELECT * FROM d.sv {then} => 1142
+        ann: SELECT * FROM d.sv {then} => [(1, 1000, 7)]
+
+        ALTER TABLE staff RENAME COLUMN pay TO salary, DROP old
+        ALTER TABLE staff ADD pay INT, ADD old INT
+        GRANT SELECT (id, pay, old) ON d.staff TO u
+        u: SELECT id, row_start < row_end FROM d.staff {then} => [(1, 1)]
+        u: SELECT pay FROM d.staff {then} => 1143
+        u: SELECT old FROM d.staff {then} => 1142
+    """)
+    assert changed_rows(story, "u", "site.t") == [{"id": 1, "s": "mine"}]
+
+
+def test_masks_follow_a_renamed_table(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE acc (id INT PRIMARY KEY, pw VARCHAR(200), card VARCHAR(20))
+        INSERT INTO acc VALUES (1, 'plain', '4111')
+        GRANT SELECT ON d.acc TO u
+    """)
+    then = "FOR SYSTEM_TIME AS OF '{}'".format(story.rows("root", "SELECT NOW(6)")[0][0])
+    story.tell("""
+        TRUNCATE acc
+        ALTER TABLE acc MODIFY pw VARCHAR(200) HASHED, MODIFY card VARCHAR(20) ENCRYPTED
+        u: SELECT * FROM d.acc FOR SYSTEM_TIME ALL => [(1, '<secret>', '<secret>')]
+    """)
+    assert changed_rows(story, "u", "d.acc") == [{"id": 1, "pw": "<secret>", "card": "<secret>"}]
+    story.tell(f"""
+        RENAME TABLE acc TO acc2
+        u: SELECT * FROM d.acc {then} => 1142
+        u: CALL fauna.history('d.acc', 1) => 1142
+        GRANT SELECT ON d.acc2 TO u
+        u: SELECT * FROM d.acc {then} => [(1, '<secret>', '<secret>')]
+        SELECT acc.card FROM d.acc {then} => [('4111',)]
+    """)
+    assert story.rows("u", "CALL fauna.history('d.acc', 1)")[-1][-2:] == ("<secret>", "<secret>")
+
+
+def test_shredding(story: Story) -> None:
+    story.tell(OWNED.replace("s VARCHAR(50)", "s VARCHAR(50) ENCRYPTED"))
+    story.tell("""
+        ann: CALL fauna.shred('d.o', 2) => 1142
+        bob: SELECT s FROM o => [('BOB',)]
+        CREATE TABLE t (id INT PRIMARY KEY, s TEXT ENCRYPTED)
+        INSERT INTO t VALUES (1, 'first'), (2, 'kept')
+        SET @then = NOW(6)
+        TRUNCATE t
+        INSERT INTO t VALUES (1, 'second')
+        CALL fauna.shred('t', 1)
+        SELECT s FROM t FOR SYSTEM_TIME ALL ORDER BY id => [(None,), (None,), ('kept',)]
+        FLASHBACK TABLE t TO TIMESTAMP @then
+        SELECT s FROM t ORDER BY id => [(None,), ('kept',)]
+    """)
