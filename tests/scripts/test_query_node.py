@@ -15,6 +15,7 @@ _VIEW_S_COLLATION = "the catalog of a query node does not know in which collatio
 _IN_PREPARED = "USE and SET in a prepared statement are done as if they had been sent by themselves"
 _LITERAL = "the server gets a literal in the place of USER()"
 _VARIABLES = "variables are remembered by the query node: FLUSH leaves them, and a session that moves has them as plain values"
+_GLOBAL_READ_LOCK = "FLUSH TABLES WITH READ LOCK of all tables is error 1235 on a cluster"
 _XA = "clients' XA is error 1235 on a cluster"
 _SNAPSHOT = "data nodes have innodb_snapshot_isolation on, with which there are no lost updates; the recorded answers are without"
 
@@ -33,7 +34,8 @@ DIFFERENT = {
     ("query/fetch_first", 93): "the server's own text of the view, which names the table once more",
     **{("session/prepared_elsewhere", line): _IN_PREPARED for line in (120, 331, 338, 349, 352)},
     **{("session/prepared", line): "a query node refuses to prepare a text that is only a comment" for line in (100, 102, 104)},
-    **{("transactions/lock_tables", line): "FLUSH … WITH READ LOCK locks nothing on a cluster" for line in (49, 173, 178, 180)},
+    ("session/flush", 35): _GLOBAL_READ_LOCK,
+    **{("transactions/lock_tables", line): _GLOBAL_READ_LOCK for line in (49, 168, 173, 178, 180)},
     **{("transactions/basics", line): _XA for line in (201, 203, 205)},
     **{("transactions/one_row", line): _SNAPSHOT for line in (242, 245, 251)},
     **{("transactions/queue_snapshot", line): _SNAPSHOT for line in (17, 22, 29)},

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
@@ -76,23 +77,27 @@ class RelayedCommands(CommandPhase):
         else:
             self._go(payload, self._route_of(payload))
 
-    def _route_of(self, payload: bytes) -> Route:
-        return self._statements.route(self._charsets.decoded(payload[1:]), several=self._texts.multi_statements)
+    def _route_of(self, payload: bytes) -> tuple[Route, str, bool]:
+        """Return the route, the authorised text, and whether that is the client's own."""
+        text = self._charsets.decoded(payload[1:])
+        route, plain = self._statements.routed(text, several=self._texts.multi_statements)
+        return route, plain, plain is text
 
-    def _go(self, payload: bytes, route: Route) -> None:
+    def _go(self, payload: bytes, routed: tuple[Route, str, bool]) -> None:
+        route, text, as_sent = routed
         way = route.way
         if way is Way.DOOR or way is Way.LISTS:
             self._statements.count(route)
             if self._statements.reads_replicas and self._statements.wants_replica(route):
-                self._await(self._statements.at_replica(self._charsets.decoded(payload[1:])), payload)
-                return
-            if route.secured:
-                self._await(self._secured(route, self._charsets.decoded(payload[1:])), payload)
+                self._await(self._statements.at_replica(text), payload)
+            elif route.secured:
+                self._await(self._secured(route, text), payload)
             elif route.written:
-                text = self._charsets.decoded(payload[1:])
                 self.forward(route, self._query(self._statements.written(text)), text=text)
-            else:
+            elif as_sent:
                 self.forward(route, payload)
+            else:
+                self.forward(replace(route, written=True), self._query(text), text=text)
         elif way is Way.HERE:
             if route.command.commits and self._server.in_transaction:
                 self._await(self._shared.commit(), payload)
@@ -101,17 +106,14 @@ class RelayedCommands(CommandPhase):
             else:
                 self._texts.answer(payload)
         else:
-            self._await(self._shared.run(self._charsets.decoded(payload[1:])), payload)
+            self._await(self._shared.run(text), payload)
 
     async def _secured(self, route: Route, text: str) -> Forward:
-        return Forward(route, await self._statements.secured(text))
+        return Forward(route, await self._statements.secured(text), authorised=text)
 
     def _query(self, text: str) -> bytes:
         """COM_QUERY with a text of ours."""
-        charsets = self._charsets
-        if charsets.client_utf8:
-            return b"\x03" + text.encode("utf-8", "surrogateescape")
-        return b"\x03" + charsets.client.encode(text)
+        return b"\x03" + self._statements.encoded(text)
 
     def _com_init_db(self, payload: bytes) -> None:
         self._statements.session.must_be_free()
@@ -165,7 +167,7 @@ class RelayedCommands(CommandPhase):
             del self._used[payload[0]]  # the next one may go there again
             here(payload)
         elif isinstance(found, Forward):
-            self.forward(found.route, self._query(found.text), found.server)
+            self.forward(found.route, self._query(found.text), found.server, found.authorised)
         else:
             self._charsets.read()
             self.answer(found, last=True)
@@ -175,6 +177,8 @@ class RelayedCommands(CommandPhase):
     def answer(self, data: bytes, *, last: bool) -> None:
         connection = self._connection
         if connection.lost:
+            if last and self._is_defining:
+                self._note_unheard(data)
             return
         if last and self._server.killed:
             self._server.killed = False
@@ -197,6 +201,9 @@ class RelayedCommands(CommandPhase):
         return reply
 
     def fail(self, problem: Exception) -> None:
+        if self._is_defining and self._connection.lost:
+            self._note_unheard(b"")
+            return
         self._after = None
         if not self._connection.lost:
             self.reply.fail(problem)
@@ -233,7 +240,25 @@ class RelayedCommands(CommandPhase):
         self._statements.begin()
         super()._was_reset(_)
 
+    @property
+    def _is_defining(self) -> bool:
+        return self._after is not None and bool(self._after[0].defines)
+
+    def _note_unheard(self, reply: bytes) -> None:
+        """Record a definition whose client has gone: later statements are authorised on the local catalog."""
+        assert self._after is not None
+        (route, text), self._after = self._after, None
+        self._task = self.reply.workers.loop.create_task(self._statements.after(route, text, reply))
+        self._task.add_done_callback(self._noted)
+
+    def _noted(self, task: asyncio.Task[bytes | Forward | None]) -> None:
+        self._end_session()
+        if not task.cancelled():
+            task.result()
+
     def _end_session(self) -> None:
+        if self._is_defining and self._server.running:
+            return  # the server finishes the statement in any case; `_noted` ends the session
         self._server.end()
         self._statements.leave_replica()
         super()._end_session()

@@ -13,7 +13,7 @@ from fauna.wire import protocol
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.prepared_statement import PreparedStatement
 from fauna.wire.prepared_statements import PreparedStatements
-from fauna.wire.relay.client_statements import ClientStatements
+from fauna.wire.relay.client_statements import ClientStatements, Origin
 from fauna.wire.relay.remembered import Prepared
 from fauna.wire.relay.reply_end import PREPARED, ROWS
 from fauna.wire.relay.routing import Route, Way
@@ -54,6 +54,7 @@ class RelayedPrepared:
         self._prepared: dict[int, Prepared] = statements.server.remembered.prepared
         self._routes: dict[int, Route] = {}
         self._texts: dict[int, str] = {}  # as the client had them
+        self._origins: dict[int, Origin] = {}
         self._secured: dict[int, str] = {}  # as they were sent there, where row policies held
         self._filled: dict[int, PreparedStatement] = {}  # those whose arguments are looked at here
         self._last = 0
@@ -61,18 +62,19 @@ class RelayedPrepared:
     def forget(self) -> None:
         self._routes.clear()
         self._texts.clear()
+        self._origins.clear()
         self._secured.clear()
         self._filled.clear()
 
     def com_stmt_prepare(self, payload: bytes) -> None:
         self._last = 0
-        text = self._charsets.decoded(payload[1:])
-        route = self._statements.route(text, several=False)
+        sent = self._charsets.decoded(payload[1:])
+        route, text = self._statements.routed(sent, several=False)
         if route.way is Way.HERE:
             self._here.com_stmt_prepare(payload)
         elif route.way is Way.DOOR or route.way is Way.LISTS:
-            if route.written:
-                payload = payload[:1] + self._statements.written(text).encode("utf-8", "surrogateescape")
+            if route.written or text is not sent:
+                payload = self._preparing(self._statements.written(text) if route.written else text)
             self._reply_with(self._prepare(payload, route, text), payload)
         else:
             raise unsupported("SET and USE as prepared statements on a cluster")
@@ -80,13 +82,14 @@ class RelayedPrepared:
     async def _prepare(self, payload: bytes, route: Route, text: str) -> bytes:
         secured = await self._statements.secured(text) if route.secured else ""
         if secured:
-            payload = _preparing(secured)
+            payload = self._preparing(secured)
         reply = await self._server.whole(payload, _PREPARE)
         if reply[4] == 0:
             number = there = int.from_bytes(reply[5:9], "little")
             while number in self._prepared:  # another server had given it before
                 number += 1
-            self._prepared[number] = Prepared(number, there, payload, int.from_bytes(reply[11:13], "little"))
+            origin = self._origins[number] = self._statements.origin(text)
+            self._prepared[number] = Prepared(number, there, payload, int.from_bytes(reply[11:13], "little"), origin.database)
             self._routes[number] = route
             self._texts[number] = text
             if secured:
@@ -107,10 +110,14 @@ class RelayedPrepared:
     def _run(self, payload: bytes, here: Callable[[bytes], None]) -> None:
         number = self._number(payload)
         route = self._routes.get(number)
-        secured = route is not None and self._statements.must_be_allowed(self._texts[number], route)
         if route is None:
             here(payload)
             return
+        text, origin = self._texts[number], self._origins[number]
+        with self._statements.as_prepared(origin):
+            secured = self._statements.must_be_allowed(text, route)
+        if (secured or number in self._secured) and origin.database != self._statements.session.database:
+            raise unsupported("a prepared statement on tables with row policies or HASHED columns after USE, on a cluster")
         self._statements.asked("Com_stmt_execute")
         self._statements.count(route)
         self._statements.go_there()
@@ -128,7 +135,7 @@ class RelayedPrepared:
         written = await self._statements.secured(text) if secured else self._statements.written(text)
         prepared, server = self._prepared[number], self._server
         if written != self._secured.get(number):
-            command = _preparing(written)
+            command = self._preparing(written)
             reply = await server.whole(command, _PREPARE)
             if reply[4] != 0:
                 return reply
@@ -149,7 +156,7 @@ class RelayedPrepared:
         if filled.param_count:
             arguments = filled.params(payload, self._charsets.client, _LONG_DATA_MAX)
             text = self._statements.with_arguments(text, arguments)
-        command = _preparing(await self._statements.secured(text))
+        command = self._preparing(await self._statements.secured(text))
         reply = await self._server.whole(command, _PREPARE)
         if reply[4] != 0:
             return reply
@@ -160,7 +167,7 @@ class RelayedPrepared:
     def plain_route(self, number: int) -> Route | None:
         """Of a statement whose executions may go to the server as they are: see `ClientStatements.plain_route`."""
         route = self._routes.get(number)
-        if route is None or number in self._secured:
+        if route is None or number in self._secured or self._origins[number] != self._statements.origin(self._texts[number]):
             return None
         return self._statements.plain_route(self._texts[number], route)
 
@@ -196,21 +203,20 @@ class RelayedPrepared:
         number = self._number(payload)
         if number in self._prepared:
             self._server.close_prepared(number)
-            del self._routes[number], self._texts[number]
+            del self._routes[number], self._texts[number], self._origins[number]
             self._secured.pop(number, None)
             self._filled.pop(number, None)
         else:
             self._here.com_stmt_close(payload)
+
+    def _preparing(self, text: str) -> bytes:
+        return b"\x16" + self._statements.encoded(text)
 
     def _number(self, payload: bytes) -> int:
         if len(payload) < 5:
             raise error("MALFORMED_COMMUNICATION_PACKET", "a command is too short")
         number = int.from_bytes(payload[1:5], "little")
         return self._last if number == protocol.LAST_PREPARED else number
-
-
-def _preparing(text: str) -> bytes:
-    return b"\x16" + text.encode("utf-8", "surrogateescape")
 
 
 def _with_number(payload: bytes, number: int) -> bytes:

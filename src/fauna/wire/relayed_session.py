@@ -74,7 +74,7 @@ class RelayedSession:
     async def _run(self, text: str) -> bytes | None:
         """The server's reply; None: the session here is to answer."""
         statements = self._statements
-        route = statements.route(text, several=False)
+        route, text = statements.routed(text, several=False)
         if route.way is Way.HERE:
             if route.command.commits and self._server.in_transaction:
                 await self._shared.commit()
@@ -93,8 +93,8 @@ class RelayedSession:
             if found is None:
                 statements.stay_here()
             return found
-        reply = await self._server.whole(_COM_QUERY + found.text.encode("utf-8", "surrogateescape"), found.route.command)
-        return await statements.after(found.route, text, reply) if found.route.after else reply
+        reply = await self._server.whole(_COM_QUERY + statements.encoded(found.text), found.route.command)
+        return await statements.after(found.route, found.authorised or text, reply) if found.route.after else reply
 
     def _from_loop(self, work: Coroutine[Any, Any, Given]) -> Given:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result()

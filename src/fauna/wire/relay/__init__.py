@@ -5,6 +5,7 @@ Not for  the client's side (`wire.relayed_commands`), and who leads the group (`
 
     primary.py      where the door is now, as the coordinator tells it
     door.py         one connection to it: commands out, replies in
+    plain_text.py   statement text without comments, which both sides read alike
     reply_end.py    where a reply ends, from its packets' headers
     relay_threads.py  threads in C that have a door and its client for a while
 """

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from typing import Final, NamedTuple
 
 from fauna.answer import CHARS, SqlType, Stored
 from fauna.errors import FaunaError, SqlError, unsupported
 from fauna.session import routine_grants
 from fauna.session.accounts_named import account_of
+from fauna.session.charset import UTF8MB4, charset_named
 from fauna.session.evaluation import evaluate
 from fauna.session.held_back import must_go_on
 from fauna.session.session import Session
@@ -20,7 +23,8 @@ from fauna.sql.ast.accounts import CURRENT_USER
 from fauna.sql.parse import parse
 from fauna.sql.parse.deparse import quote_name
 from fauna.sql.parse.lexer import NO_BACKSLASH_ESCAPES, tokenize
-from fauna.wire.relay import policy_statements
+from fauna.sql.parse.raw_text import raw
+from fauna.wire.relay import policy_statements, restrictions
 from fauna.wire.relay.definitions import Definitions
 from fauna.wire.relay.dialect import Dialect
 from fauna.wire.relay.door import DoorClosed
@@ -28,12 +32,13 @@ from fauna.wire.relay.group_settings import GroupSettings
 from fauna.wire.relay.hashed_columns import HashedText, Matches
 from fauna.wire.relay.key_errors import without_hidden_names
 from fauna.wire.relay.kills import Kills
-from fauna.wire.relay.local_catalog import ROUTINES, Named
-from fauna.wire.relay.permission import Permission
+from fauna.wire.relay.local_catalog import Named
+from fauna.wire.relay.permission import Permission, on_one_catalog
+from fauna.wire.relay.plain_text import may_have_comments, without_comments
 from fauna.wire.relay.primary_status import PrimaryStatus
 from fauna.wire.relay.replicas import Replicas
 from fauna.wire.relay.routes import Routes
-from fauna.wire.relay.routing import HERE, Route, Way
+from fauna.wire.relay.routing import HERE, Route, Way, innermost
 from fauna.wire.relay.row_views import FORBIDDEN, REFUSED, RowViews
 from fauna.wire.relay.secured_text import SecuredText
 from fauna.wire.relay.server_session import AUTOCOMMIT, IN_TRANSACTION, READ, Command, ServerSession
@@ -46,14 +51,28 @@ log = logging.getLogger("fauna")
 _FIRST: Final = (NAMES, "sql_mode", "time_zone", "innodb_snapshot_isolation")
 _ALL_READS: Final = Route(Way.DOOR)
 _OF_TRANSACTIONS: Final = IN_TRANSACTION | AUTOCOMMIT
+_UTF8: Final = ("utf8mb4", "utf8mb3")
+_SYNTAX: Final = 1064
+
+
+class Origin(NamedTuple):
+    """database  the session's when a statement was prepared
+    quoting      `ClientStatements.quoting_changes` then; None for a text that reads alike in all modes and character sets
+    """
+
+    database: str | None
+    quoting: int | None
 
 
 class Forward(NamedTuple):
-    """What goes to the server in place of a text.  server: another one than the client's."""
+    """What goes to the server in place of a text.  server: another one than the client's.
+
+    authorised: the statement that runs, where `text` is a rewriting of it or an EXECUTE."""
 
     route: Route
     text: str
     server: ServerSession | None = None
+    authorised: str = ""
 
 
 class Shared(NamedTuple):
@@ -72,6 +91,7 @@ class ClientStatements:
     """session   this node's own, which answers what the server does not
     server       the client's session there
     reads_replicas  it has asked for them
+    quoting_changes how often it has changed ANSI_QUOTES, NO_BACKSLASH_ESCAPES or its character set
     """
 
     def __init__(self, session: Session, server: ServerSession, shared: Shared) -> None:
@@ -90,6 +110,7 @@ class ClientStatements:
         self.definitions = shared.definitions
         self._row_views = shared.row_views
         self._last = HERE
+        self.quoting_changes = 0
         server.remembered.database = session.database
         server.telling = self._telling
         self.begin()
@@ -110,7 +131,7 @@ class ClientStatements:
         Whether row policies hold on its tables."""
         session = self.session
         self.must_go_on(text)
-        if session.security.rights is not None or route.calls or self.definitions.hashed_tables():
+        if session.security.rights is not None or route.calls or self.definitions.needs_checks():
             return self.permission.must_be_given(text, session.scope.flags)
         return False
 
@@ -119,12 +140,64 @@ class ClientStatements:
         if self.session.security.held_back:
             must_go_on(self.session, text, again=False)
 
-    def route(self, text: str, *, several: bool) -> Route:
-        """several: the client may send more than one statement in a text.  SqlError for what he may not have done."""
+    def routed(self, text: str, *, several: bool) -> tuple[Route, str]:
+        """Return the route of a client's text, and the text that was authorised for it: only that may go to the server.
+
+        several: the client may send more than one statement in a text.  SqlError for what the client may not do."""
         if several and ";" in text:
             texts = self.session.split(text)
             if len(texts) > 1:
-                return _of_all([self.route(each, several=False) for each in texts])
+                found = [self.routed(each, several=False) for each in texts]
+                if self.session.security.rights is not None:
+                    restrictions.check_several(self.session, [(route, text) for route, text in found if route.after])
+                return _of_all([route for route, _ in found]), ";".join([text for _, text in found])
+        session = self.session
+        if session.security.rights is not None and session.variables.values["character_set_client"] not in _UTF8:
+            restrictions.check_charset(session, text)
+        if not may_have_comments(text):
+            return self._route(text), text
+        plain = without_comments(text, session.scope.flags)
+        try:
+            return self._route(plain), plain
+        except SqlError as problem:
+            if problem.errno == _SYNTAX:
+                parse(text, session.scope.flags)  # its error quotes what the client wrote
+            raise
+
+    @property
+    def codec(self) -> str:
+        """The codec of the client's character set, in which the server reads statements."""
+        return (charset_named(str(self.session.variables.values["character_set_client"])) or UTF8MB4).codec
+
+    def encoded(self, text: str) -> bytes:
+        return raw(text, self.codec)
+
+    def origin(self, text: str) -> Origin:
+        """Record what the meaning of a statement that is prepared now depends on."""
+        reads_alike = text.isascii() and '"' not in text and "\\" not in text
+        return Origin(self.session.database, None if reads_alike else self.quoting_changes)
+
+    @contextmanager
+    def as_prepared(self, origin: Origin) -> Iterator[None]:
+        """Resolve names as the server does for a prepared statement.
+
+        Error 1235 when the server may have prepared it again in another mode than the one that it was authorised in."""
+        session = self.session
+        if session.security.rights is not None and origin.quoting not in (None, self.quoting_changes):
+            raise unsupported("a prepared statement after a change of its quoting mode or character set, on a cluster")
+        database = session.database
+        if database == origin.database:
+            yield
+            return
+        session.database = origin.database
+        session.scope_changed()
+        try:
+            yield
+        finally:
+            session.database = database
+            session.scope_changed()
+
+    def _route(self, text: str) -> Route:
         session = self.session
         flags = session.scope.flags
         route = self._routes.find(text, flags, session.database)
@@ -150,6 +223,8 @@ class ClientStatements:
 
         For a session that is not held back.  route: that with which it was prepared."""
         try:
+            if without_comments(text, self.session.scope.flags) is not text:
+                return None
             route = route or self._routes.find(text, self.session.scope.flags, self.session.database)
             return route if route.is_plain and not self.must_be_allowed(text, route) else None
         except SqlError:
@@ -163,7 +238,7 @@ class ClientStatements:
         )  # fmt: skip
 
     async def at_replica(self, text: str) -> Forward:
-        if self._reader is None or self._reader.remembered.settings != self.server.remembered.settings:
+        if self._reader is None or self._reader.ended or self._reader.remembered.settings != self.server.remembered.settings:
             self.leave_replica()
             self._reader = self._replicas.session(self.server)
         ready = await self._replicas.ready(self._reader)
@@ -231,17 +306,22 @@ class ClientStatements:
     async def _ask(self, query: str) -> Sequence[Row]:
         """In the client's own session there."""
         text = await self._with_policies(query, None)
-        reply = await self.server.whole(b"\x03" + text.encode("utf-8", "surrogateescape"), READ)
+        reply = await self.server.whole(b"\x03" + self.encoded(text), READ)
         return rows_of(reply, self.server.deprecate_eof)
 
     async def _with_policies(self, text: str, matches: Matches | None) -> str:
-        found = SecuredText(self.session, text, matches)
-        written = found.written()
+        found, written = on_one_catalog(self.session, lambda: self._secured_text(text, matches))
         for view in found.views:
             await self._row_views.have(view)
         if FORBIDDEN in written:
             await self._row_views.have_function()
         return self.written(written)
+
+    def _secured_text(self, text: str, matches: Matches | None) -> tuple[SecuredText, str]:
+        if matches is not None and self.session.storage.catalog is not self.permission.catalog:
+            self.permission.must_be_given(text, self.session.scope.flags)
+        found = SecuredText(self.session, text, matches)
+        return found, found.written()
 
     def _telling(self, reply: bytes, errno: int) -> bytes:
         """A reply that ends with this error, without the names that the client may not know."""
@@ -261,11 +341,8 @@ class ClientStatements:
         done = door is not None and not door.end.error
         if route.defines:
             try:
-                await asyncio.to_thread(self.definitions.changed, self._defined(route), self._definer(text) if done else "")
-                if done and (text.lstrip()[:4].lower() == "drop" or not route.defines[0][1]):  # or replaces a database
-                    await asyncio.to_thread(self.definitions.forget_options, self._defined(route))
-                if done and route.defines[0][2] in ROUTINES:
-                    await asyncio.to_thread(self._grant_procedure, text)
+                for each in self.session.split(text):
+                    await asyncio.to_thread(self._note_definition, each, done=done)
             except (FaunaError, DoorClosed) as problem:  # it is done, whatever the other nodes know of it
                 log.warning("query nodes do not know of a definition: %s", problem)
         if done:
@@ -276,27 +353,55 @@ class ClientStatements:
             if route.variables:
                 there = await values_there(self.server, route.variables)
                 self.server.remembered.variables |= there
-            if self.session.security.rights is not None and (route.leaves or route.takes) and "temporary" in text.lower():
-                self.session.execute(text, inline=False)  # so that it can be asked what may be done with that table
+            if self.session.security.rights is not None and (route.leaves or route.takes):
+                self._follow_temporary_tables(text)
         return reply
+
+    def _follow_temporary_tables(self, text: str) -> None:
+        """Keep an empty copy of each, on which the statements that name it are checked."""
+        session = self.session
+        for each in session.split(text):
+            statement = innermost(parse(each, session.scope.flags))
+            if isinstance(statement, ast.CreateTable) and statement.temporary:
+                if not statement.if_not_exists:
+                    self._drop_temporary(statement.table)  # a failover may have left the copy behind
+                session.execute(each, inline=False)
+            elif isinstance(statement, ast.DropTable):
+                for name in statement.tables:
+                    self._drop_temporary(name)
+
+    def _drop_temporary(self, table: ast.TableName) -> None:
+        named = Named(table.schema or self.session.database or "", table.name)
+        if named[:2] in self.session.temporaries.by_name:
+            self.session.execute(f"DROP TEMPORARY TABLE {named}", inline=False)
+
+    def _note_definition(self, text: str, *, done: bool) -> None:
+        """Tell all query nodes what one statement has changed.  Waits: in a thread."""
+        route = self._routes.find(text, self.session.scope.flags, self.session.database)
+        if not route.defines:
+            return
+        statement, defined = innermost(parse(text, self.session.scope.flags)), self._defined(route)
+        if done and isinstance(statement, ast.RenameTable):
+            for before, after in zip(defined[::2], defined[1::2], strict=True):
+                self.definitions.renamed(before, after)
+        self.definitions.changed(defined, self._definer(statement, defined[0]) if done else "")
+        if done and (isinstance(statement, ast.DropTable) or not defined[0].name):  # or it replaces a database
+            self.definitions.forget_options(defined)
+        if done and isinstance(statement, ast.CreateProcedure):
+            routine_grants.routine_made(self.session, statement)
+        elif done and isinstance(statement, ast.DropProcedure):
+            routine_grants.routine_dropped(self.session, statement)
 
     def _defined(self, route: Route) -> list[Named]:
         return [Named(database or self.session.database or "", *rest) for database, *rest in route.defines]
 
-    def _grant_procedure(self, text: str) -> None:
-        """Who makes one may call it, and with it goes what was granted on it."""
-        statement = parse(text, self.session.scope.flags)
-        if isinstance(statement, ast.CreateProcedure):
-            routine_grants.routine_made(self.session, statement)
-        elif isinstance(statement, ast.DropProcedure):
-            routine_grants.routine_dropped(self.session, statement)
-
-    def _definer(self, text: str) -> str:
+    def _definer(self, statement: ast.Statement, named: Named) -> str:
         """Who has made the view or the procedure that is made there, as CREATE has him."""
-        if not text.lstrip()[:6].lower().startswith(("create", "alter")):
-            return ""
-        statement = parse(text, self.session.scope.flags)
         if not isinstance(statement, (ast.CreateView, ast.CreateProcedure)):
+            return ""
+        catalog = self.session.storage.catalog
+        find = catalog.relation if isinstance(statement, ast.CreateView) else partial(catalog.routine, statement.kind)
+        if statement.if_not_exists and find(named.database, named.name) is not None:
             return ""
         user, host = account_of(self.session, statement.definer or CURRENT_USER)
         security = f" SQL SECURITY {statement.security}" if isinstance(statement, ast.CreateView) else ""

@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
-from fauna.errors import SqlError
+from fauna.errors import SqlError, error
 from fauna.session.node import Node
 from fauna.sql.parse.deparse import quote_string
 from fauna.wire.relay.door import DoorClosed
@@ -42,14 +42,24 @@ class Definitions:
         self._node = node
         self._seen: object = None
         self._hashed: frozenset[tuple[str, str]] = frozenset()
+        self._has_functions = False
         self._catalog = LocalCatalog(node, ask, self._definer, self._options)
 
     def hashed_tables(self) -> frozenset[tuple[str, str]]:
         """Those with HASHED columns."""
-        catalog = self._node.storage.catalog
-        if catalog is not self._seen:
-            self._seen, self._hashed = catalog, hashed_tables(catalog)
+        if self._node.storage.catalog is not self._seen:
+            self._survey()
         return self._hashed
+
+    def needs_checks(self) -> bool:
+        """Tell whether the statements of unrestricted accounts are looked at too: for HASHED columns and stored functions."""
+        return bool(self.hashed_tables()) or self._has_functions
+
+    def _survey(self) -> None:
+        catalog = self._node.storage.catalog
+        self._hashed = hashed_tables(catalog)
+        self._has_functions = any(database.functions for database in catalog.databases.values())
+        self._seen = catalog
 
     def start(self) -> None:
         ours = "('definitions', 'definers', 'table_options')"
@@ -83,11 +93,42 @@ class Definitions:
         self._log(f"INSERT INTO {LOG} SELECT COALESCE(MAX(number), 0) + 1, {listed} FROM {LOG}")
         self.look()
 
-    def keep_options(self, table: Named, options: str) -> None:
-        """What a table has here and not at the server: its row policies."""
-        values = ", ".join(map(quote_string, (table.database, table.name, options)))
-        self._ask(f"REPLACE INTO {_OPTIONS} VALUES ({values})")
+    def change_options(self, table: Named, change: Callable[[], str | None]) -> None:
+        """Change what a table has here and not at the server, its row policies, by compare-and-set.
+
+        `change` alters the local table and returns its new options; it runs again when another query node was faster."""
+        with self._reading:
+            for _ in range(_TRIES_MAX):
+                self._catalog.read([table])
+                before, options = self._catalog.options_of(table), change()
+                stored = False
+                try:
+                    stored = options is None or self._swap_options(table, before or "", options)
+                finally:
+                    if not stored:
+                        self._catalog.reload(table)
+                if stored:
+                    break
+            else:
+                raise error("LOCK_WAIT_TIMEOUT")
         self.changed([table])
+
+    def _swap_options(self, table: Named, before: str, options: str) -> bool:
+        values = ", ".join(map(quote_string, (table.database, table.name, options)))
+        [[stored]] = self._ask(
+            f"INSERT INTO {_OPTIONS} VALUES ({values}) ON DUPLICATE KEY UPDATE "
+            f"options = IF(options = {quote_string(before)}, VALUES(options), options) RETURNING options"
+        )
+        return stored == options
+
+    def renamed(self, before: Named, after: Named) -> None:
+        """Move the definer of a view with it: it must not get the definer of an earlier view of the new name."""
+        database, name = quote_string(after.database), quote_string(after.name)
+        self._ask(f"DELETE FROM {_DEFINERS} WHERE db = {database} AND name = {name} AND kind = ''")
+        self._ask(
+            f"UPDATE {_DEFINERS} SET db = {database}, name = {name} "
+            f"WHERE db = {quote_string(before.database)} AND name = {quote_string(before.name)} AND kind = ''"
+        )
 
     def forget_options(self, dropped: Iterable[Named]) -> None:
         for each in dropped:

@@ -150,6 +150,11 @@ class Door(asyncio.Protocol):
         self.reader = self.owner = None
         self.transport.abort()
 
+    def abandon(self) -> None:
+        """End a connection that has an unread reply, which the next command would take for its own."""
+        self.open = False
+        self.transport.abort()
+
     # --- in the hands of a relay thread --------------------------------------------------------------------------------
 
     def quiet_line(self) -> tuple[int, TlsRecords | None] | None:
@@ -187,7 +192,11 @@ class Door(asyncio.Protocol):
             raise DoorClosed("the door has closed")
         reply = _Collected()
         self.send(payload, reply, kind)
-        whole = await reply.whole
+        try:
+            whole = await reply.whole
+        except asyncio.CancelledError:
+            self.abandon()
+            raise
         self.reader = None
         return whole
 

@@ -9,6 +9,7 @@ import contextlib
 import logging
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 from fauna.errors import SqlError
@@ -16,6 +17,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.node import Node
 from fauna.session.session import Session
 from fauna.sql.parse.deparse import quote_name, quote_string
+from fauna.sql.parse.lexer import tokenize
 from fauna.wire.relay.hashed_columns import known_again
 from fauna.wire.relay.text_rows import Row
 
@@ -73,6 +75,16 @@ class LocalCatalog:
             else:
                 self._read_database(each.database)
 
+    def options_of(self, table: Named) -> str | None:
+        """Return the stored options that the last `read` has seen."""
+        return self._options.get((table.database, table.name))
+
+    def reload(self, table: Named) -> None:
+        """Discard a local change to the table."""
+        if table in self._known:
+            self._known[table] = ""
+        self.read([table])
+
     def _read_database(self, name: str) -> None:
         database = Named(name)
         text = self._text_of(database)
@@ -115,7 +127,7 @@ class LocalCatalog:
             if text.endswith(" SEQUENCE=1"):
                 text = self._ask(f"SHOW CREATE SEQUENCE {each}")[0][1] or ""
             if each.name and not each.kind:
-                text = known_again(text) + self._options.get((each.database, each.name), "")
+                text = _with_options(known_again(text), self._options.get((each.database, each.name), ""))
         except SqlError:
             return None
         return _DEFINER.sub(lambda found: found[1] + (self._definer(each) or _NOBODY), text, count=1)
@@ -125,3 +137,12 @@ class LocalCatalog:
 
     def close(self) -> None:
         self._session.close()
+
+
+def _with_options(definition: str, options: str) -> str:
+    """Add table options to a CREATE TABLE: they stand before its PARTITION BY."""
+    if not options:
+        return definition
+    pairs = pairwise(tokenize(definition))
+    end = next((first.start for first, second in pairs if (first.key, second.key) == ("PARTITION", "BY")), len(definition))
+    return f"{definition[:end]}{options} {definition[end:]}"

@@ -14,6 +14,7 @@ from fauna.sql.parse.trees import walk
 from fauna.sql.show_policies import table_options
 from fauna.wire.relay.definitions import Definitions
 from fauna.wire.relay.local_catalog import Named
+from fauna.wire.relay.routing import innermost
 
 _OF_POLICIES: Final = (CreatePolicy, AlterPolicy, DropPolicy, ast.AlterTable)
 
@@ -23,10 +24,13 @@ def define(session: Session, definitions: Definitions, text: str) -> None:
     statement = parse(text, session.scope.flags)
     assert isinstance(statement, _OF_POLICIES)
     named = Named(statement.table.schema or session.database or "", statement.table.name)
-    session.execute(text, inline=False)
-    table = session.storage.catalog.relation(named.database, named.name)
-    if isinstance(table, Table):
-        definitions.keep_options(named, table_options(table))
+
+    def change() -> str | None:
+        session.execute(text, inline=False)
+        table = session.storage.catalog.relation(named.database, named.name)
+        return table_options(table) if isinstance(table, Table) else None
+
+    definitions.change_options(named, change)
 
 
 def must_keep(session: Session, named: list[Named], text: str) -> None:
@@ -35,7 +39,7 @@ def must_keep(session: Session, named: list[Named], text: str) -> None:
         table = session.storage.catalog.relation(each.database, each.name)
         if not isinstance(table, Table) or not (table.row_security.policies or table.row_security.enabled):
             continue
-        statement = parse(text, session.scope.flags)
+        statement = innermost(parse(text, session.scope.flags))
         actions = statement.actions if isinstance(statement, ast.AlterTable) else ()
         if isinstance(statement, (ast.RenameTable, ast.CreateTable)) or any(isinstance(a, ast.RenameTableTo) for a in actions):
             raise unsupported("RENAME and CREATE OR REPLACE of a table with row policies, on a cluster")

@@ -296,10 +296,15 @@ class Pool:
                 remembered.database = None
         for statement in remembered.statements():
             await door.ask(statement)
+        for name, (text, database) in remembered.named.items():
+            if await _enter(door, database):
+                await door.ask(f"PREPARE {name} FROM {text}")
         for prepared in remembered.prepared.values():
-            await door.command(prepared.command, PREPARED)
-            prepared.there = door.end.statement_id
-            prepared.told = False
+            prepared.there, prepared.told = 0, False
+            if await _enter(door, prepared.database):
+                await door.command(prepared.command, PREPARED)
+                prepared.there = 0 if door.end.error else door.end.statement_id
+        await _enter(door, remembered.database)
 
     async def _reset(self, door: Door) -> None:
         await door.must(_COM_RESET_CONNECTION)
@@ -334,6 +339,17 @@ class Pool:
         for door in list(self._doors):
             door.close()
         self._doors.clear()
+
+
+async def _enter(door: Door, database: str | None) -> bool:
+    """Switch to the database that a statement was authorised in; False when it has been dropped."""
+    if database is not None and database != door.database:
+        try:
+            await door.must(_COM_INIT_DB + database.encode())
+        except SqlError:
+            return False
+        door.database = database
+    return True
 
 
 def _fits(door: Door, session: ServerSession) -> bool:

@@ -18,6 +18,7 @@ class Prepared:
     number      the client's for it
     there       that of the server where it is prepared now
     command     COM_STMT_PREPARE as the client sent it
+    database    the session's when it was prepared, in which its names resolve
     types       of the parameters, as the client has told them last; it need not tell them again
     told        this server knows them
     long_data   commands with parts of parameters, for the next execution
@@ -29,6 +30,7 @@ class Prepared:
     there: int
     command: bytes
     parameters: int
+    database: str | None = None
     types: bytes = b""
     told: bool = False
     long_data: list[bytes] = field(default_factory=list)
@@ -76,7 +78,7 @@ class Prepared:
 class Remembered:
     """settings   by the variable's name: the assignment that sets it
     variables     by name: the assignment of a user variable
-    named         statements of PREPARE, by name: their text
+    named         statements of PREPARE, by name: their text as a literal, and the database in which they were prepared
     lost          what no other connection can have: temporary tables, locks; named as the client is told
     """
 
@@ -84,7 +86,7 @@ class Remembered:
     settings: dict[str, str] = field(default_factory=dict)
     variables: dict[str, str] = field(default_factory=dict)
     prepared: dict[int, Prepared] = field(default_factory=dict)
-    named: dict[str, str] = field(default_factory=dict)
+    named: dict[str, tuple[str, str | None]] = field(default_factory=dict)
     lost: dict[str, None] = field(default_factory=dict)
     insert_id: int = 0
 
@@ -112,10 +114,8 @@ class Remembered:
                 self.settings[name] = assignment
 
     def statements(self) -> list[str]:
-        """What sets it again, but for the database and the binary protocol's statements."""
+        """What sets it again, but for the database and prepared statements."""
         assignments = [*self.settings.values(), *self.variables.values()]
         if self.insert_id:
             assignments.append(f"last_insert_id={self.insert_id}")
-        return ([f"SET {', '.join(assignments)}"] if assignments else []) + [
-            f"PREPARE {name} FROM {text}" for name, text in self.named.items()
-        ]
+        return [f"SET {', '.join(assignments)}"] if assignments else []

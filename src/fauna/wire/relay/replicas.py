@@ -72,8 +72,10 @@ class Replicas:
                     return True
                 asked = f"SELECT MASTER_GTID_WAIT({quote_string(position)}, {WAIT_S})"
                 reply = await session.whole(b"\x03" + asked.encode(), READ)
+                if rows_of(reply, session.deprecate_eof)[0][0] != "0":
+                    return False
                 session.position = position
-                return rows_of(reply, session.deprecate_eof)[0][0] == "0"
+                return True
         except (FaunaError, DoorClosed, TimeoutError):
             return False
 

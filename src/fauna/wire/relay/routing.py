@@ -113,6 +113,18 @@ def route_of(statement: ast.Statement, database: str) -> Route:
     return _HERE_AFTER_COMMIT if KINDS[kind].ends else HERE
 
 
+def innermost(statement: ast.Statement) -> ast.Statement:
+    """Return the statement that SET STATEMENT … FOR runs, or the statement itself."""
+    while isinstance(statement, ast.SetForStatement):
+        statement = statement.statement
+    return statement
+
+
+def locks_taken(used: Used) -> tuple[str, ...]:
+    """Return what `Route.leaves` has for a statement that calls GET_LOCK."""
+    return (_LOCKS,) if "GET_LOCK" in used.calls else ()
+
+
 def _query(statement: ast.Statement, database: str) -> Route:
     used = Used(statement)
     system, others = _schemas(used, database)
@@ -122,7 +134,7 @@ def _query(statement: ast.Statement, database: str) -> Route:
         return HERE if system - _LISTED or _names(used) & _INFORMATION_HERE else _LISTS
     if not others and not used.needs_server and (used.asks_for_client or used.asks_for_node):
         return HERE
-    leaves = (_LOCKS,) if "GET_LOCK" in used.calls else ()
+    leaves = locks_taken(used)
     takes = (_LOCKS,) if "RELEASE_ALL_LOCKS" in used.calls else ()
     writes = used.takes_values or used.calls_stored
     if not (leaves or takes or writes or used.assigned):
@@ -148,7 +160,8 @@ def _writing(statement: ast.Statement, database: str) -> Route:
     system, others = _schemas(used, database)
     if system and not others:
         return HERE  # which refuses it
-    return Route(Way.DOOR, WRITE, tuple(used.assigned)) if used.assigned else _WRITES
+    leaves = locks_taken(used)
+    return Route(Way.DOOR, WRITE, tuple(used.assigned), leaves) if used.assigned or leaves else _WRITES
 
 
 def _call(statement: ast.CallProcedure, database: str) -> Route:
@@ -168,7 +181,19 @@ def _inner(statement: Any, database: str) -> Route:
     """EXPLAIN, and SET STATEMENT … FOR."""
     for setting in getattr(statement, "settings", ()):
         must_be_the_clients(setting.name)
-    return route_of(statement.statement, database)
+    route = route_of(statement.statement, database)
+    if route.way in (Way.SET, Way.USE, Way.NAMED, Way.KILL, Way.POLICY):
+        raise unsupported("SET STATEMENT before SET, USE, KILL, dynamic SQL and policies, on a cluster")
+    return route
+
+
+def _flush(statement: ast.Flush, database: str) -> Route:
+    """A global read lock at the primary would stop the cluster's own writes, without which it loses its lease."""
+    if not statement.read_lock:
+        return _HERE_AFTER_COMMIT
+    if not statement.tables or _schemas(Used(statement), database)[0]:
+        raise unsupported("FLUSH TABLES WITH READ LOCK of all tables or of system tables, on a cluster")
+    return Route(Way.DOOR, COMMIT, leaves=(_TABLE_LOCKS,))
 
 
 def _definition(statement: Any, database: str) -> Route:
@@ -197,6 +222,9 @@ def _must_go_there(body: ast.Statement) -> None:
         if isinstance(statement, ast.SetStatement):
             if any(isinstance(item, ast.SetSystemVariable) and item.scope == "GLOBAL" for item in statement.items):
                 raise unsupported("SET GLOBAL in a procedure on a cluster")
+            for item in statement.items:
+                if isinstance(item, ast.SetSystemVariable) and item.name.lower() == "sql_log_bin":
+                    must_be_the_clients(item.name)
         elif isinstance(statement, (ast.QueryStatement, ast.Do)) and not Used(statement).asks_for_client:
             continue
         elif route_of(statement, "").way not in (Way.DOOR, Way.LAST, Way.LISTS, Way.SET, Way.NAMED):
@@ -254,7 +282,8 @@ def _compound(statement: Compound, database: str) -> Route:
     """SIGNAL, and an IF around it, which is how a dump of accounts looks after who loads it."""
     others = any(not isinstance(each, _OF_VALUES) for each in plain_statements(statement.body))
     others = others or isinstance(statement.body, GetDiagnostics)
-    if others or Used(statement).needs_server:
+    used = Used(statement)
+    if others or used.needs_server or _schemas(used, database)[1]:  # the tables here have no rows
         raise unsupported("BEGIN NOT ATOMIC and its like on a cluster")
     return HERE
 
@@ -295,6 +324,7 @@ _SPECIAL: Final[dict[type, Callable[[Any, str], Route]]] = {
     ast.SetForStatement: _inner,
     ast.Rollback: lambda statement, _: _READS if statement.savepoint else Route(Way.DOOR, ROLLBACK),
     ast.Show: _show,
+    ast.Flush: _flush,
     **dict.fromkeys((ast.XaStart, ast.XaEnd, ast.XaPrepare, ast.XaCommit, ast.XaRollback, ast.XaRecover), _refused("XA")),
     **dict.fromkeys((ast.FlashbackTable, ast.FlashbackTransaction), _refused("FLASHBACK")),
 }

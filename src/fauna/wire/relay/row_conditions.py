@@ -18,6 +18,7 @@ from fauna.sql.bind.row_policies import Command, policies_for
 from fauna.sql.parse import parse, parse_expression
 from fauna.sql.parse.trees import rebuilt, replaced, walk
 from fauna.wire.relay.hashed_columns import Matches
+from fauna.wire.relay.settings import is_stored_call
 from fauna.wire.relay.used import OF_THE_CLIENT
 
 _NOTHING: Final = ast.Literal(ast.LiteralKind.INTEGER, 0)
@@ -93,6 +94,8 @@ class RowConditions:
         gone: set[tuple[str, str]] = set()
 
         def change(each: object) -> object:
+            if isinstance(each, ast.Call) and is_stored_call(each):  # not a function of the client's current database
+                return replace(each, schema=each.schema or schema)
             if not isinstance(each, ast.NamedTable) or each.table.schema is None and each.table.name.lower() in common:
                 return each
             relation = self._relation(each.table, schema)

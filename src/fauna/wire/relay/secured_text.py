@@ -22,7 +22,7 @@ from fauna.sql.bind.row_policies import Command
 from fauna.sql.bind.target_rows import reads_rows
 from fauna.sql.parse import parse
 from fauna.sql.parse.deparse import deparse, deparse_query, quote_name, quote_string
-from fauna.sql.parse.lexer import END, NO_BACKSLASH_ESCAPES, QUOTED, WORD, Token, tokenize
+from fauna.sql.parse.lexer import END, HIGH_NOT_PRECEDENCE, NO_BACKSLASH_ESCAPES, QUOTED, WORD, Token, tokenize
 from fauna.sql.parse.trees import rebuilt, walk
 from fauna.wire.relay.dialect import Edit
 from fauna.wire.relay.hashed_columns import Matches
@@ -62,10 +62,17 @@ class SecuredText:
 
     def written(self) -> str:
         marked, found = self._marked()
-        if not found or not isinstance(marked, OF_ROWS):
+        if not isinstance(marked, OF_ROWS):
             return self._text
         statement = marked.statement if isinstance(marked, (ast.Explain, ast.SetForStatement)) else marked
         others = [self._relation(each) for each in walk(statement) if isinstance(each, ast.TableName)]
+        if any(map(self._rows.hold_on, others)):
+            raise unsupported("this way of naming a table with row policies or HASHED columns, on a cluster")
+        if not found:
+            return self._text
+        if isinstance(statement, (ast.Explain, ast.SetForStatement)):
+            raise unsupported("nested SET STATEMENT and EXPLAIN on a table with row policies, on a cluster")
+        _must_not_search(statement, found)
         kinds = Kinds([*[each.relation for each in found], *others])
         quiet = all(is_quiet(each, kinds) for each in _conditions(statement))
         written = self._write(statement, {id(each.node): each for each in found}, quiet=quiet)
@@ -80,6 +87,8 @@ class SecuredText:
         text += self._text[end:]
         if self._flags & NO_BACKSLASH_ESCAPES and text.count("\\") > self._text.count("\\"):
             raise unsupported("NO_BACKSLASH_ESCAPES with row policies that need them, on a cluster")
+        if self._flags & HIGH_NOT_PRECEDENCE and any("NOT " in edit.text for edit in self._edits):
+            raise unsupported("HIGH_NOT_PRECEDENCE with row policies that have NOT, on a cluster")
         return text
 
     # --- which tables, and where they are named ------------------------------------------------------------------------------
@@ -269,6 +278,16 @@ class SecuredText:
             elif token.kind == END or depth == 0 and token.key in _AFTER_WHERE:
                 return place, where
         raise AssertionError("a text has an end")
+
+
+def _must_not_search(statement: ast.Statement, found: list[_Found]) -> None:
+    """Refuse MATCH on a table that becomes a derived table, which has no full-text index."""
+    columns = {each.name.lower() for table in found for each in getattr(table.relation, "columns", ())}
+    for select in walk(statement):
+        if isinstance(select, ast.Select) and any(each.table.name.startswith(_MARK) for each in _sources(select.source)):
+            for match in walk(select):
+                if isinstance(match, ast.Match) and any(name.parts[-1].lower() in columns for name in match.columns):
+                    raise unsupported("MATCH … AGAINST on a table with row policies, on a cluster")
 
 
 def _sources(source: object) -> Iterator[ast.NamedTable]:

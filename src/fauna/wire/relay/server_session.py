@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 from fauna import native
 from fauna.answer.loan import LentSocket
 from fauna.cluster.gate import NOT_DONE
-from fauna.errors import SqlError, error
+from fauna.errors import error
 from fauna.wire.protocol import MARIADB_CLIENT_EXTENDED_METADATA
 from fauna.wire.relay.door import Door
 from fauna.wire.relay.key_errors import OF_KEYS, with_last
@@ -127,7 +127,8 @@ class ServerSession:
         self._command = READ
         self.running = False
         self._begun = False  # the client has a part of the reply
-        self._lost: SqlError | None = None
+        self._transaction_lost = False  # these two are still to be told
+        self._state_lost: dict[str, None] = {}
         self._ended = False
         self._recall: Callable[[], None] | None = None  # while a relay thread has the door
 
@@ -171,10 +172,18 @@ class ServerSession:
         return self.door is not None and bool(self.door.capabilities & MARIADB_CLIENT_EXTENDED_METADATA)
 
     async def whole(self, payload: bytes, command: Command) -> bytes:
-        """The reply to a command of our own for this session."""
+        """The reply to a command of our own for this session.  Cancelling it ends the session: the reply would be left unread."""
         answer = _Whole()
         self.run(payload, command, answer)
-        return await answer.reply
+        try:
+            return await answer.reply
+        except asyncio.CancelledError:
+            self.end()
+            raise
+
+    @property
+    def ended(self) -> bool:
+        return self._ended
 
     def run(self, payload: bytes, command: Command, client: Client) -> None:
         """Send it, now or when there is a door; the client gets the answer."""
@@ -183,7 +192,7 @@ class ServerSession:
             self.refused(error("NO_REPLICA"))
             return
         door = self.door
-        if door is not None and door.open and self._doors.current:
+        if door is not None and door.open and self._doors.current and not self._state_lost:
             self.recent = True
             if payload[0] in _OF_PREPARED:
                 self._send_prepared(door)
@@ -200,12 +209,17 @@ class ServerSession:
         self._begun = False
 
     def _run_anew(self) -> None:
-        """On another connection.  What was lost with the last one is told first, and once."""
-        lost, self._lost = self._lost, None
-        if lost is not None and not self._command.undoes:
-            self.refused(lost)
-            return
-        self._doors.have(self)
+        """On another connection.  What was lost with the last one is told first, and once.
+
+        ROLLBACK makes the loss of a transaction moot, but not that of temporary tables and locks."""
+        transaction_lost, self._transaction_lost = self._transaction_lost, False
+        if self._command.undoes or not (transaction_lost or self._state_lost):
+            self._doors.have(self)
+        elif transaction_lost:
+            self.refused(error("TRANSACTION_LOST"))
+        else:
+            lost, self._state_lost = self._state_lost, {}
+            self.refused(error("SESSION_LOST", ", ".join(lost)))
 
     def go_on(self, door: Door) -> None:
         """The door is there."""
@@ -237,7 +251,7 @@ class ServerSession:
     @property
     def can_be_lent(self) -> bool:
         doors, door = self._doors, self.door
-        is_idle = door is not None and door.open and self._is_at_rest and not self.killed
+        is_idle = door is not None and door.open and self._is_at_rest and not self.killed and not self._state_lost
         return is_idle and doors.current and not doors.alone and doors.has_spare(self)
 
     def lend(
@@ -327,7 +341,7 @@ class ServerSession:
             self.running = False
             self._client.break_off()
         elif kept_at_once or command.commits and (in_transaction or command.writes):
-            self._lost = None
+            self._transaction_lost = False
             self.refused(error("OUTCOME_UNKNOWN"))
         else:
             self._run_anew()
@@ -336,10 +350,8 @@ class ServerSession:
         """What has ended with it.  Whether a transaction has."""
         self.remembered.insert_id = door.end.insert_id
         in_transaction = bool(door.end.status & IN_TRANSACTION)
-        if in_transaction:
-            self._lost = error("TRANSACTION_LOST")
-        elif self.remembered.lost:
-            self._lost = error("SESSION_LOST", ", ".join(self.remembered.lost))
+        self._transaction_lost |= in_transaction
+        self._state_lost |= self.remembered.lost
         self.remembered.lost.clear()
         return in_transaction
 
@@ -373,7 +385,8 @@ class ServerSession:
     def forget(self) -> None:
         """COM_RESET_CONNECTION: it is as just connected, in the same database."""
         self.remembered.clear()
-        self._lost = None
+        self._transaction_lost = False
+        self._state_lost = {}
         door, self.door = self.door, None
         if door is not None:
             self._doors.give_back(door)

@@ -88,7 +88,16 @@ def assigned(statement: ast.SetStatement) -> Assigned:
 
 
 def _is_call_there(node: object) -> bool:
-    return isinstance(node, ast.Call) and (node.name in _CALLS_OF_THE_SERVER or not is_native(node.name))
+    return isinstance(node, ast.Call) and node.name in _CALLS_OF_THE_SERVER or is_stored_call(node)
+
+
+def is_stored_call(node: object) -> bool:
+    return isinstance(node, ast.Call) and (node.schema is not None or not is_native(node.name))
+
+
+def name_there(name: str) -> str | None:
+    """Return the server's name for a setting; None for one that only the query node has."""
+    return None if name in _HERE_ONLY else _NAMES_THERE.get(name, name)
 
 
 def _setting(item: ast.SetSystemVariable) -> tuple[str, ...]:

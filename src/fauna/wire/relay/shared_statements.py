@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import re
 from collections.abc import Sequence
 from typing import Final
 
@@ -11,24 +12,34 @@ from fauna.access.privileges import Need
 from fauna.errors import SqlError, error, unsupported
 from fauna.session.accounts_named import lacks
 from fauna.session.evaluation import evaluate
+from fauna.session.rights import must_hold
 from fauna.session.session import Session
+from fauna.session.system_tables import SYSTEM_SCHEMAS
+from fauna.session.variable_needs import needs_to_set
 from fauna.sql import ast
 from fauna.sql.ast.policies import AlterPolicy, CreatePolicy, DropPolicy
+from fauna.sql.ast.routines import NoArgument
 from fauna.sql.parse import parse
 from fauna.sql.parse.deparse import deparse, quote_name, quote_string
-from fauna.sql.parse.lexer import tokenize
+from fauna.sql.parse.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES, tokenize
+from fauna.sql.parse.raw_text import raw
+from fauna.sql.parse.trees import walk
 from fauna.wire.relay import policy_statements
-from fauna.wire.relay.client_statements import ClientStatements, Forward
-from fauna.wire.relay.routing import Route, Way
-from fauna.wire.relay.server_session import COMMIT, READ
-from fauna.wire.relay.settings import Assigned, assigned, assignments, variable_assignments
+from fauna.wire.relay.client_statements import ClientStatements, Forward, Origin
+from fauna.wire.relay.permission import values_of
+from fauna.wire.relay.plain_text import in_mode
+from fauna.wire.relay.routing import Route, Way, locks_taken
+from fauna.wire.relay.server_session import COMMIT, READ, Command
+from fauna.wire.relay.settings import Assigned, assigned, assignments, is_stored_call, name_there, variable_assignments
 from fauna.wire.relay.text_rows import error_in, rows_of
+from fauna.wire.relay.used import Used
 from fauna.wire.relay.user_variables import values_there
 
 _COM_QUERY: Final = b"\x03"
 _OF_TRANSACTIONS: Final = ("transaction_isolation", "transaction_read_only")
 _READS: Final = Route(Way.DOOR)
-_SHARED: Final = (Way.SET, Way.USE)
+_SHARED: Final = (Way.SET, Way.USE, Way.KILL, Way.POLICY)
+_NUMBER: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?")
 _OK: Final = Forward(_READS, "DO 0")
 
 
@@ -39,7 +50,7 @@ class SharedStatements:
         self._statements = statements
         self._session: Session = statements.session
         self._server = statements.server
-        self._named: dict[str, str] = {}  # texts that the server has prepared
+        self._named: dict[str, tuple[str, Origin]] = {}  # texts that the server has prepared
 
     async def run(self, text: str) -> bytes | Forward | None:
         statement = parse(text, self._session.scope.flags, markers=False)
@@ -67,37 +78,77 @@ class SharedStatements:
         """Both sessions have it, or neither."""
         session, remembered = self._session, self._server.remembered
         changes = assigned(statement)
-        if session.security.rights is not None and not changes.known_here:
-            self._statements.permission.must_be_given_in(statement)
+        if session.security.rights is not None and _reads_only_system_tables(statement):
+            changes = changes._replace(known_here=True)  # the session here knows what the account may see
+        if not changes.known_here:
+            self._must_set_there(statement, changes)
         variables = session.variables
         before, before_own = dict(variables.values), dict(variables.user_defined)
         if changes.of_all:
             if changes.settings or changes.variables or not changes.known_here:
                 raise unsupported("SET GLOBAL together with other settings, or to what a table has, on a cluster")
             return await self._set_global(text, changes.of_all)
+        flags, codec = session.scope.flags, self._statements.codec  # in which the server reads the SET itself
         command = COMMIT if "autocommit" in changes.settings else READ
         try:
             if changes.known_here:
                 session.execute(text, inline=False)
                 self._statements.reads_replicas = variables.values["read_from"] == "replica"
-                sent = self._told(changes)
+                sent = in_mode(self._told(changes), flags)
                 if not sent:
                     variables.values, variables.user_defined = before, before_own
                     return None  # it is for this node alone
             else:
                 sent = text if session.security.rights is None else await self._statements.secured(text)
-            reply = await self._server.whole(_COM_QUERY + sent.encode("utf-8", "surrogateescape"), command)
-            if reply[4] == 0xFF:
-                raise error_in(reply[4:])
+            reply = await self._must(sent, command, codec)
+            if not changes.known_here:
+                remembered.lost |= dict.fromkeys(locks_taken(Used(statement)))
+                await self._adopt_settings(changes.settings)
         except SqlError:
             variables.values, variables.user_defined = before, before_own
             session.scope_changed()
+            session.current_scope()
             raise
         if changes.known_here:
             remembered.variables |= variable_assignments(session, changes.variables)
         elif changes.variables:
             remembered.variables |= await values_there(self._server, changes.variables)
         remembered.keep_settings(assignments(session, changes.settings))
+        if (session.current_scope().flags ^ flags) & (ANSI_QUOTES | NO_BACKSLASH_ESCAPES) or self._statements.codec != codec:
+            self._statements.quoting_changes += 1
+        return reply
+
+    def _must_set_there(self, statement: ast.SetStatement, changes: Assigned) -> None:
+        """Check a SET whose values the server computes."""
+        self._statements.permission.must_evaluate(values_of(statement))
+        names = [*changes.settings, *changes.once]
+        if any(isinstance(item, ast.SetNames) for item in statement.items) or any(name_there(name) is None for name in names):
+            raise unsupported("SET NAMES or a query node's own setting together with a subquery or stored function, on a cluster")
+        must_hold(self._session, [need for name in names for need in needs_to_set(name, of_server=False)])
+
+    async def _adopt_settings(self, names: Sequence[str]) -> None:
+        """Take over the values that the server has computed, or undo them there: both sides must parse in the same mode."""
+        if not names:
+            return
+        before = ", ".join(assignments(self._session, names).values())
+        try:
+            columns = ", ".join([f"CAST(@@SESSION.{name_there(name)} AS BINARY)" for name in names])
+            [row] = rows_of(await self._must(f"SELECT {columns} LIMIT 1", READ), self._server.deprecate_eof)
+            items = [f"{name}={_setting_literal(value)}" for name, value in zip(names, row, strict=True)]
+            self._session.execute(in_mode(f"SET SESSION {', '.join(items)}", self._session.scope.flags), inline=False)
+        except SqlError:
+            try:
+                await self._must(f"SET {before}", READ)
+            except SqlError:
+                if self._server.door is not None:
+                    self._server.door.abandon()
+            raise
+
+    async def _must(self, text: str, command: Command, codec: str = "") -> bytes:
+        """Run a statement in the client's session at the server, and raise its error."""
+        reply = await self._server.whole(_COM_QUERY + raw(text, codec or self._statements.codec), command)
+        if reply[4] == 0xFF:
+            raise error_in(reply[4:])
         return reply
 
     async def _set_global(self, text: str, names: Sequence[str]) -> Forward:
@@ -168,38 +219,49 @@ class SharedStatements:
 
     # --- PREPARE and its like --------------------------------------------------------------------------------------------
 
-    async def _text_of(self, source: ast.Expr) -> str:
+    async def _text_of(self, source: ast.Expr, what: str) -> str:
         if isinstance(source, ast.Literal):
             return str(source.value)
-        reply = await self._server.whole(_COM_QUERY + f"SELECT {deparse(source)}".encode(), READ)
-        rows = rows_of(reply, self._server.deprecate_eof)
-        return rows[0][0] or ""
+        self._must_be_simple((source,), what)
+        text = f"SELECT {self._deparsed(source)} LIMIT 1"
+        return rows_of(await self._must(text, READ), self._server.deprecate_eof)[0][0] or ""
 
-    def _routed(self, text: str) -> Route:
+    def _must_be_simple(self, expressions: Sequence[ast.Expr], what: str) -> None:
+        """Check the source or the arguments of dynamic SQL; error 1970 for subqueries and stored functions."""
+        values = [each for each in expressions if not isinstance(each, (ast.Literal, ast.UserVariable, NoArgument))]
+        if any(isinstance(node, ast.Query) or is_stored_call(node) for each in values for node in walk(each)):
+            raise error("SUBQUERIES_NOT_SUPPORTED", what)
+        if values:
+            self._statements.permission.must_evaluate(values)
+
+    def _routed(self, text: str) -> tuple[Route, str]:
         """Error 1295 for what cannot be prepared."""
-        route = self._statements.route(text, several=False)
+        route, text = self._statements.routed(text, several=False)
         if route.way is Way.NAMED:
             raise error("UNSUPPORTED_PS")
-        return route
+        return route, text
+
+    def _as_literal(self, text: str) -> str:
+        """Write a statement for PREPARE as bytes, which no quoting mode or character set changes."""
+        return f"X'{self._statements.encoded(text).hex()}'"
 
     async def _prepare(self, statement: ast.PrepareStatement) -> Forward | None:
         name = statement.name.lower()
         try:
-            text = await self._text_of(statement.source)
-            route = self._routed(text)
+            route, text = self._routed(await self._text_of(statement.source, "PREPARE..FROM"))
         except SqlError:  # what had that name is gone all the same
             await self._drop(name)
             raise
         await self._drop(name)
         if route.way is Way.HERE:
             return None
-        self._named[name] = text
+        self._named[name] = text, self._statements.origin(text)
         if route.way in _SHARED:
             return _OK
         if route.secured:
             raise unsupported("PREPARE on tables with row policies or HASHED columns, on a cluster")
-        written = quote_string(self._statements.written(text))
-        self._server.remembered.named[quote_name(name)] = written
+        written = self._as_literal(self._statements.written(text))
+        self._server.remembered.named[quote_name(name)] = written, self._session.database
         return Forward(_READS, f"PREPARE {quote_name(name)} FROM {written}")
 
     async def _drop(self, name: str) -> None:
@@ -207,34 +269,36 @@ class SharedStatements:
         there = quote_name(name) in self._server.remembered.named
         self._forget(name)
         if there:
-            await self._server.whole(_COM_QUERY + f"DEALLOCATE PREPARE {quote_name(name)}".encode(), READ)
+            await self._server.whole(_COM_QUERY + self._statements.encoded(f"DEALLOCATE PREPARE {quote_name(name)}"), READ)
         else:
             with contextlib.suppress(SqlError):
                 self._session.named.drop(name)
 
     async def _execute_immediate(self, statement: ast.ExecuteImmediate) -> bytes | Forward | None:
-        text = await self._text_of(statement.source)
-        route = self._routed(text)
+        route, text = self._routed(await self._text_of(statement.source, "EXECUTE IMMEDIATE"))
         if route.way is Way.HERE:
             return None
+        self._must_be_simple(statement.using, "EXECUTE..USING")
         if route.way in _SHARED:
             return await self.run(self._with_arguments(text, statement.using)) or _OK
-        using = f" USING {', '.join(map(deparse, statement.using))}" if statement.using else ""
+        using = f" USING {', '.join(map(self._deparsed, statement.using))}" if statement.using else ""
         written = await self._statements.secured(text) if route.secured else self._statements.written(text)
-        return Forward(route, f"EXECUTE IMMEDIATE {quote_string(written)}{using}")
+        return Forward(route, f"EXECUTE IMMEDIATE {self._as_literal(written)}{using}", authorised=text)
 
     async def _of_named(self, statement: ast.ExecuteStatement | ast.DeallocateStatement, text: str) -> bytes | Forward | None:
         name = statement.name.lower()
         if name not in self._named:
             return None
         if isinstance(statement, ast.ExecuteStatement):
-            prepared = self._named[name]
-            route = self._routed(prepared)
+            prepared, origin = self._named[name]
+            with self._statements.as_prepared(origin):
+                route, _ = self._routed(prepared)
+            self._must_be_simple(statement.using, "EXECUTE..USING")
             if route.way in _SHARED:
                 return await self.run(self._with_arguments(prepared, statement.using)) or _OK
             if route.secured:
                 raise unsupported("PREPARE on tables with row policies or HASHED columns, on a cluster")
-            return Forward(route, text)
+            return Forward(route, text, authorised=prepared)
         there = quote_name(name) in self._server.remembered.named
         self._forget(name)
         return Forward(_READS, text) if there else _OK
@@ -245,8 +309,11 @@ class SharedStatements:
         if len(markers) != len(using):
             raise error("WRONG_ARGUMENTS", "EXECUTE")
         for marker, argument in zip(reversed(markers), reversed(using), strict=True):
-            text = text[: marker.start] + deparse(argument) + text[marker.end :]
+            text = text[: marker.start] + self._deparsed(argument) + text[marker.end :]
         return text
+
+    def _deparsed(self, expr: ast.Expr) -> str:
+        return in_mode(deparse(expr), self._session.scope.flags)
 
     def _forget(self, name: str) -> None:
         self._named.pop(name, None)
@@ -255,3 +322,14 @@ class SharedStatements:
     def forget(self) -> None:
         """COM_RESET_CONNECTION."""
         self._named.clear()
+
+
+def _reads_only_system_tables(statement: ast.SetStatement) -> bool:
+    used = Used(statement)
+    return bool(used.tables) and used.schemas <= SYSTEM_SCHEMAS and not (used.calls_stored or used.takes_values)
+
+
+def _setting_literal(value: str | None) -> str:
+    if value is None:
+        return "NULL"
+    return value if _NUMBER.fullmatch(value) else quote_string(value)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from fauna.sql.parse.deparse import quote_name, quote_string
+from fauna.sql.parse.deparse import quote_name
 from fauna.wire.relay.server_session import READ, ServerSession
 from fauna.wire.relay.text_rows import rows_of
 
@@ -17,7 +17,7 @@ _ASKED: Final = (
 
 async def values_there(server: ServerSession, names: Iterable[str]) -> dict[str, str]:
     """By name."""
-    asked = _ASKED.format(", ".join(map(quote_string, names)))
+    asked = _ASKED.format(", ".join([f"_utf8mb4 X'{name.encode('utf-8', 'replace').hex()}'" for name in names]))
     reply = await server.whole(b"\x03" + asked.encode(), READ)
     found = {}
     for name, kind, charset, digits, value in rows_of(reply, server.deprecate_eof):

@@ -1,0 +1,156 @@
+"""Checks that a query node adds for accounts without all privileges.
+
+One server enforces these rules while it runs the statement.  A data node runs everything with all privileges, so the query node
+decides from the syntax tree, and refuses with error 1235 what it cannot decide.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from fauna.access.privileges import ANY_OF_ROWS, Need
+from fauna.access.readers import GOVERNING
+from fauna.catalog.schema import Table
+from fauna.errors import SqlError, error, unsupported
+from fauna.session.accounts_named import lacks
+from fauna.session.rights import must_hold
+from fauna.session.row_sight import must_see_all
+from fauna.session.session import Session
+from fauna.sql import ast
+from fauna.sql.ast.partitions import ExchangePartition, TableToPartition
+from fauna.sql.ast.routines import AlterRoutine
+from fauna.sql.ast.triggers import DropTrigger
+from fauna.sql.parse import parse, parse_expression
+from fauna.sql.parse.trees import walk
+from fauna.wire.relay.plain_text import must_have_plain_names
+from fauna.wire.relay.routing import Route, innermost
+from fauna.wire.relay.row_conditions import RowConditions
+from fauna.wire.relay.settings import is_stored_call
+
+_OF_A_WHOLE_TABLE: Final = (*ANY_OF_ROWS, "ALTER", "DROP", "INDEX")
+_CHANGING_NAMES: Final = (ast.CreateView, ast.CreateProcedure, AlterRoutine)
+
+
+def check(session: Session, statement: ast.Statement, *, hashed: bool, in_routine: bool) -> None:
+    """Check a statement whose declared privileges are held.  hashed: some table has a HASHED column."""
+    guarded = hashed or session.catalog.is_secured
+    if isinstance(statement, ast.CreateTable) and statement.temporary:
+        _must_not_hide(session, _key(session, statement.table), guarded=guarded)
+    elif not isinstance(statement, ast.DropTable):
+        for key in session.temporaries.by_name:
+            _must_not_hide(session, key, guarded=guarded)
+    if isinstance(statement, (ast.AlterTable, ast.RenameTable)):
+        _check_alteration(session, statement, may_be_temporary=in_routine and guarded)
+    elif isinstance(statement, DropTrigger):  # the local catalog has no triggers, so the table is not known
+        schema, name = _key(session, statement.trigger)
+        if lacks(session, Need("TRIGGER", schema)):
+            raise error("TABLEACCESS_DENIED", "TRIGGER", *session.security.account, schema, name)
+    elif isinstance(statement, ast.Flush):
+        must_hold(session, [Need("LOCK TABLES", _key(session, name)[0]) for name in statement.tables])
+        must_hold(session, [Need("SELECT", *_key(session, name), ()) for name in statement.tables])
+    elif isinstance(statement, ast.AdminTables) and statement.action == "CHECKSUM":
+        must_see_all(session, _tables(session, statement.tables), "CHECKSUM TABLE")
+    elif isinstance(statement, ast.Explain):
+        _must_not_count_hidden_rows(session, statement)
+    elif isinstance(statement, ast.CreateProcedure) and statement.kind == "FUNCTION":
+        _must_not_look_built_in(statement.procedure.name)
+    if in_routine and isinstance(statement, _CHANGING_NAMES):
+        raise unsupported("CREATE VIEW in a routine of an account without all privileges, on a cluster")
+
+
+def check_several(session: Session, statements: Sequence[tuple[Route, str]]) -> None:
+    """Check the definitions of a text with several statements: all are authorised before the first one runs."""
+    for _, text in statements:
+        statement = innermost(parse(text, session.scope.flags))
+        creates_temporary = isinstance(statement, ast.CreateTable) and statement.temporary
+        renames = bool(_renames(statement)) and (session.catalog.is_secured or _renames_view(session, statement))
+        if creates_temporary and session.catalog.is_secured or renames or isinstance(statement, _CHANGING_NAMES):
+            raise unsupported("this definition in one text with other statements, on a cluster; send it alone")
+
+
+def check_charset(session: Session, text: str) -> None:
+    """Check a text in another character set than UTF-8."""
+    if session.variables.values["character_set_client"] == "swe7" and not text.isascii():
+        raise unsupported("letters of swe7 on a cluster, whose codes a data node reads as quotes and backslashes")
+    if not text.isascii():
+        must_have_plain_names(text, session.scope.flags)
+
+
+def _key(session: Session, name: ast.TableName) -> tuple[str, str]:
+    schema = name.schema or session.database
+    if schema is None:
+        raise error("NO_DB")
+    return schema, name.name
+
+
+def _tables(session: Session, names: Sequence[ast.TableName]) -> list[Table]:
+    found = [session.catalog.relation(*_key(session, name)) for name in names]
+    return [each for each in found if isinstance(each, Table)]
+
+
+def _must_not_hide(session: Session, key: tuple[str, str], *, guarded: bool) -> None:
+    """Refuse a temporary table with the name of a real one, unless nothing is gained when either is taken for the other."""
+    if session.storage.catalog.relation(*key) is None:
+        return
+    if guarded or any(lacks(session, Need(privilege, *key)) for privilege in _OF_A_WHOLE_TABLE):
+        raise unsupported(f"a temporary table with the name of the table {key[1]}, for this account, on a cluster")
+
+
+def _renames(statement: ast.Statement) -> list[ast.TableName]:
+    """Return the old names of the tables that a statement renames."""
+    if isinstance(statement, ast.RenameTable):
+        return [before for before, _ in statement.renames]
+    if isinstance(statement, ast.AlterTable) and any(isinstance(each, ast.RenameTableTo) for each in statement.actions):
+        return [statement.table]
+    return []
+
+
+def _renames_view(session: Session, statement: ast.Statement) -> bool:
+    found = [session.catalog.relation(*_key(session, name)) for name in _renames(statement)]
+    return any(each is not None and not isinstance(each, Table) for each in found)
+
+
+def _check_alteration(session: Session, statement: ast.AlterTable | ast.RenameTable, *, may_be_temporary: bool) -> None:
+    if any(may_be_temporary or _key(session, name) in session.temporaries.by_name for name in _renames(statement)):
+        raise unsupported("renaming a temporary table, for an account without all privileges, on a cluster")
+    if isinstance(statement, ast.AlterTable):
+        moved = [each.table for each in statement.actions if isinstance(each, (ExchangePartition, TableToPartition))]
+        for table in _tables(session, [statement.table, *moved]):
+            if table.row_security.enabled:
+                must_hold(session, [Need(privilege, table.schema, table.name) for privilege in GOVERNING])
+            if any(column.is_hashed for column in table.columns):
+                _must_not_reveal_hashes(session, table, statement, moves=bool(moved))
+
+
+def _must_not_reveal_hashes(session: Session, table: Table, statement: ast.AlterTable, *, moves: bool) -> None:
+    """A default, a check, a unique key or a new type would copy or quote the hashes."""
+    named = {str(each).lower() for node in walk(statement.actions) for each in _column_names(node)}
+    for column in table.columns:
+        if column.is_hashed and (moves or column.name.lower() in named):
+            must_hold(session, [Need("DECRYPT", table.schema, table.name, (column.name,))])
+
+
+def _column_names(node: object) -> Sequence[str]:
+    if isinstance(node, ast.Name):
+        return node.parts[-1:]
+    if isinstance(node, (ast.ChangeColumn, ast.RenameColumn)):
+        return (node.old_name,)
+    return (node.column,) if isinstance(node, ast.KeyPart) and node.column else ()
+
+
+def _must_not_count_hidden_rows(session: Session, statement: ast.Explain) -> None:
+    rows = RowConditions(session)
+    for name in walk(statement):
+        if isinstance(name, ast.TableName) and rows.hold_on(session.catalog.relation(*_key(session, name))):
+            raise unsupported("EXPLAIN and ANALYZE on a table with row policies, on a cluster: they count hidden rows")
+
+
+def _must_not_look_built_in(name: str) -> None:
+    """A data node takes `TRIM (x)`, with a space, for a stored function, whose body the query node would not have checked."""
+    try:
+        is_ordinary = not name.isidentifier() or is_stored_call(parse_expression(f"{name}(1)"))
+    except SqlError:
+        is_ordinary = False
+    if not is_ordinary:
+        raise unsupported(f"a stored function named {name}, like a keyword or a built-in function, on a cluster")

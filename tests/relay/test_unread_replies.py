@@ -1,0 +1,46 @@
+"""A backend connection whose reply nobody waits for any more is closed: the next statement would get that reply."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from typing import Any
+
+import pytest
+
+from fauna.cluster.topology import Group
+from fauna.wire.relay.control import Control
+from fauna.wire.relay.door import CLIENT_DEPRECATE_EOF
+from fauna.wire.relay.pool import Pool
+from fauna.wire.relay.server_session import READ, ServerSession
+from tests.relay.cluster import Cluster
+
+
+class FixedPrimary:
+    def __init__(self, cluster: Cluster) -> None:
+        self.group = Group.from_json((cluster.directory / "group").read_bytes())
+        self.door = self.group.members["node1"].door
+        self.look: Callable[[], None] = lambda: None
+        self.changed = asyncio.sleep
+
+
+async def give_up(work: Coroutine[Any, Any, object]) -> None:
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(work, 0.05)
+
+
+def test_after_a_timeout(group: Cluster) -> None:
+    async def check() -> None:
+        pool = Pool(FixedPrimary(group), "test", None, 4, 10)
+        control, session = Control(pool), ServerSession(pool, CLIENT_DEPRECATE_EOF)
+        await control.ask("DO 0")
+        await give_up(control.ask("SELECT 'late', SLEEP(1)"))
+        assert await control.ask("SELECT 'mine'") == [("mine",)]
+        await session.whole(b"\x03DO 0", READ)
+        door = session.door
+        await give_up(session.whole(b"\x03SELECT SLEEP(1)", READ))
+        assert session.ended and door is not None and not door.open
+        control.close()
+        await pool.close()
+
+    asyncio.run(check())
