@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 from fauna.answer import Kind, ResultColumn, Row, SqlType, varchar
 from fauna.answer.result import Result
 from fauna.catalog.schema import Index, Table
-from fauna.errors import unsupported
+from fauna.errors import error, unsupported
 from fauna.execute.over_shards import Fetched
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement
@@ -241,6 +241,9 @@ def explain(session: State, statement: ast.Explain) -> Result:
     plan = planned(session, context, statement.statement)
     bound = Bound(context.tables, compiler.written)
     may_explain(session, plan.needs)
+    if statement.analyze and context.guards and context.tables:  # it counts rows before row policies have left any out
+        table = max([table for table, _ in context.tables.values()], key=lambda each: each.row_security.enabled)
+        raise error("POLICY_HOLDS", "ANALYZE", table.schema, table.name)
     if not isinstance(plan, QueryPlan) or plan.tables:
         session.transactions.must_open_tables()
     if statement.analyze and not statement.format:

@@ -14,6 +14,7 @@ from fauna.session.accounts_named import lacks
 from fauna.session.sight import INFORMATION_SCHEMA, must_see
 from fauna.session.statement_needs import ANY_OF_TABLE, on_server
 from fauna.sql import ast
+from fauna.sql.show import ANSWERED
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -30,6 +31,16 @@ _SERVER_S: Final = {
     "ENGINE MUTEX": on_server("PROCESS"),
     "ENGINE LOGS": on_server("PROCESS"),
 }
+# These have only what the account may see, or check for themselves.
+_FILTERED: Final = frozenset({
+    "DATABASES", "OPEN TABLES", "PROCESSLIST", "PROCEDURE STATUS", "FUNCTION STATUS", "PACKAGE STATUS", "PACKAGE BODY STATUS",
+    "CREATE PROCEDURE", "CREATE FUNCTION", "CREATE PACKAGE", "CREATE PACKAGE BODY", "CREATE TRIGGER", "GRANTS", "CREATE USER",
+    "POLICIES", "CREATE POLICY", "CLIENT_STATISTICS", "INDEX_STATISTICS", "TABLE_STATISTICS", "USER_STATISTICS",
+})  # fmt: skip
+_PUBLIC: Final = frozenset({
+    "ENGINES", "CHARACTER SET", "COLLATION", "USER_VARIABLES", "PLUGINS", "PLUGINS SONAME", "PRIVILEGES", "VARIABLES", "STATUS",
+    "WARNINGS", "ERRORS", "COUNT WARNINGS", "COUNT ERRORS", "PROFILES", "HELP", "AUTHORS", "CONTRIBUTORS",
+})  # fmt: skip
 
 
 def show(session: State, statement: ast.Show) -> Iterator[Need]:
@@ -51,6 +62,8 @@ def show(session: State, statement: ast.Show) -> Iterator[Need]:
     elif what == "CREATE DATABASE":
         client = Name(session.security.effective.user, session.client.host)
         must_see(session.security.rights, client, _database(session, statement.database))
+    elif what not in _FILTERED and what not in _PUBLIC and what in ANSWERED:
+        raise error("SPECIFIC_ACCESS_DENIED", "ALL PRIVILEGES")  # it has declared nothing
 
 
 def describe(session: State, statement: ast.Describe) -> Iterator[Need]:

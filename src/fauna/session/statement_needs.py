@@ -15,11 +15,11 @@ from fauna.errors import error
 from fauna.session.accounts_named import account_of, current_account, lacks
 from fauna.sql import ast
 from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
-from fauna.sql.ast.partitions import DropPartitions, ExchangePartition, PartitionToTable, TableToPartition, TruncatePartitions
+from fauna.sql.ast.partitions import DropPartitions, TruncatePartitions
 from fauna.sql.ast.policies import AlterPolicy, CreatePolicy, DropPolicy
 from fauna.sql.ast.routines import AlterRoutine
 from fauna.sql.ast.triggers import CreateTrigger, DropTrigger
-from fauna.sql.parse.trees import walk
+from fauna.sql.parse.privilege_words import DECRYPT
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -76,37 +76,12 @@ def create_table(session: State, statement: ast.CreateTable) -> Iterator[Need]:
             yield Need("DROP", schema, name)
     if statement.like is not None:
         yield from on_table(session, statement.like, "SELECT")
-    yield from _parents(session, statement)
-
-
-def _parents(session: State, statement: ast.Statement) -> Iterator[Need]:
-    """Of foreign keys: a child's rows tell which of its parent's there are."""
-    for part in walk(statement, without=(ast.Query,)):
-        if isinstance(part, ast.ReferenceClause):
-            for need in on_table(session, part.table, "REFERENCES", instead=ANY_OF_ROWS):
-                yield need
-                yield need._replace(columns=_referenced(session, need, part.columns))
-
-
-def _referenced(session: State, need: Need, names: tuple[str, ...]) -> tuple[str, ...] | None:
-    """Return a parent's columns as the catalog spells them; None, for the whole table, if one is unknown."""
-    parent = session.catalog.relation(need.database, need.table)
-    if not isinstance(parent, Table) or not names or any(parent.column(name) is None for name in names):
-        return None
-    return tuple([parent.by_name[name.lower()].name for name in names])
 
 
 def alter_table(session: State, statement: ast.AlterTable) -> Iterator[Need]:
-    renames = [action.table for action in statement.actions if isinstance(action, ast.RenameTableTo)]
-    moves = (ExchangePartition, PartitionToTable, TableToPartition)
-    exchanged = [action.table for action in statement.actions if isinstance(action, moves)]
-    drops = bool(renames) or any(isinstance(action, (DropPartitions, TruncatePartitions)) for action in statement.actions)
-    yield from on_table(session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER")
-    for name in renames:
-        yield from on_table(session, name, "INSERT", "CREATE")
-    for name in (statement.table, *exchanged) if exchanged else ():
-        yield from on_table(session, name, "ALTER", "DROP", "INSERT", "CREATE")
-    yield from _parents(session, statement)
+    """List the needs on the table itself.  Those on other tables belong to its clauses."""
+    drops = any(isinstance(action, (ast.RenameTableTo, DropPartitions, TruncatePartitions)) for action in statement.actions)
+    return on_table(session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER")
 
 
 def policy(session: State, statement: CreatePolicy | AlterPolicy | DropPolicy) -> Iterator[Need]:
@@ -119,6 +94,22 @@ def rename_table(session: State, statement: ast.RenameTable) -> Iterator[Need]:
     for before, after in statement.renames:
         yield from on_table(session, before, "DROP", "ALTER")
         yield from on_table(session, after, "INSERT", "CREATE")
+    yield from moved_table(session, statement.renames)
+
+
+def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableName]]) -> Iterator[Need]:
+    """Keep an account from escaping row policies or masks by moving rows to a name on which it holds more."""
+    moved: dict[tuple[str, str], object] = {}
+    for before, after in moves:
+        old, new = (_schema(session, before), before.name), (_schema(session, after), after.name)
+        table = moved[new] = moved.pop(old, None) or session.catalog.relation(*old)
+        if not isinstance(table, Table) or table.temporary:
+            continue
+        if table.row_security.enabled and not any(lacks(session, Need(name, *new)) for name in GOVERNING):
+            yield from [Need(name, *old) for name in GOVERNING]
+        for column in table.columns:
+            if column.secret and not lacks(session, Need(DECRYPT, *new, (column.name,))):
+                yield Need(DECRYPT, *old, (column.name,))
 
 
 def drop_table(session: State, statement: ast.DropTable) -> Iterator[Need]:
@@ -198,6 +189,9 @@ def alter_routine(session: State, statement: AlterRoutine) -> Iterator[Need]:
 def create_trigger(session: State, statement: CreateTrigger) -> Iterator[Need]:
     schema = statement.trigger.schema or _schema(session, statement.table)
     yield Need("TRIGGER", schema, statement.table.name)
+    table = session.storage.catalog.relation(schema, statement.table.name)
+    if isinstance(table, Table) and table.row_security.enabled:  # its body sees the rows that every account writes
+        yield from [Need(name, schema, table.name) for name in GOVERNING]
     yield from _definer(session, statement.definer)
 
 

@@ -40,6 +40,7 @@ from fauna.session.call import stored_procedures
 from fauna.session.ddl import run_ddl
 from fauna.session.evaluation import evaluate
 from fauna.session.event_definitions import define_event
+from fauna.session.privileges.clauses import with_clauses
 from fauna.session.rights import must_hold
 from fauna.session.state import State
 from fauna.session.statement_needs import Needs, asks_itself, nothing, on_server
@@ -167,14 +168,14 @@ def _drop_routine(session: State, statement: ast.DropProcedure) -> Result:
 
 
 def _ddl(needs: Needs, run: Run = _define) -> Kind:
-    return Kind(run, needs, writes=True, ends=True, long=True, anew=False)
+    return Kind(run, with_clauses(needs), writes=True, ends=True, long=True, anew=False)
 
 
 _CREATE_USER: Final = on_server("CREATE USER")
 
 
 def _of_accounts(run: Run, needs: Needs = _CREATE_USER) -> Kind:
-    return Kind(run, needs, writes=True, ends=True, long=True)
+    return Kind(run, with_clauses(needs), writes=True, ends=True, long=True)
 
 
 KINDS: Final[dict[type[ast.Statement], Kind]] = {

@@ -671,3 +671,5 @@ _FORMS: Final[dict[str, Callable[[ast.Show, ShowContext], ShowResult]]] = {
     "AUTHORS": _empty(*_PEOPLE),
     "CONTRIBUTORS": _empty(*_PEOPLE),
 }
+ANSWERED: Final = frozenset({*_LISTS, *_FORMS})
+"""The kinds of SHOW that `show` supports."""

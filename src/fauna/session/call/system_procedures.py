@@ -63,6 +63,8 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 SCHEMA: Final = "fauna"
+ANYBODY: Final = "(no privilege)"
+ON_TABLES: Final = "(privileges on the tables that its arguments name)"
 _TYPES: Final[dict[str, SqlType]] = {"str": varchar(255), "int": BIGINT_TYPE, "float": SqlType(Kind.DOUBLE, 22, 31)}
 _PRUNED_COLUMNS: Final = (
     ResultColumn("shard", BIGINT_TYPE, False),
@@ -85,14 +87,13 @@ VERIFY_COLUMNS: Final = tuple(
 
 def call(session: State, name: str, args: Sequence[tuple[SqlType, Stored]]) -> Result:
     """Carry out a procedure of `fauna`; error 1305 for one that there is not, 1318 for the wrong number of arguments."""
-    reads = _READING.get(name.lower())
-    if reads is not None:
-        return reads(session, args)
     found = _PROCEDURES.get(name.lower())
     if found is None:
         raise error("SP_DOES_NOT_EXIST", "PROCEDURE", f"{SCHEMA}.{name}")
-    if found.right:
+    if found.right not in (ANYBODY, ON_TABLES):
         _must_hold(session, name.lower(), found.right)
+    if found.types is None:
+        return found.run(session, args)
     most, least = len(found.types), len(found.types) - found.optional
     if not least <= len(args) <= most:
         expected = str(most) if least == most else f"{least} to {most}"
@@ -163,12 +164,12 @@ def _status(session: State, progress: Progress) -> Result:
 
 @dataclass(frozen=True, slots=True)
 class _Procedure:
-    """right     a privilege on the server, or EXECUTE on this very procedure; "": none, or it depends on the arguments
-    types     of the arguments, of which the last `optional` may be left out
+    """right     a privilege on the server, or EXECUTE on this very procedure; else ANYBODY or ON_TABLES
+    types     of the arguments, of which the last `optional` may be left out; None: `run` takes them as they come
     run       (session, …), with None for those"""
 
     right: str
-    types: tuple[type, ...]
+    types: tuple[type, ...] | None
     run: Callable[..., Result]
     optional: int = 0
 
@@ -214,7 +215,7 @@ _PROCEDURES: Final = {
     "blocks": _Procedure("REPLICATION SLAVE", (int, int, int, int), blocks.blocks),
     "chain_heads": _Procedure("REPLICATION SLAVE", (int, int), blocks.chain_heads, optional=2),
     "checkpoint": _Procedure("SUPER", (), proofs.make_checkpoint),
-    "checkpoint_key": _Procedure("", (), proofs.show_key),
+    "checkpoint_key": _Procedure(ANYBODY, (), proofs.show_key),
     "consistency": _Procedure("SELECT", (str,), proofs.prove_consistency),
     "prune": _Procedure("DELETE HISTORY", (), _prune),
     "proof": _Procedure("SELECT", (int, int, int, str), proofs.prove, optional=3),
@@ -226,12 +227,10 @@ _PROCEDURES: Final = {
     "shards_split": _Procedure("SUPER", (int,), _starts(goal.split)),
     "shards_status": _Procedure("PROCESS", (), lambda session: _status(session, session.node.mover.progress())),
     "shards_stop": _Procedure("SUPER", (), _reshards(Mover.stop)),
-    "verify": _Procedure("", (str,), _verify, optional=1),
+    "verify": _Procedure(ON_TABLES, (str,), _verify, optional=1),
+    "changes": _Procedure(ON_TABLES, None, change_streams.changes),
+    "history": _Procedure(ON_TABLES, None, change_streams.history),
+    "shred": _Procedure(ON_TABLES, None, secrets.shred),
 }
-_READING: Final[dict[str, Callable[[State, Sequence[tuple[SqlType, Stored]]], Result]]] = {
-    "changes": change_streams.changes,
-    "history": change_streams.history,
-    "shred": secrets.shred,
-}
-NAMES: Final = frozenset({*_PROCEDURES, *_READING})
+NAMES: Final = frozenset(_PROCEDURES)
 """All of them."""

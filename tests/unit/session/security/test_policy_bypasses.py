@@ -1,0 +1,36 @@
+"""Row policies hold where they meet triggers, DDL and ANALYZE."""
+
+from __future__ import annotations
+
+from tests.unit.session.security.stories import OWNED, Story
+
+
+def test_statements_that_would_reveal_hidden_rows(story: Story) -> None:
+    story.tell(OWNED)
+    story.tell("""
+        ann: ANALYZE SELECT * FROM o WHERE n = 4242 => 1142
+        ann: ANALYZE FORMAT=JSON UPDATE o SET s = '' WHERE n = 4242 => 1142
+        ann: EXPLAIN ANALYZE SELECT * FROM o => 1142
+        ann: EXPLAIN SELECT * FROM o
+        ANALYZE SELECT * FROM o
+        ann: CREATE TRIGGER spy AFTER INSERT ON o FOR EACH ROW SET @s = NEW.s => 1142
+        GRANT ALL ON ww.* TO ann WITH GRANT OPTION
+        ann: RENAME TABLE o TO ww.o => 1142
+        ann: RENAME TABLE o TO between_them, between_them TO ww.o => 1142
+        ann: RENAME TABLE o TO o2
+        CREATE TABLE pa (id INT PRIMARY KEY, diag TEXT ENCRYPTED)
+        GRANT SELECT, ALTER, DROP ON d.pa TO w
+        w: RENAME TABLE d.pa TO ww.pa => 1143
+        w: ALTER TABLE d.pa RENAME TO ww.pa => 1143
+    """)
+
+
+def test_a_cascade_into_a_unique_key(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE par (id INT PRIMARY KEY, o INT, UNIQUE (id, o))
+        CREATE TABLE ch (id INT PRIMARY KEY, pid INT, s INT, UNIQUE (pid, s), FOREIGN KEY (pid) REFERENCES par (id) ON UPDATE CASCADE)
+        INSERT INTO par VALUES (1, 1), (2, 2)
+        INSERT INTO ch VALUES (1, 1, 1), (2, 2, 2)
+        UPDATE par SET id = 5 WHERE id = 1
+        SELECT pid FROM ch ORDER BY id => [(5,), (2,)]
+    """)
