@@ -159,7 +159,6 @@ def _change_column(alteration: Alteration, action: ast.ChangeColumn) -> None:
     work = alteration.work
     column = define_column(action.column, old.number, alteration.draft.table.collation, work.context, work.notes)
     hashed_columns.must_stay(old, column)
-    encrypted_columns.must_be_seen(alteration.old, old, column, work.context)
     if column.secret and not old.secret:
         work.notes.add("WAS_PLAIN", old.name, level="Warning")
     if bool(column.generated) != bool(old.generated) and not (old.stored or column.stored):
@@ -396,6 +395,8 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     if alteration.placement is not None:
         place_again(alteration.draft, alteration.placement)
     new = finish(alteration.draft, without, work.context, work.notes)
+    encrypted_columns.must_decrypt_for_alter(old, new, work.context)
+    encrypted_columns.must_decrypt_for_rename(old, new, work.context)
     policies.check_columns(new, work.context)
     partitions.check(new, work.context)
     if alteration.placement is None and not alteration.partitions:
@@ -570,6 +571,7 @@ def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
     )
     own_policies = policies.with_renamed_table(relation, new.name, work.context)
     renamed = replace(triggers.with_renamed_table(relation, schema, new.name), schema=schema, name=new.name, foreign_keys=own)
+    encrypted_columns.must_decrypt_for_rename(relation, renamed, work.context)
     work.put(policies.with_policies(renamed, own_policies))
     if not relation.temporary:
         work.catalog = foreign_keys.rename_in_references(work.catalog, (relation.schema, relation.name), (schema, new.name))

@@ -2,19 +2,87 @@
 
 from __future__ import annotations
 
-from typing import NoReturn
+from typing import NamedTuple, NoReturn
 
-from fauna.catalog.expressions import names_in
+from fauna.answer import SqlType
+from fauna.catalog.expressions import names_in, rename_columns
 from fauna.catalog.schema import Catalog, Column, Table
-from fauna.ddl.planned import DdlContext
+from fauna.catalog.values import keeps_values
+from fauna.ddl.planned import DdlContext, Notes
 from fauna.errors import error, unsupported
 from fauna.sql.parse.privilege_words import DECRYPT
 
 
-def must_be_seen(table: Table, old: Column, new: Column, context: DdlContext) -> None:
-    """Error 1227 for who may not see what the column holds, and would make a plain one of it."""
-    if old.is_encrypted and not new.secret and not context.rights.may_decrypt(table.schema, table.name, old.name):
+def must_decrypt_for_alter(old: Table, new: Table, context: DdlContext) -> None:
+    """Raise error 1227 if ALTER TABLE would compute with the values of a column on which the account lacks DECRYPT.
+
+    A conversion, a CHECK or a default can copy a value, quote it in an error, or reveal it by failing."""
+    hidden = {column.number: column for column in old.columns if column.is_encrypted and not _may_decrypt(old, column, context)}
+    if not hidden:
+        return
+    converted = any(_is_converted(hidden[column.number], column) for column in new.columns if column.number in hidden)
+    added = _expressions(new, context) - _expressions(old, context)
+    if converted or any(not each.reads.isdisjoint(hidden) for each in added):
         raise error("SPECIFIC_ACCESS_DENIED", DECRYPT)
+
+
+def must_decrypt_for_rename(old: Table, new: Table, context: DdlContext) -> None:
+    """Raise error 1227 if a new name would bring a secret column under a DECRYPT grant of the account."""
+    before = {column.number: column for column in old.columns if column.secret}
+    for column in new.columns:
+        previous = before.get(column.number)
+        if previous is not None and _may_decrypt(new, column, context) and not _may_decrypt(old, previous, context):
+            raise error("SPECIFIC_ACCESS_DENIED", DECRYPT)
+
+
+def warn_of_plain_defaults(old: Table, new: Table, context: DdlContext, notes: Notes) -> None:
+    """Warn about each new default that copies an ENCRYPTED column into a plain one."""
+    encrypted = [column for column in new.columns if column.is_encrypted]
+    had = {(column.number, column.default_expr, column.secret) for column in old.columns}
+    for column in new.columns if encrypted else ():
+        if column.default_expr and not column.secret and (column.number, column.default_expr, column.secret) not in had:
+            named = {name.lower() for name in names_in(context.parse_expression(column.default_expr))}
+            for source in encrypted:
+                if source.name.lower() in named:
+                    notes.add("SECRET_IN_PLAIN", column.name, f"{new.name}.{source.name}", level="Warning")
+
+
+def _may_decrypt(table: Table, column: Column, context: DdlContext) -> bool:
+    return context.rights.may_decrypt(table.schema, table.name, column.name)
+
+
+def _is_converted(old: Column, new: Column) -> bool:
+    """Tell whether the values are converted, or become easier to read or to guess."""
+    weaker = not new.is_encrypted or new.is_deterministic and not old.is_deterministic
+    return weaker or old.declared != new.declared or not keeps_values(old.sql_type, new.sql_type)
+
+
+class _Expression(NamedTuple):
+    """An expression of a table definition, independent of column names.
+
+    target  the number, type and secrecy of the column that stores the result; None for a CHECK
+    reads   the numbers of the columns that it names
+    """
+
+    target: tuple[int, SqlType, str] | None
+    text: str
+    reads: frozenset[int]
+
+
+def _expressions(table: Table, context: DdlContext) -> set[_Expression]:
+    """Collect the defaults, generated columns and enforced checks."""
+    numbered = {column.name.lower(): f"c{column.number}" for column in table.columns}
+
+    def normalized(target: tuple[int, SqlType, str] | None, text: str) -> _Expression:
+        expr = context.parse_expression(text)
+        reads = frozenset([column.number for name in names_in(expr) if (column := table.column(name)) is not None])
+        return _Expression(target, context.deparse(rename_columns(expr, numbered)), reads)
+
+    found = {normalized(None, each.text) for each in table.checks if each.enforced}
+    for column in table.columns:
+        if text := column.generated or column.default_expr:
+            found.add(normalized((column.number, column.sql_type, column.secret), text))
+    return found
 
 
 def check(table: Table, catalog: Catalog, context: DdlContext) -> None:

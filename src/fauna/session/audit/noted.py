@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.secret_text import Hidden, masked
+from fauna.access.secret_text import Hidden, masked, secrets_in
 from fauna.answer import Stored
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.secret_names import secret_names
@@ -83,7 +83,7 @@ def planned(session: State, plan: Plan) -> None:
     tables = [f"{database}.{table}" for database, table in named]
     if not session.node.audit.rules.wants(session.client.user, DML, writes=not isinstance(plan, QueryPlan), tables=tables):
         return
-    secret = any(_keeps_secrets(session.catalog, *name) for name in named)
+    secret = any(_keeps_secrets(session.catalog, *name) for name in named) or _may_pass_secrets(session, plan, named)
     if isinstance(before, Note) and before.row is None:  # a part of a statement that is recorded
         before.objects |= dict.fromkeys(tables)
         before.hidden = "values" if secret else before.hidden
@@ -155,6 +155,14 @@ def _account(node: object) -> str:
 def _keeps_secrets(catalog: Catalog, database: str, name: str) -> bool:
     found = catalog.relation(database, name)
     return isinstance(found, Table) and any(column.secret for column in found.columns)
+
+
+def _may_pass_secrets(session: State, plan: Plan, tables: Iterable[tuple[str, str]]) -> bool:
+    """Tell whether a stored function or a trigger may carry the statement's values to a secret column."""
+    relations = [session.catalog.relation(*name) for name in tables]
+    if not plan.needs.calls and not any(isinstance(each, Table) and each.triggers for each in relations):
+        return False
+    return secrets_in(session.statement.text, secret_names(session.storage.catalog)) == "values"
 
 
 def _defines_secrets(text: str) -> bool:

@@ -34,6 +34,7 @@ from fauna.sql import ast
 from fauna.sql.ast.triggers import RowEvent
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import assigned, holds_numbers, implicit_default, stored, with_on_update
+from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.coerce import hex_to_store, is_hex
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
@@ -450,6 +451,7 @@ class InsertBinder:
     def _by_row(self, insert: Insert, sets: list[tuple[Column, Typed]]) -> UpsertByRow:
         table, context = self.table, self.context
         sets = with_assigned(context, TableSource(table, "a0", table.name), sets)
+        sets = [(column, rewritten(value, _not_yet_encrypted)) for column, value in sets]
         values: ShardStatement | RowQuery
         if self._reads_shards(sets):
             given = [OutputColumn("", c.physical, row_value(c.sql_type, i)) for i, c in enumerate(insert.columns)]
@@ -528,6 +530,13 @@ def _unique_keys(table: Table) -> list[Index]:
 
 def _has_computed_key(table: Table) -> bool:
     return any(table.by_name[part.column.lower()].generated for index in table.indexes if index.unique for part in index.parts)
+
+
+def _not_yet_encrypted(node: object) -> Typed | None:
+    """Make VALUES(column) read the value as given: a row-by-row upsert evaluates it before the row is encrypted."""
+    if isinstance(node, ColumnRef) and node.source == "excluded" and node.column is not None and node.column.is_encrypted:
+        return replace(node, column=replace(node.column, secret=""))
+    return None
 
 
 def _is_itself(column: Column, value: Typed) -> bool:
