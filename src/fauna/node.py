@@ -28,6 +28,7 @@ from fauna.access.roster import StoredAccount
 from fauna.errors import SqlError, error
 from fauna.execute.engine import open_directory
 from fauna.link.address import Address
+from fauna.printable import start_logging
 from fauna.serving.memory import allow_deep_calls, give_back_large_blocks
 from fauna.serving.ports import Port, Ports
 from fauna.session.account_rules import is_expired, refusal
@@ -176,7 +177,7 @@ def follow(settings: Settings, address: Address) -> int:
 
 def prepare_process(settings: Settings) -> None:
     """Logging and limits, for a process that is a server."""
-    logging.basicConfig(level=settings.log_level.upper(), format="%(asctime)s %(levelname)s %(name)s: %(message)s")
+    start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s")
     _raise_open_files()
     give_back_large_blocks()
     allow_deep_calls()

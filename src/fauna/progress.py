@@ -6,6 +6,8 @@ import sys
 import time
 from typing import Final, TextIO
 
+from fauna.printable import printable
+
 _WIDTH: Final = 30
 _BAR_S: Final = 0.1
 _LINE_S: Final = 5.0
@@ -27,7 +29,7 @@ class Progress:
         now = time.monotonic()
         if self._quiet or now - self._told < (_BAR_S if self._drawn else _LINE_S):
             return
-        self._told = now
+        self._told, what = now, printable(what)
         if self._drawn:
             full = min(_WIDTH, round(_WIDTH * done))
             print(f"\r\x1b[K[{'#' * full}{'.' * (_WIDTH - full)}] {done:4.0%} {what}", end="", file=self._stream, flush=True)

@@ -27,6 +27,11 @@ def quote_plain(text: str) -> str:
     return "'" + text.replace("'", "''") + "'"
 
 
+def quote_for_any_mode(text: str) -> str:
+    """Return a string literal that has the same value with and without NO_BACKSLASH_ESCAPES."""
+    return f"_utf8mb4 X'{text.encode().hex()}'" if "\\" in text else quote_plain(text)
+
+
 def plain_text(value: Stored, sql_type: SqlType) -> str:
     """A stored value (not NULL) in the characters a client would read, without quotes."""
     text = text_of(sql_type)(value)

@@ -26,6 +26,7 @@ from typing import Final, NoReturn
 
 from fauna.cli import earlier_name
 from fauna.errors import FaunaError
+from fauna.printable import printable_lines
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,7 +116,7 @@ def _failed(problem: Exception) -> int:
         text = str(problem)
     else:
         text = f"internal error, {type(problem).__name__}: {problem} (FAUNADB_LOG_LEVEL=debug shows where)"
-    print(f"faunadb: {text}", file=sys.stderr)
+    print(f"faunadb: {printable_lines(text)}", file=sys.stderr)
     return 1
 
 

@@ -19,6 +19,7 @@ from typing import Any, Final
 from fauna.cli.sql import add_connection, connector
 from fauna.client.changes import WAIT_MS, ChangeEvent, ChangeStream
 from fauna.link.interface import Link
+from fauna.printable import printable, printable_json
 
 _WORDS: Final = {"c": "insert", "u": "update", "d": "delete", "r": "row", "t": "truncate", "ddl": "define"}
 _VALUES: Final = ("c", "u", "r")
@@ -66,7 +67,7 @@ def _print(events: list[ChangeEvent], as_json: bool, database: str | None) -> No
     for event in events:
         if database is not None and event["source"]["db"] != database:
             continue
-        sys.stdout.write(event.text if as_json else _line(event))
+        sys.stdout.write(printable_json(event.text) if as_json else printable(_line(event)))
         sys.stdout.write("\n")
     sys.stdout.flush()
 
@@ -88,7 +89,7 @@ def _line(event: ChangeEvent) -> str:
 
 
 def _shown(values: dict[str, Any]) -> str:
-    return json.dumps(values, ensure_ascii=False)
+    return printable_json(json.dumps(values, ensure_ascii=False))
 
 
 def _nobody_reads() -> bool:

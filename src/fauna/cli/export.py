@@ -25,6 +25,7 @@ from fauna.errors import StartError
 from fauna.exporting import delimited, sqlite_file, statements, tables
 from fauna.exporting.output import complete, text_output
 from fauna.exporting.snapshot import Snapshot
+from fauna.printable import printable, printable_json
 from fauna.progress import Progress
 
 _FORMS: Final = {
@@ -124,10 +125,10 @@ def _tell(args: argparse.Namespace, database: str, counts: dict[str, int], left_
     stream = sys.stdout if args.output else sys.stderr
     if args.json:
         found = {"database": database, "output": args.output, "rows": counts, "left_out": left_out}
-        print(json.dumps(found, ensure_ascii=stream.encoding.lower() != "utf-8", indent=1), file=stream)
+        print(printable_json(json.dumps(found, ensure_ascii=stream.encoding.lower() != "utf-8", indent=1)), file=stream)
         return
     for each in left_out:
-        print(f"left out: {each}", file=sys.stderr)
+        print(f"left out: {printable(each)}", file=sys.stderr)
     if args.output:
         rows, count = sum(counts.values()), len(counts)
         print(f"{args.output}: {rows:,} {'row' if rows == 1 else 'rows'} of {count:,} {'table' if count == 1 else 'tables'}")

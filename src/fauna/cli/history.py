@@ -15,6 +15,7 @@ from typing import Any
 
 from fauna.cli.sql import add_connection, connector
 from fauna.client.tables import table
+from fauna.printable import printable_json
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -34,7 +35,7 @@ def run(args: argparse.Namespace) -> int:
     assert answer.shape is not None
     if args.json:
         rows = [dict(zip(answer.shape.names, map(_plain, row), strict=True)) for row in answer.rows]
-        print(json.dumps(rows, indent=1, ensure_ascii=False))
+        print(printable_json(json.dumps(rows, indent=1, ensure_ascii=False)))
         return 0
     for line in table(answer.shape, answer.rows):
         print(line)

@@ -39,6 +39,7 @@ from fauna.importing.table import TableOptions, import_table
 from fauna.link.address import options_of
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
+from fauna.printable import printable, printable_json, printable_lines
 from fauna.progress import Progress
 
 _SERVER: Final = re.compile(r"(?:mysql|mariadb|fauna|faunadb)(?:\+\w+)?://", re.IGNORECASE)
@@ -82,7 +83,7 @@ def run(args: argparse.Namespace) -> int:
     finally:
         progress.end()
     if args.json:
-        print(json.dumps(report.as_json(), ensure_ascii=False, indent=1))
+        print(printable_json(json.dumps(report.as_json(), ensure_ascii=False, indent=1)))
     else:
         _tell(report)
     return 0
@@ -223,10 +224,10 @@ def _tell(report: Report) -> None:
     """What was done on standard output, what to look at on standard error."""
     print(f"{report.source}: {', '.join(f'{what} {found}' for what, found in report.recognised.items()) or report.form}")
     for table in report.tables:
-        print(f"{report.database}.{table.name}: {table.rows:,} {'row' if table.rows == 1 else 'rows'}")
+        print(printable(f"{report.database}.{table.name}: {table.rows:,} {'row' if table.rows == 1 else 'rows'}"))
         if table.columns:
-            print("  " + ", ".join(f"{name} {sql_type}" for name, sql_type in table.columns))
+            print("  " + printable(", ".join(f"{name} {sql_type}" for name, sql_type in table.columns)))
     for note in report.notes:
-        print(f"note: {note}", file=sys.stderr)
+        print(f"note: {printable_lines(note)}", file=sys.stderr)
     for left_out in report.left_out:
-        print(f"left out: {left_out}", file=sys.stderr)
+        print(f"left out: {printable_lines(left_out)}", file=sys.stderr)

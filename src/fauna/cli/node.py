@@ -15,6 +15,8 @@ import signal
 from pathlib import Path
 from typing import Final
 
+from fauna.printable import start_logging
+
 _PORT: Final = 4306
 
 
@@ -49,7 +51,7 @@ def run(args: argparse.Namespace) -> int:
     from fauna.cluster.node import DataNode, NodeOptions
     from fauna.coordinator.addresses import open_coordinator
 
-    logging.basicConfig(format="%(asctime)s %(levelname)s %(message)s", level=logging.INFO)
+    start_logging(logging.INFO, "%(asctime)s %(levelname)s %(message)s")
     options = NodeOptions(
         args.name,
         args.data,

@@ -16,6 +16,7 @@ from pathlib import Path
 from fauna.cli.serve import add_key
 from fauna.directories.encryption import keyring
 from fauna.errors import StartError
+from fauna.printable import printable_lines
 from fauna.progress import Progress
 from fauna.settings import KEYS, load
 from fauna.verification import witnessed
@@ -68,11 +69,11 @@ def run(args: argparse.Namespace) -> int:
 
 def _print(report: Report) -> None:
     for finding in report.findings:
-        print(finding)
+        print(printable_lines(str(finding)))
     if report.more:
         print("… and more")
     for note in report.notes:
-        print(f"note: {note}")
+        print(f"note: {printable_lines(note)}")
     for shard in report.shards:
         past = f", row versions up to block {shard.past_height}" if shard.past_height >= 0 else ""
         found = f"{shard.height:,} blocks, {shard.changes:,} changes, {shard.rows:,} rows{past}"

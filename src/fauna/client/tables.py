@@ -6,22 +6,15 @@ escapes: a value must not be able to move the cursor or retitle the window of wh
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from wcwidth import wcswidth
 
 from fauna.link.interface import Shape
+from fauna.printable import CONTROL, printable
 
 NUMBER_CODES: Final = frozenset({0, 1, 2, 3, 4, 5, 8, 9, 13, 246})
-_CONTROL: Final = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029\u202a-\u202e\u2066-\u2069]")
-_NAMED: Final = {"\n": "\\n", "\t": "\\t", "\r": "\\r", "\0": "\\0"}
-
-
-def _escaped(match: re.Match[str]) -> str:
-    char = match[0]
-    return _NAMED.get(char) or (f"\\x{ord(char):02x}" if ord(char) < 256 else f"\\u{ord(char):04x}")
 
 
 def shown(value: Any) -> str:
@@ -33,10 +26,10 @@ def shown(value: Any) -> str:
             text = value.decode("utf-8")
         except UnicodeDecodeError:
             return "0x" + value.hex().upper()
-        if _CONTROL.search(text):
+        if CONTROL.search(text):
             return "0x" + value.hex().upper()
         return text
-    return _CONTROL.sub(_escaped, str(value))
+    return printable(str(value))
 
 
 def width(text: str) -> int:

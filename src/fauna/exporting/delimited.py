@@ -16,6 +16,8 @@ NULL: Final = r"\N"  # as SELECT … INTO OUTFILE and mariadb-dump --tab write i
 _UNSEEN: Final = r"[\s\x00-\x1f\x7f\ufeff\u200b-\u200f\u202a-\u202e\u2060-\u2069]"
 FORMULA: Final = re.compile(rf"'*(?:{_UNSEEN}*[=+\-@＝＋－＠]|[\t\r\n\x00])")
 """What a spreadsheet may take for a formula, and what would be read as one that has its apostrophe already."""
+_INNER_FORMULA: Final = r"[;,\t][^\w;,\t]*[=+\-@＝＋－＠]"
+"""A formula after a character that a spreadsheet in another locale takes for the delimiter."""
 _MOMENTS: Final = frozenset({"date", "datetime", "timestamp", "time"})
 _HEX: Final = re.compile(r"0x(?:[0-9A-Fa-f]{2})*")
 
@@ -30,9 +32,9 @@ class Form:
 
 def lines(columns: Sequence[Column], rows: Iterable[Sequence[Any]], form: Form) -> Iterator[str]:
     """A line for the columns' names, and one for each row, or more where a value has some."""
-    special = re.compile(rf'["\r\n{re.escape(form.delimiter)}]|\A\s|\s\Z|\A\Z|\A{re.escape(NULL)}\Z|\A#|\A`')
+    special = re.compile(rf'["\r\n{re.escape(form.delimiter)}]|{_INNER_FORMULA}|\A\s|\s\Z|\A\Z|\A{re.escape(NULL)}\Z|\A#|\A`')
     writers = [_writer(column, form, special) for column in columns]
-    yield form.delimiter.join([_in_quotes(column.name, special) for column in columns]) + "\r\n"
+    yield form.delimiter.join([_cell(column.name, form, special) for column in columns]) + "\r\n"
     for row in rows:
         cells = ["" if value is None else write(value) for write, value in zip(writers, row, strict=True)]
         if not any(cells):
@@ -40,7 +42,10 @@ def lines(columns: Sequence[Column], rows: Iterable[Sequence[Any]], form: Form) 
         yield form.delimiter.join(cells) + "\r\n"
 
 
-def _in_quotes(text: str, special: re.Pattern[str]) -> str:
+def _cell(text: str, form: Form, special: re.Pattern[str]) -> str:
+    """Return a name or a text as a cell that a spreadsheet does not run."""
+    if not form.formulas and FORMULA.match(text):
+        text = f"'{text}"
     return '"' + text.replace('"', '""') + '"' if special.search(text) else text
 
 
@@ -52,10 +57,7 @@ def _writer(column: Column, form: Form, special: re.Pattern[str]) -> Any:
         return str
 
     def write(value: str | bytes) -> str:
-        text = text_of(value, binary=column.is_binary)
-        if not form.formulas and FORMULA.match(text):
-            text = f"'{text}"
-        return _in_quotes(text, special)
+        return _cell(text_of(value, binary=column.is_binary), form, special)
 
     return write
 

@@ -16,6 +16,7 @@ from typing import Any, BinaryIO, Final
 import zstandard
 
 from fauna.link.exceptions import InterfaceError
+from fauna.printable import printable_lines
 
 _PACKERS: Final[dict[str, Callable[..., Any]]] = {
     ".gz": lambda file: gzip.GzipFile("", "wb", fileobj=file, mtime=0), ".bz2": lambda file: bz2.open(file, "wb"),
@@ -23,12 +24,22 @@ _PACKERS: Final[dict[str, Callable[..., Any]]] = {
 }  # fmt: skip
 
 
+class _Terminal(io.TextIOWrapper):
+    """A text stream that shows control characters as escapes."""
+
+    def write(self, text: str, /) -> int:
+        super().write(printable_lines(text))
+        return len(text)
+
+
 @contextmanager
 def complete(path: Path, *, replace: bool) -> Iterator[Path]:
-    """A name to write to, which is `path` when all went well, and gone otherwise."""
+    """Yield an empty file that only its owner can read.  It becomes `path` on success and is removed otherwise."""
     if path.exists() and not replace:
         raise InterfaceError(0, f"{path} is there already; --replace writes it anew")
     partial = path.with_name(f".{path.name}.{os.getpid()}.partial")
+    partial.unlink(missing_ok=True)  # left by a killed process with the same id
+    partial.touch(0o600, exist_ok=False)
     try:
         yield partial
         os.replace(partial, path)
@@ -41,7 +52,8 @@ def text_output(path: Path | None, *, replace: bool = False, encoding: str = "ut
     """A stream of text, whose line ends stay as they are written; None: standard output."""
     if path is None:
         sys.stdout.flush()
-        text = io.TextIOWrapper(sys.stdout.buffer, encoding=encoding, newline="")
+        wrapper = _Terminal if sys.stdout.isatty() else io.TextIOWrapper
+        text = wrapper(sys.stdout.buffer, encoding=encoding, newline="")
         try:
             yield text
         finally:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from fauna.catalog.literals import quote_name, quote_plain
+from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.exporting.snapshot import Snapshot
 
 
@@ -21,7 +21,7 @@ class Program(NamedTuple):
 
 def programs(source: Snapshot) -> Iterator[Program]:
     """In an order in which they can be made, once the tables are there and filled."""
-    schema = quote_plain(source.database)
+    schema = quote_for_any_mode(source.database)
     for kind in ("FUNCTION", "PROCEDURE"):
         names = source.strings(
             f"SELECT routine_name FROM information_schema.routines WHERE routine_schema = {schema} AND routine_type = '{kind}'"

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
-from fauna.catalog.literals import quote_name, quote_plain
+from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
 
@@ -94,7 +94,7 @@ class Snapshot:
         stored = "" if computed else "AND extra NOT LIKE '%GENERATED' "
         rows = self.link.run(
             "SELECT column_name, data_type, column_type FROM information_schema.columns WHERE table_schema = DATABASE() "
-            f"AND table_name = {quote_plain(table)} {stored}ORDER BY ordinal_position"
+            f"AND table_name = {quote_for_any_mode(table)} {stored}ORDER BY ordinal_position"
         ).rows
         checks = self.shown("TABLE", table) if computed else ""
         return [

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.catalog.literals import quote_plain
+from fauna.catalog.literals import quote_for_any_mode
 from fauna.exporting.snapshot import Column, Snapshot, short_float
 from fauna.link.exceptions import InterfaceError
 
@@ -23,7 +23,7 @@ _PLAIN_TYPES: Final = frozenset(
 
 
 def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], None]) -> list[str]:
-    """Write all of the database to `path`, which is not there; returns what SQLite does not take."""
+    """Write all of the database to `path`, an empty file; returns what SQLite does not take."""
     left_out: list[str] = []
     file = apsw.Connection(str(path))
     try:
@@ -76,7 +76,7 @@ def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[st
 
 
 def _of(table: str) -> str:
-    return f"table_schema = DATABASE() AND table_name = {quote_plain(table)}"
+    return f"table_schema = DATABASE() AND table_name = {quote_for_any_mode(table)}"
 
 
 def _column_definitions(source: Snapshot, table: str, columns: Sequence[Column], counted: list[str]) -> list[str]:
@@ -133,7 +133,8 @@ def _foreign_keys(source: Snapshot, table: str) -> list[str]:
         "r.delete_rule "
         "FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r "
         "ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name "
-        f"WHERE k.table_schema = DATABASE() AND k.table_name = {quote_plain(table)} AND k.referenced_table_name IS NOT NULL "
+        f"WHERE k.table_schema = DATABASE() AND k.table_name = {quote_for_any_mode(table)} "
+        "AND k.referenced_table_name IS NOT NULL "
         "ORDER BY k.constraint_name, k.ordinal_position"
     ).rows:
         keys.setdefault(str(row[0]), []).append(row)

@@ -58,7 +58,7 @@ def write_table(source: Snapshot, table: str, path: Path | None, form: Form, tol
 
 def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form: Form, told: Told) -> None:
     """Each into a file of its name; all of the database when `tables` names none."""
-    directory.mkdir(parents=True, exist_ok=True)
+    directory.mkdir(0o700, parents=True, exist_ok=True)
     if any(directory.iterdir()) and not form.replace:
         raise InterfaceError(0, f"{directory} is there already, and has files; --replace writes over them")
     kinds = source.objects()

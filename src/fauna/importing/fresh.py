@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fauna.catalog.literals import quote_name, quote_plain
+from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
@@ -24,12 +24,11 @@ class Databases:
         """Whatever is done to this database from now on can be taken back.  InterfaceError when it holds something."""
         if name in self._made:
             return
-        if value_of(self._link, f"SELECT 1 FROM information_schema.schemata WHERE schema_name = {quote_plain(name)}") is None:
+        literal = quote_for_any_mode(name)
+        if value_of(self._link, f"SELECT 1 FROM information_schema.schemata WHERE schema_name = {literal}") is None:
             self._made[name] = None
             return
-        inside = value_of(
-            self._link, f"SELECT MIN(table_name) FROM information_schema.tables WHERE table_schema = {quote_plain(name)}"
-        )
+        inside = value_of(self._link, f"SELECT MIN(table_name) FROM information_schema.tables WHERE table_schema = {literal}")
         if inside is not None and not self._add:
             raise InterfaceError(
                 0, f"the database {name} is there already, and holds {inside}: drop it, or --add lets the import change it "

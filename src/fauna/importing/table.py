@@ -11,7 +11,17 @@ from typing import Final
 
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.importing import typed
-from fauna.importing.columns import Ask, Column, Conventions, Decided, conventions, decided, only_dashes, without_apostrophe
+from fauna.importing.columns import (
+    FORMULA_TEXT,
+    Ask,
+    Column,
+    Conventions,
+    Decided,
+    conventions,
+    decided,
+    only_dashes,
+    without_apostrophe,
+)
 from fauna.importing.report import Report, Table
 from fauna.importing.table_source import TableSource, opened
 from fauna.importing.target import (
@@ -145,7 +155,8 @@ class _Seen:
 
 def _seen(source: TableSource, options: TableOptions, bad: Told, progress: Callable[[int], None]) -> _Seen:
     """Each value is looked at; the first row may be one of units, the last one of sums."""
-    columns = [Column(name) for name in source.layout.names]
+    guarded = not options.formulas  # the export puts an apostrophe before a name that looks like a formula
+    columns = [Column(name[1:] if guarded and FORMULA_TEXT.match(name) else name) for name in source.layout.names]
     count, last = 0, (0, list[str | None]())
     for line, cells in source.rows(bad):
         if not count and options.sums is None and only_dashes(cells):

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Final
 
-from fauna.catalog.literals import quote_name, quote_plain
+from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
@@ -40,7 +40,8 @@ def current_database(link: Link) -> str:
 
 def make_database(link: Link, database: str) -> bool:
     """Whether there was none of that name."""
-    if value_of(link, f"SELECT 1 FROM information_schema.schemata WHERE schema_name = {quote_plain(database)}") is not None:
+    literal = quote_for_any_mode(database)
+    if value_of(link, f"SELECT 1 FROM information_schema.schemata WHERE schema_name = {literal}") is not None:
         return False
     link.run(f"CREATE DATABASE {quote_name(database)}")
     return True

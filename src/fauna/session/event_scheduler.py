@@ -16,7 +16,10 @@ from typing import Final
 from fauna.answer import MustWait
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.events import Event
+from fauna.catalog.secret_names import secret_names
+from fauna.directories.encryption import keyring
 from fauna.errors import FaunaError, SqlError
+from fauna.printable import printable
 from fauna.session.client_info import ClientInfo
 from fauna.session.node import Node
 from fauna.session.routines.frame import Frame
@@ -35,6 +38,11 @@ RUNNING_MAX: Final = 16
 """Events that run at the same time; others wait for one to end."""
 _FORM: Final = "%Y-%m-%d %H:%M:%S"
 _SECOND: Final = timedelta(seconds=1)
+_QUOTES_NO_VALUE: Final = frozenset({
+    1044, 1048, 1049, 1054, 1136, 1142, 1143, 1146, 1172, 1205, 1213, 1227, 1242, 1305, 1317, 1356, 1364, 1370, 1406, 1449, 1451,
+    1452, 1969, 3185, 4025,
+})  # fmt: skip
+"""Errors whose messages name only objects and accounts."""
 _LOG: Final = logging.getLogger(__name__)
 _connection_ids: Final = itertools.count(1 << 31)
 
@@ -148,9 +156,9 @@ class EventScheduler:
                 del self._running[number]
                 session.close()
         except SqlError as problem:
-            _LOG.warning("event %s.%s failed: %s", event.schema, event.name, problem.message)
+            self._log_failure(event, problem)
         except Exception:  # noqa: BLE001 (the thread has nobody to tell)
-            _LOG.exception("event %s.%s failed", event.schema, event.name)
+            _LOG.exception("event %s failed", printable(f"{event.schema}.{event.name}"))
         finally:
             self._room.release()
 
@@ -171,7 +179,14 @@ class EventScheduler:
                     return
                 result.close()
         except SqlError as problem:
-            _LOG.warning("event %s.%s failed: %s", event.schema, event.name, problem.message)
+            self._log_failure(event, problem)
+
+    def _log_failure(self, event: Event, problem: SqlError) -> None:
+        """Log the error.  The log is not encrypted, so a database with secrets logs no message that may quote a value."""
+        message = problem.message
+        if problem.errno not in _QUOTES_NO_VALUE and (keyring.is_sealing() or secret_names(self._node.storage.catalog)):
+            message = f"error {problem.errno} ({problem.sqlstate}); the message is withheld because it may quote a secret value"
+        _LOG.warning("event %s failed: %s", printable(f"{event.schema}.{event.name}"), printable(message))
 
     def _complete(self, session: Session, event: Event) -> None:
         """It has run for the last time: it goes, or is kept and disabled."""

@@ -91,7 +91,8 @@ class Output:
 
     def tee(self, name: str) -> None:
         """Write to the end of that file too; OSError when it cannot be."""
-        file = open(os.path.expanduser(name), "a", encoding="utf-8", errors="surrogateescape")  # noqa: SIM115 (until `no_tee`)
+        private = os.open(os.path.expanduser(name), os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
+        file = open(private, "a", encoding="utf-8", errors="surrogateescape")  # noqa: SIM115 (until `no_tee`)
         self.no_tee()
         self._tee = file
 

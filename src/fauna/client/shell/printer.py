@@ -15,6 +15,7 @@ from fauna.client.shell.output import Output
 from fauna.client.statements import Piece
 from fauna.client.tables import table, vertical
 from fauna.link.interface import Answer, Shape
+from fauna.printable import printable_json, printable_lines
 
 _ON_SCREEN: Final = {"table": table, "vertical": vertical}
 
@@ -41,7 +42,8 @@ class Printer:
             self._say(f"Query OK, {_rows(answer.affected_rows)} affected", answer, taken)
             return
         rows = _Counted(answer.rows)
-        self._output.show(self._texts(answer.shape, rows, piece))
+        texts = self._texts(answer.shape, rows, piece)
+        self._output.show(map(printable_lines, texts) if self._options.screen and not self._options.look.raw else texts)
         self._say(f"{_rows(rows.count)} in set" if rows.count else "Empty set", answer, taken)
 
     def _texts(self, shape: Shape, rows: _Counted, piece: Piece) -> Iterator[str]:
@@ -70,7 +72,7 @@ class Printer:
     def finish(self) -> None:
         """Write what is kept back until the end (the JSON document)."""
         if self._options.style == "json":
-            self._output.say(json.dumps(self._documents, ensure_ascii=False, indent=1, default=str))
+            self._output.say(printable_json(json.dumps(self._documents, ensure_ascii=False, indent=1, default=str)))
 
 
 class _Counted:

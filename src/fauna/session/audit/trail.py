@@ -10,6 +10,7 @@ from typing import Any, Final
 from fauna.answer import Stored
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import SqlError
+from fauna.printable import printable_json
 from fauna.session.audit import table
 from fauna.session.audit.journal import Journal
 from fauna.session.audit.record import CONNECT, DISCONNECT, FAILED_CONNECT, Record, failed_with
@@ -101,7 +102,8 @@ class Trail:
     def _write(self, records: Sequence[Record]) -> None:
         if self._storage.read_only:
             for record in records:
-                _LOG.warning("%s", json.dumps(dict(zip(_NAMES, record.row(), strict=True)), ensure_ascii=False))
+                line = json.dumps(dict(zip(_NAMES, record.row(), strict=True)), ensure_ascii=False)
+                _LOG.warning("%s", printable_json(line))
             return
         table.define(self._storage, self._retention)
         table.write(self._storage, records)

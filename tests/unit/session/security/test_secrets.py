@@ -1,0 +1,130 @@
+"""Secret values stay out of DDL results, error messages, the audit trail and the log."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Callable, Iterator
+
+import pytest
+
+from fauna.access.roster import Name
+from fauna.errors import SqlError
+from fauna.session.client_info import ClientInfo
+from fauna.session.event_scheduler import EventScheduler
+from fauna.session.node import Node
+from fauna.session.session import Session
+from fauna.settings import Settings
+from tests.unit.session.running import run_on
+
+PATIENTS = (
+    "CREATE TABLE pa (id INT PRIMARY KEY, n INT, diag VARCHAR(50) ENCRYPTED, other VARCHAR(50) ENCRYPTED, "
+    "CONSTRAINT filled CHECK (diag <> ''), CONSTRAINT later CHECK (diag LIKE 't%') NOT ENFORCED)"
+)
+
+
+@pytest.fixture(params=[1, 4], scope="module")
+def node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
+    path = tmp_path_factory.mktemp("secrets")
+    opened = Node.open(path, Settings(data=path, shards=request.param, master_key="m" * 32))
+    session = Session(opened, ClientInfo(1, "root", "localhost", None))
+    run(session, "CREATE USER u", "GRANT SELECT, INSERT, ALTER, CREATE, DROP ON d.* TO u", "GRANT ALL ON own.* TO u")
+    run(session, "CREATE DATABASE own")
+    session.close()
+    yield opened
+    opened.close()
+
+
+@pytest.fixture
+def root(node: Node) -> Iterator[Session]:
+    session = Session(node, ClientInfo(2, "root", "localhost", None))
+    run(session, "CREATE OR REPLACE DATABASE d", "USE d", PATIENTS, "INSERT INTO pa VALUES (1, 1, 'the secret', 'x')")
+    yield session
+    session.close()
+
+
+def run(session: Session, *statements: str) -> list[tuple[object, ...]]:
+    """Return the rows of the last statement."""
+    return [[tuple(row) for row in run_on(session, each).rows] for each in statements][-1]
+
+
+def wait_for(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 20
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.02)
+
+
+def test_ddl_that_reads_a_secret_requires_decrypt(node: Node, root: Session) -> None:
+    run(root, "GRANT DECRYPT (other) ON d.pa TO u")
+    user = Session(node, ClientInfo(3, "u", "localhost", "d", account=Name("u", "%")))
+    for action in (
+        "ADD x VARCHAR(100) DEFAULT (diag)", "ADD x TEXT ENCRYPTED DEFAULT (CONCAT(diag, ''))", "MODIFY diag INT ENCRYPTED",
+        "ADD CHECK (CAST(diag AS SIGNED) = 0)", "ADD CHECK (diag LIKE 'a%')", "ADD x INT CHECK (diag LIKE 'a%')",
+        "ALTER n SET DEFAULT (ASCII(diag))", "MODIFY other VARCHAR(50) ENCRYPTED DEFAULT (diag)", "ALTER CHECK later ENFORCED",
+        "MODIFY diag VARCHAR(3) ENCRYPTED", "MODIFY diag JSON ENCRYPTED", "MODIFY diag VARCHAR(50)", "RENAME TO own.pa",
+        "MODIFY diag VARCHAR(50) ENCRYPTED DETERMINISTIC", "CONVERT TO CHARACTER SET ascii",
+        "RENAME COLUMN diag TO z, ADD x TEXT DEFAULT (z)", "DROP other, RENAME COLUMN diag TO other",
+    ):  # fmt: skip
+        with pytest.raises(SqlError, match="1227.*DECRYPT"):
+            run(user, f"ALTER TABLE pa {action}")
+    with pytest.raises(SqlError, match="1227.*DECRYPT"):
+        run(user, "RENAME TABLE pa TO own.pa")
+    for action in (
+        "ADD x INT DEFAULT (n + 1)", "MODIFY diag VARCHAR(90) ENCRYPTED", "RENAME COLUMN diag TO z", "MODIFY id BIGINT",
+        "ADD CHECK (other <> '')", "FORCE", "RENAME TO pb",
+    ):  # fmt: skip
+        run(user, f"ALTER TABLE pa {action}")
+    user.close()
+    assert run(root, "SELECT z, x FROM pb") == [("the secret", 2)]
+
+
+def test_a_default_that_copies_a_secret_warns(root: Session) -> None:
+    for statement in ("ALTER TABLE pa ADD x TEXT DEFAULT (diag)", "CREATE TABLE t (s TEXT ENCRYPTED, x TEXT DEFAULT (s))"):
+        ((_, _, message),) = run(root, statement, "SHOW WARNINGS")
+        assert "Column 'x' is not ENCRYPTED" in str(message)
+    assert run(root, "ALTER TABLE pa ADD y INT", "SHOW WARNINGS") == []
+
+
+@pytest.mark.parametrize("secret", ["ENCRYPTED", "ENCRYPTED DETERMINISTIC"])
+def test_row_by_row_upsert(root: Session, secret: str) -> None:
+    run(root, f"CREATE TABLE t (id INT PRIMARY KEY, d VARCHAR(50) {secret})", "INSERT INTO t VALUES (1, 'a')")
+    run(root, "CREATE TRIGGER counted BEFORE UPDATE ON t FOR EACH ROW SET @updated = NEW.id")
+    for given, value, expected in (
+        ("b", "VALUES(d)", "b"), ("c", "CONCAT(d, VALUES(d))", "bc"), ("BC", "IF(d = VALUES(d), 'same', 'other')", "same"),
+        ("e", "CONCAT(VALUES(d), (SELECT COUNT(*) FROM pa))", "e1"),
+    ):  # fmt: skip
+        upsert = f"INSERT INTO t VALUES (1, '{given}') ON DUPLICATE KEY UPDATE d = {value}"
+        assert run(root, upsert, "SELECT d FROM t") == [(expected,)]
+
+
+def test_audit_masks_values_that_reach_a_secret_indirectly(root: Session) -> None:
+    run(
+        root, "CREATE TABLE users (id INT PRIMARY KEY, pw VARCHAR(200) HASHED)", "CREATE TABLE queue (v TEXT)",
+        "CREATE FUNCTION login(i INT, p TEXT) RETURNS INT RETURN (SELECT COUNT(*) FROM users WHERE id = i AND pw = p)",
+        "CREATE FUNCTION `log-on`(p TEXT) RETURNS INT RETURN login(1, p)", "CREATE FUNCTION echo(p TEXT) RETURNS TEXT RETURN p",
+        "CREATE TRIGGER moved AFTER INSERT ON queue FOR EACH ROW UPDATE pa SET diag = NEW.v",
+        "SET GLOBAL server_audit_events = 'QUERY', GLOBAL server_audit_logging = ON",
+        "SELECT login(1, 'hunter2')", "SELECT `log-on`('hunter2')", "INSERT INTO queue VALUES ('hunter2')", "SELECT echo('open')",
+        "SET GLOBAL server_audit_logging = OFF",
+    )  # fmt: skip
+
+    def recorded() -> str:
+        return str(run(root, "SELECT statement FROM fauna.audit"))
+
+    wait_for(lambda: "echo('open')" in recorded())
+    assert "login('<secret>', '<secret>')" in recorded()
+    assert "hunter2" not in recorded()
+
+
+def test_failed_events_log_no_secret(node: Node, root: Session, caplog: pytest.LogCaptureFixture) -> None:
+    run(root, "CREATE EVENT `e\nforged` ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO UPDATE pa SET n = diag")
+    run(root, "CREATE EVENT f ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO DELETE FROM missing")
+    EventScheduler(node)  # closed with the node
+    with caplog.at_level(logging.WARNING):
+        run(root, "SET GLOBAL event_scheduler = ON")
+        wait_for(lambda: len(caplog.messages) >= 2)
+    assert sorted(caplog.messages) == [
+        "event d.e\\nforged failed: error 1366 (22007); the message is withheld because it may quote a secret value",
+        "event d.f failed: Table 'd.missing' doesn't exist",
+    ]
