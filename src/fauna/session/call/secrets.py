@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -16,6 +17,7 @@ from fauna.access.privileges import Need
 from fauna.answer import BIGINT_TYPE, ResultColumn, SqlType, Stored, varchar
 from fauna.answer.result import Result
 from fauna.backup.row_keys import write_list
+from fauna.catalog.lineage import lineage
 from fauna.catalog.row_versions import ROW_START
 from fauna.catalog.schema import Column, Table
 from fauna.changes.row_history import Secrets, row_history
@@ -53,8 +55,8 @@ def shred(session: State, args: Args) -> Result:
     if all(column.is_deterministic for column in columns):
         raise unsupported("fauna.shred of ENCRYPTED DETERMINISTIC columns, which have one key for all rows")
     node = session.node
-    latest = _Latest()
-    count = node.secrets.shred(str(table.origin or table.id), _keys(session, table, args[1:], latest), latest.values)
+    found = _find_row(session, table, args[1:])
+    count = sum([node.secrets.shred(str(origin), list(row.keys), row.values) for origin, row in found.items()])
     if not count:
         raise error("NO_ROW_KEY", f"{table.schema}.{table.name}", ", ".join([str(value) for _, value in args[1:]]))
     assert node.secrets.keys is not None
@@ -109,14 +111,18 @@ def _table(session: State, text: str) -> Table:
     return relation
 
 
-class _Latest:
-    """What the encrypted columns of a row hold, or held last: it may have brought its keys from another primary key."""
+class _Row:
+    """What identifies the encryption keys of one row.
+
+    keys    the primary key as given, and as the versions that are equal to it store it
+    values  what its encrypted columns hold, or held last: it may have brought its keys from another primary key"""
 
     def __init__(self) -> None:
+        self.keys: set[tuple[Stored, ...]] = set()
         self.values: list[bytes] = []
         self._since = 0
 
-    def look(self, table: Table, column: Column, row: Mapping[str, Stored]) -> None:
+    def look(self, column: Column, row: Mapping[str, Stored]) -> None:
         since, value = row[ROW_START], row[column.physical]
         assert isinstance(since, int)
         if since > self._since:
@@ -125,8 +131,8 @@ class _Latest:
             self.values.append(value)
 
 
-def _keys(session: State, table: Table, args: Args, latest: _Latest) -> list[tuple[Stored, ...]]:
-    """The primary key as it is given, and as rows that are equal by it have it, or had it."""
+def _find_row(session: State, table: Table, args: Args) -> dict[int, _Row]:
+    """Find the row under each id that its values are bound to.  There are several if an older release truncated the table."""
     key, find = table.primary_key, session.node.secrets.find
     columns = [table.by_name[part.column.lower()] for part in key.parts] if key is not None else []
     if not columns:
@@ -134,14 +140,20 @@ def _keys(session: State, table: Table, args: Args, latest: _Latest) -> list[tup
     if len(args) != len(columns):
         names = ", ".join([column.name for column in columns])
         raise error("UNKNOWN_ERROR", f"the primary key of {table.name} is: {names}; {len(args)} values were given")
-    found = {tuple([_stored(session, table, column, *arg) for column, arg in zip(columns, args, strict=True)])}
+    found: defaultdict[int, _Row] = defaultdict(_Row)
+    given = [_stored(session, table, column, *arg) for column, arg in zip(columns, args, strict=True)]
+    found[lineage(table)].keys.add(tuple(given))
+
+    def look(then: Table, column: Column, stored: Mapping[str, Stored]) -> None:
+        row = found[lineage(then)]
+        row.keys.add(tuple([stored.get(part.physical) for part in columns]))
+        row.look(column, stored)
+
     chain = session.node.chain
     if chain is not None:
         with contextlib.suppress(SqlError):  # it is not in the past that is kept
-            history = row_history(session.storage.shards, chain.past, table.schema, table.name, args, Secrets(latest.look, find))
-            rows = [version.stored for version in history.versions if version.table is not None]
-            found |= {tuple([row.get(column.physical) for column in columns]) for row in rows}
-    return list(found)
+            row_history(session.storage.shards, chain.past, table.schema, table.name, args, Secrets(look, find))
+    return found
 
 
 def _stored(session: State, table: Table, column: Column, source: SqlType, value: Stored) -> Stored:

@@ -98,6 +98,16 @@ def test_row_by_row_upsert(root: Session, secret: str) -> None:
         assert run(root, upsert, "SELECT d FROM t") == [(expected,)]
 
 
+@pytest.mark.parametrize("older_release", [False, True])
+def test_shred_reaches_before_truncate(root: Session, older_release: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    if older_release:  # it recorded no origin
+        monkeypatch.setattr("fauna.ddl.drop.lineage", lambda table: table.origin)
+    run(root, "INSERT INTO pa (id, diag) VALUES (2, 'two')", "TRUNCATE pa", "INSERT INTO pa (id, diag) VALUES (1, 'then')")
+    run(root, "TRUNCATE pa", "INSERT INTO pa (id, diag) VALUES (1, 'third')", "CALL fauna.shred('pa', 1)")
+    assert run(root, "SELECT id, diag FROM pa FOR SYSTEM_TIME ALL ORDER BY id") == [(1, None)] * 3 + [(2, "two")]
+    assert run(root, "CALL fauna.shred('pa', 2)", "SELECT COUNT(diag) FROM pa FOR SYSTEM_TIME ALL") == [(0,)]
+
+
 def test_audit_masks_values_that_reach_a_secret_indirectly(root: Session) -> None:
     run(
         root, "CREATE TABLE users (id INT PRIMARY KEY, pw VARCHAR(200) HASHED)", "CREATE TABLE queue (v TEXT)",
