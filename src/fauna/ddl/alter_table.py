@@ -396,7 +396,8 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
         place_again(alteration.draft, alteration.placement)
     new = finish(alteration.draft, without, work.context, work.notes)
     encrypted_columns.must_decrypt_for_alter(old, new, work.context)
-    encrypted_columns.must_decrypt_for_rename(old, new, work.context)
+    schema, name = alteration.new_name or (old.schema, old.name)
+    encrypted_columns.must_decrypt_for_rename(old, replace(new, schema=schema, name=name), work.context)
     policies.check_columns(new, work.context)
     partitions.check(new, work.context)
     if alteration.placement is None and not alteration.partitions:
@@ -571,7 +572,6 @@ def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
     )
     own_policies = policies.with_renamed_table(relation, new.name, work.context)
     renamed = replace(triggers.with_renamed_table(relation, schema, new.name), schema=schema, name=new.name, foreign_keys=own)
-    encrypted_columns.must_decrypt_for_rename(relation, renamed, work.context)
     work.put(policies.with_policies(renamed, own_policies))
     if not relation.temporary:
         work.catalog = foreign_keys.rename_in_references(work.catalog, (relation.schema, relation.name), (schema, new.name))

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import NamedTuple, NoReturn
 
 from fauna.answer import SqlType
 from fauna.catalog.expressions import names_in, rename_columns
+from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.values import keeps_values
 from fauna.ddl.planned import DdlContext, Notes
 from fauna.errors import error, unsupported
+from fauna.sql import ast
 from fauna.sql.parse.privilege_words import DECRYPT
+from fauna.sql.parse.trees import walk
 
 
 def must_decrypt_for_alter(old: Table, new: Table, context: DdlContext) -> None:
@@ -33,6 +37,27 @@ def must_decrypt_for_rename(old: Table, new: Table, context: DdlContext) -> None
         previous = before.get(column.number)
         if previous is not None and _may_decrypt(new, column, context) and not _may_decrypt(old, previous, context):
             raise error("SPECIFIC_ACCESS_DENIED", DECRYPT)
+
+
+def must_decrypt_for_policy(table: Table, conditions: Iterable[ast.Expr | None], context: DdlContext) -> None:
+    """Raise error 1227 if a new policy condition, which sees plain values, names a column on which the account lacks DECRYPT."""
+    names = [node.parts[-1] for each in conditions if each is not None for node in walk(each) if isinstance(node, ast.Name)]
+    for column in map(table.column, names):
+        if column is not None and column.is_encrypted and not _may_decrypt(table, column, context):
+            raise error("SPECIFIC_ACCESS_DENIED", DECRYPT)
+
+
+def must_decrypt_for_cascades(old: Table, new: Table, catalog: Catalog, context: DdlContext) -> None:
+    """Raise error 1227 if a new ON UPDATE CASCADE would copy values that the account cannot decrypt to a column that it can."""
+    had = {key.number for key in old.foreign_keys}
+    for key in new.foreign_keys:
+        parent = new if is_self_reference(new, key) else catalog.relation(key.ref_schema, key.ref_table)
+        if key.number in had or key.on_update != "CASCADE" or not isinstance(parent, Table):
+            continue
+        for own, source in zip(map(new.column, key.columns), map(parent.column, key.ref_columns), strict=False):
+            hidden = source is not None and source.is_encrypted and not _may_decrypt(parent, source, context)
+            if hidden and own is not None and _may_decrypt(new, own, context):
+                raise error("SPECIFIC_ACCESS_DENIED", DECRYPT)
 
 
 def warn_of_plain_defaults(old: Table, new: Table, context: DdlContext, notes: Notes) -> None:

@@ -11,6 +11,7 @@ from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.policies import Policy, RowSecurity
 from fauna.catalog.schema import Catalog, Column, Table, View
 from fauna.ddl.ddl_work import DdlWork
+from fauna.ddl.encrypted_columns import must_decrypt_for_policy
 from fauna.ddl.planned import DdlContext
 from fauna.errors import error, unsupported
 from fauna.sql import ast
@@ -34,6 +35,7 @@ def create_policy(work: DdlWork, statement: CreatePolicy) -> None:
         return
     if existing is not None and not statement.or_replace:
         raise error("DUP_CONSTRAINT_NAME", "POLICY", statement.name)
+    must_decrypt_for_policy(table, (statement.using, statement.check), work.context)
     policy = _defined(table, _placed(work, table, statement), _grantees(work, statement.to), work.context)
     _must_be_usable(work, table, policy)
     others = tuple([each for each in table.row_security.policies if each is not existing])
@@ -49,6 +51,7 @@ def alter_policy(work: DdlWork, statement: AlterPolicy) -> None:
             raise error("DUP_CONSTRAINT_NAME", "POLICY", statement.new_name)
         changed = replace(before, name=statement.new_name)
     else:
+        must_decrypt_for_policy(table, (statement.using, statement.check), work.context)
         statement = _placed(work, table, statement)
         changed = replace(
             before,

@@ -62,14 +62,15 @@ def test_ddl_that_reads_a_secret_requires_decrypt(node: Node, root: Session) -> 
         "ADD x VARCHAR(100) DEFAULT (diag)", "ADD x TEXT ENCRYPTED DEFAULT (CONCAT(diag, ''))", "MODIFY diag INT ENCRYPTED",
         "ADD CHECK (CAST(diag AS SIGNED) = 0)", "ADD CHECK (diag LIKE 'a%')", "ADD x INT CHECK (diag LIKE 'a%')",
         "ALTER n SET DEFAULT (ASCII(diag))", "MODIFY other VARCHAR(50) ENCRYPTED DEFAULT (diag)", "ALTER CHECK later ENFORCED",
-        "MODIFY diag VARCHAR(3) ENCRYPTED", "MODIFY diag JSON ENCRYPTED", "MODIFY diag VARCHAR(50)", "RENAME TO own.pa",
+        "MODIFY diag VARCHAR(3) ENCRYPTED", "MODIFY diag JSON ENCRYPTED", "MODIFY diag VARCHAR(50)",
         "MODIFY diag VARCHAR(50) ENCRYPTED DETERMINISTIC", "CONVERT TO CHARACTER SET ascii",
         "RENAME COLUMN diag TO z, ADD x TEXT DEFAULT (z)", "DROP other, RENAME COLUMN diag TO other",
     ):  # fmt: skip
         with pytest.raises(SqlError, match="1227.*DECRYPT"):
             run(user, f"ALTER TABLE pa {action}")
-    with pytest.raises(SqlError, match="1227.*DECRYPT"):
-        run(user, "RENAME TABLE pa TO own.pa")
+    for statement in ("RENAME TABLE pa TO own.pa", "ALTER TABLE pa RENAME TO own.pa"):
+        with pytest.raises(SqlError, match="1143.*DECRYPT"):
+            run(user, statement)
     for action in (
         "ADD x INT DEFAULT (n + 1)", "MODIFY diag VARCHAR(90) ENCRYPTED", "RENAME COLUMN diag TO z", "MODIFY id BIGINT",
         "ADD CHECK (other <> '')", "FORCE", "RENAME TO pb",
@@ -77,6 +78,21 @@ def test_ddl_that_reads_a_secret_requires_decrypt(node: Node, root: Session) -> 
         run(user, f"ALTER TABLE pa {action}")
     user.close()
     assert run(root, "SELECT z, x FROM pb") == [("the secret", 2)]
+
+
+def test_policies_and_cascades_require_decrypt(node: Node, root: Session) -> None:
+    run(root, "CREATE USER admin", "GRANT ALL ON own.* TO admin", "GRANT ALL ON d.* TO admin WITH GRANT OPTION")
+    run(root, "REVOKE DECRYPT ON d.* FROM admin", "ALTER TABLE pa ADD m INT ENCRYPTED DETERMINISTIC UNIQUE")
+    admin = Session(node, ClientInfo(3, "admin", "localhost", "d", account=Name("admin", "%")))
+    child = "CREATE TABLE {} (m INT ENCRYPTED DETERMINISTIC, FOREIGN KEY (m) REFERENCES d.pa (m) ON UPDATE CASCADE)"
+    run(admin, "CREATE POLICY p ON pa USING (n > 0)", child.format("d.child"))
+    for statement in (
+        "CREATE POLICY q ON pa USING (diag LIKE 't%')", "ALTER POLICY p ON pa WITH CHECK (EXISTS (SELECT 1 WHERE pa.diag > 'a'))",
+        child.format("own.child"),
+    ):  # fmt: skip
+        with pytest.raises(SqlError, match="1227.*DECRYPT"):
+            run(admin, statement)
+    admin.close()
 
 
 def test_a_default_that_copies_a_secret_warns(root: Session) -> None:
