@@ -77,9 +77,9 @@ def test_golden_script(oracle: Server, ours: Server, name: str) -> None:
 
 @pytest.mark.parametrize("shards", [1, 4])
 def test_the_hour_that_occurs_twice(oracle: Server, shards: int) -> None:
-    story = script.parse("instants", (_OWN_SCRIPTS / "instants.test").read_text(encoding="utf-8"))
+    stories = [script.parse(path.stem, path.read_text(encoding="utf-8")) for path in sorted(_OWN_SCRIPTS.glob("*.test"))]
     with faunadb.start("--shards", str(shards)) as server:
-        found = _differences(oracle, server, story)
+        found = [each for story in stories for each in _differences(oracle, server, story)]
     assert not found, "\n\n".join(map(str, found[:8]))
 
 

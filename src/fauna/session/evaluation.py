@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from fauna.answer import Row, SqlType, Stored
+from fauna.answer import Kind, Row, SqlType, Stored
 from fauna.catalog.charsets import string_codec
 from fauna.errors import error
 from fauna.execute.executor import RowsMoved
@@ -23,16 +23,25 @@ _REPLANS_MAX: Final = 8
 _ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))
 
 
-def evaluate(session: State, expr: ast.Expr) -> tuple[SqlType, Stored]:
-    """Type and value of an expression outside any query; its markers are the parameters of the running statement."""
+def evaluate(session: State, expr: ast.Expr, *, in_utc: bool = False) -> tuple[SqlType, Stored]:
+    """Type and value of an expression outside any query; its markers are the parameters of the running statement.
+
+    in_utc: a TIMESTAMP is returned as a routine's variable holds it."""
     for _ in range(_REPLANS_MAX):
         try:
-            return _evaluated(session, expr)
+            return _evaluated(session, expr, in_utc)
         except Postponed as postponed:
             postponed.let_go()
         except RowsMoved:
             session.scope_changed()  # slots have moved since the statement began
-    return _evaluated(session, expr)
+    return _evaluated(session, expr, in_utc)
+
+
+def argument_value(session: State, expr: ast.Expr, *, in_utc: bool = False) -> tuple[SqlType, Stored]:
+    """As `evaluate`, but a parameter of the statement keeps its type and needs no query."""
+    if isinstance(expr, ast.Marker) and session.statement.params[expr.index][0].kind is not Kind.TIMESTAMP:
+        return session.statement.params[expr.index]
+    return evaluate(session, expr, in_utc=in_utc)
 
 
 def evaluated_text(session: State, expr: ast.Expr) -> str:
@@ -43,19 +52,19 @@ def evaluated_text(session: State, expr: ast.Expr) -> str:
     return "NULL" if value is None else str(value)
 
 
-def _evaluated(session: State, expr: ast.Expr) -> tuple[SqlType, Stored]:
+def _evaluated(session: State, expr: ast.Expr, in_utc: bool) -> tuple[SqlType, Stored]:
     query = ast.Select((ast.SelectItem(expr, "v", ""),), limit=_ONE)  # one of its own: sql_select_limit is not for this
-    types, rows = queried(session, query)
+    types, rows = queried(session, query, in_utc=in_utc)
     if len(rows) > 1:
         raise error("SUBQUERY_NO_1_ROW")
     return types[0], rows[0][0] if rows else None
 
 
-def queried(session: State, query: ast.Query) -> tuple[list[SqlType], list[Row]]:
+def queried(session: State, query: ast.Query, *, in_utc: bool = False) -> tuple[list[SqlType], list[Row]]:
     """The types of the columns, and all rows, of a query that is a part of the running statement."""
     args = [value for _, value in session.statement.params]
     types = tuple([sql_type for sql_type, _ in session.statement.params])
-    plan = bind(session, ast.QueryStatement(query, is_value=True), types, args)
+    plan = bind(session, ast.QueryStatement(query, is_value=True, in_utc=in_utc), types, args)
     assert isinstance(plan, QueryPlan)
     if session.table_locks.active:
         table_access.check_plan(session, plan.needs)

@@ -12,7 +12,7 @@ from fauna.catalog.values import to_python
 from fauna.errors import error
 from fauna.session import as_of, stop_words
 from fauna.session.audit import noted
-from fauna.session.evaluation import evaluate
+from fauna.session.evaluation import argument_value, evaluate
 from fauna.session.rights import must_hold
 from fauna.session.state import State
 from fauna.session.variable_needs import needs_to_set
@@ -110,7 +110,7 @@ def _variable_value(session: State, expr: ast.Expr) -> Any:
         return expr.value
     if isinstance(expr, ast.Literal) and isinstance(expr.value, int) and abs(expr.value) < 1 << 63:
         return expr.value
-    sql_type, value = session.statement.params[expr.index] if isinstance(expr, ast.Marker) else evaluate(session, expr)
+    sql_type, value = argument_value(session, expr)
     if value is None:
         return None
     plain = to_python(sql_type)(value)
@@ -128,6 +128,7 @@ def set_for(session: State, statement: ast.SetForStatement) -> Result | LocalInf
 def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterator[None]:
     """SET STATEMENT … FOR: the settings hold inside."""
     before, told = dict(session.variables.values), dict(session.variables.names_set)
+    insert_id = session.diagnostics.last_insert_id
     try:
         for item in settings:
             _set_variable(session, item)
@@ -138,4 +139,6 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
         yield
     finally:
         session.variables.values, session.variables.names_set = before, told
+        if any(item.name.lower() in ("last_insert_id", "identity") for item in settings):
+            session.diagnostics.last_insert_id = insert_id
         session.scope_changed()

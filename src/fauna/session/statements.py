@@ -79,7 +79,7 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     """Answer `statement`; error 1235 for what is not supported."""
     running = session.statement
     if running.params and isinstance(statement, _FILLED):
-        statement, running.params = filled(statement, dict(enumerate(running.params))), ()
+        statement, running.params = filled(statement, dict(enumerate(running.params)), session.zone()), ()
     kind = KINDS.get(type(statement))
     if kind is None:
         raise unsupported(type(statement).__name__)

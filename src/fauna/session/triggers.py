@@ -22,8 +22,6 @@ from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked, Surroundings
 from fauna.session.routines.within import run_within
 from fauna.sql.ast.triggers import RowEvent, Time
-from fauna.sql.convert import StoreLabel
-from fauna.sql.convert.timestamp import shown_with_instant, store_timestamp
 from fauna.sql.routines.triggers import Body, body_of, check_columns, columns_set
 
 if TYPE_CHECKING:
@@ -49,7 +47,7 @@ class Firing:
             for name, slot in body.sets:
                 column = table.by_name[name]
                 if new is not None and not column.generated:
-                    new[name] = _kept(column, over.values[slot][1], self._zone)
+                    new[name] = over.values[slot][1]
 
     def _given(self, table: Table, body: Body, old: RowValues, new: RowValues) -> list[Value]:
         """The columns that the body names, in their slots."""
@@ -57,12 +55,8 @@ class Firing:
         for row, name, slot in body.given:
             column, known = table.by_name[name], new if row == "NEW" else old
             value = known[name] if name in known else self._computed(table, column, known)
-            values[slot] = _JSON if column.declared_json else column.sql_type, _shown(column, value, self._zone)
+            values[slot] = _JSON if column.declared_json else column.sql_type, value
         return values
-
-    @property
-    def _zone(self) -> str:
-        return str(self._session.variables.values["time_zone"])
 
     def _computed(self, table: Table, column: Column, row: RowValues) -> Stored:
         """A generated column of a row that is not written yet."""
@@ -74,19 +68,6 @@ class Firing:
         sql = f"SELECT {text} FROM (SELECT {source})"
         rows = list(session.node.means.without_tables.query(sql, values, inline=False, watch=session.watch))
         return held(rows[0][0])
-
-
-def _shown(column: Column, value: Stored, zone: str) -> Stored:
-    """As an expression has it: a TIMESTAMP in the session's time zone."""
-    if column.sql_type.kind is not Kind.TIMESTAMP or value is None:
-        return value
-    return shown_with_instant(str(value), zone, column.sql_type.scale)
-
-
-def _kept(column: Column, value: Stored, zone: str) -> Stored:
-    if column.sql_type.kind is not Kind.TIMESTAMP or value is None:
-        return value
-    return store_timestamp(value if isinstance(value, str) else str(value), zone, StoreLabel("", "", column.name))
 
 
 def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linked]:

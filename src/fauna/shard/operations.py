@@ -433,12 +433,14 @@ class GroupConcat(Operation):
 
     collation    by which DISTINCT tells texts apart; None: it tells bytes apart
     limited      the last two operands say how many rows are joined, and from which on
+    instants     so many operands before those are not joined: DISTINCT compares them too
     """
 
     separator: str
     distinct: bool = False
     collation: str | None = None
     limited: bool = False
+    instants: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -42,7 +42,8 @@ class Unchanged:
 class Slot(Typed):
     """Argument number `index` of the statement (a lifted literal or a marker), passed through `convert` in order.
     conditional: it is part of an expression that may not be wanted, see `ConstantRefused`.
-    declared: it is a routine's variable, whose collation counts as a column's does."""
+    declared: it is a routine's variable, whose collation counts as a column's does.
+    user_variable: it is a user variable in a routine's body."""
 
     index: int
     convert: tuple[Convert, ...] = ()
@@ -50,6 +51,7 @@ class Slot(Typed):
     conditional: bool = False
     unchanged: Unchanged | None = None
     declared: bool = False
+    user_variable: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -613,9 +613,14 @@ def _fold(table: str) -> Fold:
 
 @lru_cache(maxsize=128)
 def language_fold(collation: str) -> Fold | None:
-    """Return the function that replaces each character by its representative in a language's collation; None for any other."""
-    table = _table_name(collation) if find_collation(collation) is not None else None
-    return _fold(table) if table is not None and table in _LANGUAGES else None
+    """Return the function that replaces each character by its representative in a collation with letters of its own.
+
+    Those are the collations of a language, and all of the character sets before Unicode.  None for any other."""
+    found = find_collation(collation)
+    table = _table_name(collation) if found is not None else None
+    if found is None or table is None:
+        return None
+    return _fold(table) if table in _LANGUAGES or found.charset not in _UNICODE_CHARSETS else None
 
 
 def folds_of_pages(collation: str) -> Callable[[int], list[str]] | None:

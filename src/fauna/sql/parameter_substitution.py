@@ -9,6 +9,7 @@ from typing import Any, Final, TypeVar, cast
 from fauna.answer import BYTES, FLOATS, INTEGERS, Kind, SqlType, Stored
 from fauna.catalog.values import text_of
 from fauna.sql import ast
+from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.parse.trees import replaced
 
 _Tree = TypeVar("_Tree")
@@ -21,8 +22,10 @@ _TEMPORAL: Final = {
 }
 
 
-def filled(tree: _Tree, params: Mapping[int, tuple[SqlType, Stored]]) -> _Tree:
-    """`tree` with literals for the markers that `params` has.  In a query a routine's variable keeps its type."""
+def filled(tree: _Tree, params: Mapping[int, tuple[SqlType, Stored]], zone: str = "UTC") -> _Tree:
+    """`tree` with literals for the markers that `params` has.  In a query a routine's variable keeps its type.
+
+    zone: in which a routine's TIMESTAMP variable is written elsewhere."""
 
     def in_query(node: object) -> Any:
         if isinstance(node, ast.Variable) and node.index in params:
@@ -34,6 +37,8 @@ def filled(tree: _Tree, params: Mapping[int, tuple[SqlType, Stored]]) -> _Tree:
             return replaced(node, in_query)
         if isinstance(node, ast.SelectItem) and type(node.expr) is ast.Marker and node.alias is None:
             return replace(node, expr=fill(node.expr) or node.expr, alias="?")  # the column's name
+        if isinstance(node, ast.Variable) and node.index in params:
+            return literal(*as_local_time(*params[node.index], zone))
         return literal(*params[node.index]) if isinstance(node, ast.Marker) and node.index in params else None
 
     return cast(_Tree, replaced(tree, fill))

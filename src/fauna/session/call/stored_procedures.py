@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.answer import MustMove, MustWait, ResultColumn, SqlType, Stored, Ticket
 from fauna.answer.result import OUT_PARAMETERS, Result
 from fauna.session.call import system_procedures
-from fauna.session.evaluation import evaluate
+from fauna.session.evaluation import argument_value
 from fauna.session.failures import failed
 from fauna.session.routines.frame import Frame
 from fauna.session.routines.linked import Linked, Surroundings
@@ -23,6 +23,7 @@ from fauna.session.routines.values import give_back
 from fauna.session.statement import Params
 from fauna.sql import ast
 from fauna.sql.ast.routines import Compound
+from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines.allowed import Place
 from fauna.sql.routines.code import Diagnose, Target
 from fauna.sql.routines.compiling import compile_body
@@ -40,11 +41,11 @@ def call(session: State, statement: ast.CallProcedure) -> Result:
         raise MustMove
     if len(statement.name) > 1 and statement.name[0].lower() == system_procedures.SCHEMA:
         session.new_context(storing=False)
-        return system_procedures.call(session, statement.name[-1], [_value(session, arg, params) for arg in statement.args])
+        return system_procedures.call(session, statement.name[-1], [argument_value(session, arg) for arg in statement.args])
     pending = _pending(session, params)
     if pending is None:
         session.new_context(storing=True).row = 0
-        values = [_argument(session, arg, params) for arg in statement.args]
+        values = [_argument(session, arg) for arg in statement.args]
         using = session.calls.using
         found = called(session, statement.name, values, [_target(arg, using) for arg in statement.args])
         pending = ProcedureCall(session, Running(session, Frame(found.linked, found.given)), params, found)
@@ -74,14 +75,10 @@ def _pending(session: State, params: Params) -> ProcedureCall | None:
     return None
 
 
-def _argument(session: State, arg: ast.Expr, params: Params) -> tuple[SqlType, Stored]:
+def _argument(session: State, arg: ast.Expr) -> tuple[SqlType, Stored]:
     if isinstance(arg, ast.RowExpr):
-        return packed([_value(session, each, params) for each in arg.items])
-    return _value(session, arg, params)
-
-
-def _value(session: State, arg: ast.Expr, params: Params) -> tuple[SqlType, Stored]:
-    return params[arg.index] if isinstance(arg, ast.Marker) else evaluate(session, arg)
+        return packed([argument_value(session, each, in_utc=True) for each in arg.items])
+    return argument_value(session, arg, in_utc=True)
 
 
 def _target(arg: ast.Expr, using: Sequence[ast.Expr] | None) -> Target | None:
@@ -142,7 +139,7 @@ class ProcedureCall:
         if self._called is not None and self._running.last is not None:
             for target, name, (sql_type, value) in self._called.given_back(self._running.last):
                 if target == _IN_A_ROW:
-                    row.append((ResultColumn(name, sql_type), value))
+                    row.append((ResultColumn(name, sql_type), as_local_time(sql_type, value, session.zone())[1]))
                 else:
                     give_back(session, self._caller, [(target, name, (sql_type, value))])
             session.scope_changed()

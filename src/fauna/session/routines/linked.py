@@ -15,6 +15,7 @@ from fauna.sql import ast
 from fauna.sql.bind.assignment import is_stored_as_shown
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.convert import StoreLabel, store_conversion
+from fauna.sql.convert.timestamp import as_local_time, store_timestamp
 from fauna.sql.declared import checked, word_of_variable
 from fauna.sql.routines.code import Code, Expression
 
@@ -68,7 +69,7 @@ class Linked:
         found = self._prepared.get(id(expression))
         if found is None:
             query = ast.Select((ast.SelectItem(expression.node, "v", ""),), limit=_ONE)
-            found = PreparedStatement(0, "", ast.QueryStatement(query, is_value=True), len(expression.slots))
+            found = PreparedStatement(0, "", ast.QueryStatement(query, is_value=True, in_utc=True), len(expression.slots))
             self._prepared[id(expression)] = found
         return found
 
@@ -80,10 +81,18 @@ class Linked:
             self._types[id(written)] = found
         return found
 
-    def stored(self, source: SqlType, target: SqlType, name: str, value: Stored) -> Stored:
-        """A value as a variable of this type holds it."""
+    def stored(self, session: State, source: SqlType, target: SqlType, name: str, value: Stored) -> Stored:
+        """A value as a variable of this type holds it.  A TIMESTAMP is in UTC, both as the source and as the target."""
         if value is None or source is target:
             return value
+        if source.kind is Kind.TIMESTAMP and target.kind is not Kind.TIMESTAMP:
+            source, value = as_local_time(source, value, session.zone())
+        value = self._converted(source, target, name, value)
+        if target.kind is Kind.TIMESTAMP and source.kind is not Kind.TIMESTAMP and isinstance(value, str):
+            return store_timestamp(value, session.zone(), StoreLabel("", "", name))
+        return value
+
+    def _converted(self, source: SqlType, target: SqlType, name: str, value: Stored) -> Stored:
         word = word_of_variable(target)
         if word:
             return checked(word, StoreLabel("", "", name))(value if source.kind in _AS_IT_IS else text_of(source)(value))

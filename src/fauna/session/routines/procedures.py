@@ -139,4 +139,4 @@ def parameter_value(session: State, found: Linked, parameter: Parameter, value: 
             sql_type = column_type(session, found.surroundings.database or "", parameter.type_of)
     else:
         sql_type = variable_type(parameter.sql_type, parameter.text)
-    return sql_type, None if parameter.mode == "OUT" else found.stored(value[0], sql_type, parameter.name, value[1])
+    return sql_type, None if parameter.mode == "OUT" else found.stored(session, value[0], sql_type, parameter.name, value[1])

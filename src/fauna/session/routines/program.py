@@ -31,7 +31,6 @@ from fauna.errors import FaunaError, SqlError, error
 from fauna.plan.program_functions import ProgramFunction
 from fauna.session.ddl.ddl_context import ddl_context
 from fauna.sql.bind.functions import is_native
-from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.parse import parse_type
 
@@ -102,7 +101,8 @@ def _type(session: State, name: str, given: object) -> SqlType | None:
     if isinstance(given, str):
         written = parse_type(given)
         collation = str(session.variables.values["collation_connection"])
-        return variable_type(define_type(written, name, collation, ddl_context(session), Notes()))
+        defined = define_type(written, name, collation, ddl_context(session), Notes())
+        return defined.with_(kind=Kind.DATETIME) if defined.kind is Kind.TIMESTAMP else defined  # Python sees local times
     if typing.get_origin(given) in (typing.Union, types.UnionType):  # X | None
         left = [each for each in typing.get_args(given) if each is not type(None)]
         given = left[0] if len(left) == 1 else None

@@ -88,7 +88,7 @@ def _assign_fields(session: State, frame: Frame, row: code.Row, given: Sequence[
         if name in row.fields:
             assign(session, frame, row.fields[name], name, value)
         else:
-            frame.fields[row][name] = own, frame.linked.stored(value[0], own, name, value[1])
+            frame.fields[row][name] = own, frame.linked.stored(session, value[0], own, name, value[1])
 
 
 def pack(session: State, frame: Frame, it: code.Pack) -> None:

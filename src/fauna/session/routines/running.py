@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.answer import Kind, MustMove, MustWait, SqlType, Ticket
+from fauna.answer import MustMove, MustWait, SqlType, Ticket
 from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError, error, unsupported
 from fauna.plan.context import StatementContext, this_thread
@@ -15,13 +15,13 @@ from fauna.session.routines.anchors import column_type
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
 from fauna.session.routines.cursors import OpenCursor
 from fauna.session.routines.frame import Frame, Handling, Value
-from fauna.session.routines.instants import keep_instant, repeated_times
 from fauna.session.routines.own_warnings import OwnWarnings
 from fauna.session.routines.surroundings import Inside, exchange, inside
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
 from fauna.shard.postponed import Postponed
 from fauna.sql import ast
 from fauna.sql.ast.routines import TypeOf
+from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines import code
 from fauna.sql.routines.allowed import must_fit_within
 
@@ -260,12 +260,8 @@ def _assigned(run: Running, frame: Frame, slot: code.Target, name: str, value: c
         if found is not SLOWLY and own.kind in FITS and not own.unsigned and (found is None or abs(found) < FITS[own.kind]):
             frame.values[slot] = own, found
             return None
-    is_timestamp = type(slot) is int and frame.values[slot][0].kind is Kind.TIMESTAMP
-    sources = repeated_times(session, frame, value) if is_timestamp else None
     with OwnWarnings(session, storing=True) as context:
         assign(session, frame, slot, name, evaluated(session, frame, value))
-    if sources and type(slot) is int:
-        keep_instant(frame, slot, sources)
     return frame.at if context.warnings_count and run.warned(frame) else None
 
 
@@ -307,7 +303,7 @@ def _return(run: Running, frame: Frame, it: code.Return) -> int:
     context.row = 0
     sql_type, value = evaluated(session, frame, it.value)
     assert linked.returns is not None
-    run.returned = linked.returns, linked.stored(sql_type, linked.returns, run.label, value)
+    run.returned = linked.returns, linked.stored(session, sql_type, linked.returns, run.label, value)
     context.is_of_value = context.warnings_count > 0
     return len(frame.code.instructions)
 
@@ -489,7 +485,7 @@ def _end_handler(run: Running, frame: Frame, it: code.EndHandler) -> int:
 
 
 def _signal(run: Running, frame: Frame, it: code.Signal) -> int | None:
-    values = {name: evaluated(run.session, frame, value) for name, value in it.items}
+    values = {name: as_local_time(*evaluated(run.session, frame, value), run.session.zone()) for name, value in it.items}
     signals.signal(run.session, frame, it, values)
     run.answered = None
     return frame.at if run.warned(frame) else None

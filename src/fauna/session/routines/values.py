@@ -16,6 +16,7 @@ from fauna.session.routines.linked import types_of
 from fauna.session.routines.quick import OutOfRange, quick
 from fauna.session.statement import Statement
 from fauna.sql.bind.expression_text import with_names
+from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines.code import Expression, Target
 from fauna.sql.user_variables import UNDEFINED, kept, type_in_variable
 
@@ -157,7 +158,7 @@ def give_back(session: State, caller: Frame | None, values: Iterable[tuple[Targe
     """What OUT parameters hold, to variables of the body that has called, if any has, or to user variables."""
     for target, name, value in values:
         if isinstance(target, str):
-            session.variables.user_defined[target[1:].lower()] = kept(*value)
+            session.variables.user_defined[target[1:].lower()] = kept(*as_local_time(*value, session.zone()))
         else:
             assert caller is not None
             assign(session, caller, target, name, value)
@@ -167,14 +168,14 @@ def assign(session: State, frame: Frame, target: Target, name: str, given: Value
     """To a variable of the body, as its type holds it, or to a user variable."""
     sql_type, value = given
     if isinstance(target, str):
-        session.variables.user_defined[target[1:].lower()] = kept(sql_type, value)
+        session.variables.user_defined[target[1:].lower()] = kept(*as_local_time(sql_type, value, session.zone()))
         return
     own = frame.values[target][0]
     if own is NULL_TYPE:
         frame.values[target] = given
         return
     try:
-        frame.values[target] = own, frame.linked.stored(sql_type, own, name, value)
+        frame.values[target] = own, frame.linked.stored(session, sql_type, own, name, value)
     except SqlError:
         frame.values[target] = own, None  # as MariaDB leaves it, for whom a handler goes on
         raise

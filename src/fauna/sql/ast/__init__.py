@@ -508,11 +508,14 @@ class Statement:
 
 @dataclass(frozen=True, slots=True)
 class QueryStatement(Statement):
-    """is_value: it stands for one expression outside of any query, as of SET or IF.  is_into: its row goes to variables."""
+    """is_value: it stands for one expression outside of any query, as of SET or IF.  is_into: its row goes to variables.
+
+    in_utc: its TIMESTAMP columns are returned in UTC, as a routine's variables hold them."""
 
     query: Query
     is_value: bool = False
     is_into: bool = False
+    in_utc: bool = False
 
 
 @dataclass(frozen=True, slots=True)

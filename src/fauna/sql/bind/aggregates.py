@@ -25,6 +25,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import declared_word
 from fauna.sql.bind.extracted import is_json_typed
 from fauna.sql.bind.fixed_floats import real_type
+from fauna.sql.bind.instants import instant_of
 from fauna.sql.bind.json_comparison import distinct_value
 from fauna.sql.bind.merge import NOT_FIXED, aggregate_collation, precision_of
 from fauna.sql.bind.operators import division
@@ -136,6 +137,8 @@ def _library(context: BindContext, node: ast.AggregateCall, args: list[Typed], o
     if name == "JSON_ARRAYAGG" and (node.distinct or node.limit is not None):
         count, offset = _limit(context, node) or (-1, 0)
         constants += [(_collation(bound[0]) or "binary") if node.distinct else "", offset, count]
+        if node.distinct and (instant := instant_of(context, args[0])) is not None:
+            bound, constants = [instant], [*constants, context.scope.time_zone, args[0].type.scale]
         if node.distinct and not order:
             order = (OrderKey(args[0], collation=_collation(args[0])),)
         return AggregateOp(result, True, name, tuple(bound), LibraryAggregate(name, tuple(constants)), node.distinct, order)
@@ -184,5 +187,6 @@ def _group_concat(binder: Binder, node: ast.AggregateCall, args: list[Typed], or
     kind = Kind.BLOB if binary else Kind.TEXT
     # group_concat_max_len, in the bytes of the longest characters twice over: what MariaDB says
     result = SqlType(kind, 1_048_576 if binary else 4_194_304, collation="binary" if binary else collation)
-    joined = GroupConcat(separator, node.distinct, None if binary else collation, bool(rows))
-    return AggregateOp(result, True, "GROUP_CONCAT", (*texts, *rows), joined, node.distinct, order)
+    instants = [instant for a in args if node.distinct and (instant := instant_of(binder.context, a)) is not None]
+    joined = GroupConcat(separator, node.distinct, None if binary else collation, bool(rows), len(instants))
+    return AggregateOp(result, True, "GROUP_CONCAT", (*texts, *instants, *rows), joined, node.distinct, order)

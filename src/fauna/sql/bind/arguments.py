@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from decimal import Decimal
-from typing import Any
+from typing import Any, Final
 
 from fauna.answer import BYTES, FLOATS, INTEGERS, Kind, from_unsigned, scaled_of, varchar
 from fauna.errors import error
@@ -30,6 +30,9 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.extracted import json_typed
 from fauna.sql.bind.merge import NOT_FIXED, value_type
 from fauna.sql.functions.registry import Arg, ArgInfo
+from fauna.sql.functions.results import DateText
+
+DATE_SUMS: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD"})
 
 
 def info_of(node: Typed, syntax: ast.Expr | None = None, binder: Binder | None = None, *, keeps_type: bool = False) -> ArgInfo:
@@ -43,7 +46,24 @@ def info_of(node: Typed, syntax: ast.Expr | None = None, binder: Binder | None =
             return Decimal(str(value)) if isinstance(syntax, ast.Literal) and syntax.kind is ast.LiteralKind.DECIMAL else value
         return None
 
+    if (fraction := _fraction(node, syntax, binder)) is not None:
+        return DateText(node.type, node.nullable, constant, fraction)
     return ArgInfo(node.type if keeps_type else value_type(node), node.nullable, constant)
+
+
+def is_date_sum(node: Typed) -> bool:
+    """Tell whether `node` adds an INTERVAL to a text.  The result is a text too, but date functions take it as a date."""
+    return isinstance(node, Op) and node.name in DATE_SUMS and node.type.kind is Kind.CHAR
+
+
+def _fraction(node: Typed, syntax: ast.Expr | None, binder: Binder | None) -> int | None:
+    """Return the most digits of a second in a text that a date function makes; None if that is not known."""
+    if is_date_sum(node):
+        return node.type.scale
+    if isinstance(node, Op) and node.name == "DATE_FORMAT" and isinstance(syntax, ast.Call) and binder is not None:
+        pattern = binder.constant(syntax.args[1]) if syntax.name == node.name else None
+        return 0 if isinstance(pattern, str) and "%f" not in pattern and "." not in pattern else None
+    return None
 
 
 def must_not_be_rows(binder: Binder, operation: str, operands: Sequence[ast.Expr]) -> None:

@@ -56,10 +56,11 @@ from fauna.shard.operations import (
     Rounded,
     Window,
 )
-from fauna.shard.typed import Const, Op, SessionValue, Slot, Typed, extra_scale, runtime_scale
+from fauna.shard.typed import ColumnRef, Const, Op, SessionValue, Slot, Typed, extra_scale, is_volatile_call, runtime_scale
 from fauna.sql import ast
-from fauna.sql.bind.arguments import argument, info_of, json_operand, must_not_be_rows
+from fauna.sql.bind.arguments import argument, info_of, is_date_sum, json_operand, must_not_be_rows
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.coerce import (
     coercible_as_text,
     converted,
@@ -74,6 +75,7 @@ from fauna.sql.bind.coerce import (
     shown,
     to_boolean,
     to_bytes,
+    to_datetime,
     to_integer,
     to_real,
     to_text,
@@ -85,6 +87,7 @@ from fauna.sql.bind.fixed_floats import real_type
 from fauna.sql.bind.instants import all_instants, in_session_zone
 from fauna.sql.bind.merge import (
     AS_BINARY,
+    EXPLICIT,
     IMPLICIT,
     NOT_FIXED,
     OWN_LETTERS,
@@ -96,7 +99,7 @@ from fauna.sql.bind.merge import (
     value_type,
 )
 from fauna.sql.bind.names import as_stored
-from fauna.sql.bind.operators import arithmetic, collation_beside, comparable, compare, integer_of
+from fauna.sql.bind.operators import arithmetic, bitwise, comparable, compare, integer_of
 from fauna.sql.bind.security import session_value_name
 from fauna.sql.bind.stored_functions import bind_stored
 from fauna.sql.bind.unify import chosen_type, unified, unified_unrounded
@@ -167,6 +170,8 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         _must_be_shapes(entry, args)
         if entry.null_aware and any(arg.type.kind is Kind.NULL for arg in args):  # of a geometry that is made of others
             raise error("ILLEGAL_VALUE_FOR_TYPE", "non geometric", "NULL")
+    if node.name == "FIND_IN_SET" and (position := _position_in_set(binder, node, args[0], args[1])) is not None:
+        return position
     if node.name == "HEX":
         args = [in_bytes(a) for a in args]
     if node.name == "CHAR" or node.name == "FIELD" and any(a.type.kind in NUMERIC for a in args):
@@ -177,6 +182,20 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
     if node.name in ("DATE", "TIMESTAMP", "STR_TO_DATE"):
         return without_zero_dates(binder.context, result, args[:1])
     return json_typed(result) if node.written == "->" else result
+
+
+def _position_in_set(binder: Binder, node: ast.Call, wanted: Typed, column: Typed) -> Typed | None:
+    """Bind FIND_IN_SET of a constant in a SET column, which gives the member's position in the type.  None: other arguments."""
+    if not isinstance(column, ColumnRef) or column.type.kind is not Kind.SET or coercibility(wanted) == EXPLICIT:
+        return None
+    if wanted.type.kind not in CHARS or contains(wanted, lambda part: isinstance(part, ColumnRef) or is_volatile_call(part)):
+        return None
+    context, text = binder.context, ",".join(column.type.members)
+    listed = varchar(len(text), column.type.collation)
+    members = Op(listed, False, "COLLATE", (Const(listed, False, text),), SAME)
+    position, one = call(context, node.name, [wanted, members], list(node.args), binder), Const(BIGINT_TYPE, False, 1)
+    is_member = bitwise("&", bitwise(">>", column, arithmetic(context, "-", position, one)), one)
+    return retyped(arithmetic(context, "*", retyped(is_member, BIGINT_TYPE), position), position.type)
 
 
 def _has_clauses(node: ast.Call) -> bool:
@@ -234,6 +253,9 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
         args = [_json_text(a) if a.type.kind in BYTES else a for a in args]
     elif len(args) > 1:
         args = _strings_as_text(args, _forms(entry, len(args)))
+    if "TIME_ROUND_FRACTIONAL" in context.scope.sql_mode and name != "DATE":  # rounding may reach the next day
+        pairs = zip(args, _forms(entry, len(args)), strict=True)
+        args = [to_datetime(a) if form is Arg.DATE and a.type.kind in STRINGS else a for a, form in pairs]
     result = entry.result([info_of(a, n, binder, keeps_type=name in _AS_GIVEN) for a, n in zip(args, nodes, strict=True)])
     strings = [
         a for a, f in zip(args, _forms(entry, len(args)), strict=True) if f in (Arg.STRING, Arg.ANY) and a.type.kind in STRINGS
@@ -267,6 +289,8 @@ _OF_TIMES: Final = frozenset(
 )
 """These functions read dates and times from arguments of any type."""
 _WITH_INTERVAL: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE"})
+_OF_TIME_OF_DAY: Final = frozenset({"TIME", "TIME_TO_SEC", "TIME_FORMAT", "EXTRACT", "ADDTIME", "SUBTIME"})
+"""These functions would read the text '2024-01-02' as the time 00:20:24."""
 _ALL_DIGITS: Final = frozenset({Arg.REAL, Arg.INTEGER, Arg.BITS, Arg.DECIMAL})
 _LOCAL_NAME_FACTOR: Final = 4  # no locale has a name that is so many times as long as the English one can be
 _NATIVE_CONCAT_MAX: Final = 1 << 18
@@ -288,6 +312,8 @@ def _prepared(entry: Function, node: Typed, form: Arg) -> Typed:
         return to_bytes(node)
     if (form is Arg.TEMPORAL or form is Arg.ANY and entry.name in _OF_TIMES) and is_json_typed(node):
         return unquoted(node)
+    if is_date_sum(node) and (form is Arg.TIME or entry.name in _OF_TIME_OF_DAY):
+        return to_datetime(node, node.type.scale)
     if node.type.kind in TEMPORAL and entry.name in ("HEX", "JSON_QUOTE"):
         return to_text(node, "utf8mb4_bin")
     if form is Arg.ANY and entry.name.startswith("JSON_") and entry.name != "JSON_QUOTE":
@@ -455,7 +481,7 @@ def _greatest(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     values, sql_type, extra = unified_unrounded(binder.context, operands, node.name)
     if any(v.type.kind is Kind.NULL for v in values):
         return Const(sql_type, True, None)
-    outermost = Outermost(greatest, collation_beside(values[0 if greatest else -1], collation), sql_type.kind is Kind.DATE)
+    outermost = Outermost(greatest, collation, sql_type.kind is Kind.DATE)
     result = Op(sql_type, any(v.nullable for v in values), node.name, tuple(values), outermost, extra)
     is_date = kinds & TEMPORAL == {Kind.DATE}  # a text's time of day is compared, but not returned
     return without_zero_dates(binder.context, converted(result, DATE_TYPE) if is_date else result, args)
@@ -760,6 +786,8 @@ def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
         operand = in_bytes(operand)
     if operand.type.kind is Kind.NULL:
         return Const(target, True, None)
+    if target.kind is Kind.TIME and is_date_sum(operand):
+        operand = to_datetime(operand, operand.type.scale)
     if to.name == "JSON":
         return _cast_to_json(context, operand, target)
     if target.kind in STRINGS and to.length is None:  # the length is an estimate, which must not cut the value

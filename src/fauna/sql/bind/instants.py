@@ -3,6 +3,7 @@
 A TIMESTAMP is stored in UTC.  An expression that reads one is wrapped in the conversion to the session's time zone
 (`in_session_zone`), which maps two instants to one local time when clocks go back.  Whatever stores, compares, sorts or groups
 TIMESTAMPs therefore takes the conversion off again (`instant_of`), which also leaves indexes usable.  In UTC nothing is wrapped.
+The variables, parameters and results of routines and triggers hold UTC too.
 """
 
 from __future__ import annotations
@@ -31,9 +32,11 @@ from fauna.shard.typed import (
     WindowOp,
     has_window,
 )
+from fauna.sql.bind.bound_trees import rewritten, with_outer
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.selectors import value_places
-from fauna.sql.convert.timestamp import instant_of_shown
+from fauna.sql.convert.timestamp import shown_timestamp
 
 INSTANT: Final = "instant"
 """The form of a derived table's TIMESTAMP column that holds UTC, as a base table's does."""
@@ -45,6 +48,8 @@ def in_session_zone(context: BindContext, node: Typed) -> Typed:
     zone = context.scope.time_zone
     if zone == "UTC" or node.type.kind is not Kind.TIMESTAMP:
         return node
+    if isinstance(node, Slot) and node.declared and not node.convert:  # it stays a constant, by which a row or a shard is found
+        return replace(node, convert=(partial(shown_timestamp, zone, node.type.scale),))
     return Op(node.type, node.nullable, "TIMESTAMP", (node,), Ours(_TO_LOCAL, (zone, node.type.scale)))
 
 
@@ -67,8 +72,8 @@ def instant_of(context: BindContext, node: Typed) -> Typed | None:
         return None
     if (stored := converted_instant(node)) is not None:
         return stored
-    if isinstance(node, Slot) and node.declared and not node.convert:  # a trigger's OLD or NEW
-        return replace(node, convert=(partial(instant_of_shown, context.scope.time_zone),))
+    if isinstance(node, Slot) and [getattr(step, "func", None) for step in node.convert] == [shown_timestamp]:
+        return replace(node, convert=())
     if isinstance(node, QueryOp) and node.name == "SUBQUERY" and node.query.outputs[0].form != INSTANT:
         query = with_instants(context, node.query)
         return replace(node, query=query) if query.outputs[0].form == INSTANT else None
@@ -119,6 +124,11 @@ def instant_or_datetime(context: BindContext, node: Typed) -> Typed:
     return instant_of(context, node) or replace(node, type=node.type.with_(kind=Kind.DATETIME))
 
 
+def instant_for_variable(context: BindContext, node: Typed) -> Typed:
+    """Return `instant_or_datetime` of a value that a routine's parameter is given.  Here NOW() is an instant too."""
+    return instant_to_store(context, node) or instant_or_datetime(context, node)
+
+
 def with_instants(context: BindContext, query: BoundQuery, stored: Container[int] = ()) -> BoundQuery:
     """Make a query that another one reads return instants, marked with the form INSTANT.
 
@@ -143,27 +153,43 @@ def ordered_by_instants(context: BindContext, query: BoundQuery) -> BoundQuery:
     select = _distinct_as_groups(context, query)
     if select.rollup:
         select = _keys_from_instants(context, select)
-    return replace(
+    select = replace(
         select,
         outputs=tuple([replace(output, expr=_aggregated(context, output.expr)) for output in select.outputs]),
         group_by=instant_keys(context, select.group_by),
         having=None if select.having is None else _aggregated(context, select.having),
         order_by=select.order_by if select.distinct else instant_keys(context, select.order_by),
     )
+    return _distinct_instants(context, select, query.outputs) if select.distinct else select
+
+
+def _distinct_instants(context: BindContext, select: BoundSelect, written: Sequence[OutputColumn]) -> BoundQuery:
+    """Apply the DISTINCT of a query with groups or windows to instants.  written: the outputs that ORDER BY may repeat."""
+    places = {place for place, output in enumerate(select.outputs) if instant_of(context, output.expr) is not None}
+    if not places:
+        return select
+    positions = [
+        key.position or next((place for place, output in enumerate(written, 1) if output.expr == key.expr), 0)
+        for key in select.order_by
+    ]
+    if not all(positions):
+        return select
+    order = tuple([replace(key, position=position) for key, position in zip(select.order_by, positions, strict=True)])
+    return _converted_last(context, replace(select, order_by=order), places)
 
 
 def _keys_from_instants(context: BindContext, select: BoundSelect) -> BoundSelect:
     """Compute each mention of a group key from its instant, because ROLLUP replaces only that with NULL."""
     keys = [(key.expr, instant_of(context, key.expr)) for key in select.group_by if key.expr is not None]
 
-    def rewritten(node: Typed) -> Typed:
+    def from_instant(node: Typed) -> Typed:
         for key, instant in keys:
             if instant is not None and node == key:
                 return in_session_zone(context, instant)
-        return replace(node, args=tuple(map(rewritten, node.args))) if isinstance(node, Op) else node
+        return replace(node, args=tuple(map(from_instant, node.args))) if isinstance(node, Op) else node
 
-    outputs = tuple([replace(output, expr=rewritten(output.expr)) for output in select.outputs])
-    return replace(select, outputs=outputs, having=select.having and rewritten(select.having))
+    outputs = tuple([replace(output, expr=from_instant(output.expr)) for output in select.outputs])
+    return replace(select, outputs=outputs, having=select.having and from_instant(select.having))
 
 
 def instant_keys(context: BindContext, keys: Sequence[OrderKey]) -> tuple[OrderKey, ...]:
@@ -213,15 +239,29 @@ def _set_operation(context: BindContext, query: BoundSetOperation) -> BoundQuery
     }
     if not places or not all(isinstance(member, BoundSelect) for member in members):
         return query
-    if not all(key.position for key in query.order_by):  # an expression over the outputs expects local times
-        return query
+    return _converted_last(context, query, places)
+
+
+def _converted_last(context: BindContext, query: BoundSelect | BoundSetOperation, places: set[int]) -> BoundSelect:
+    """Compute a query with instants in these outputs, then sort and convert its rows."""
     alias = context.new_alias()
-    columns = [ColumnRef(o.expr.type, o.expr.nullable, alias, o.alias, o.name) for o in query.outputs]
+    columns = [ColumnRef(o.expr.type, o.expr.nullable, alias, o.alias, o.name, form=output_form(o)) for o in query.outputs]
     outputs = [
         replace(output, expr=in_session_zone(context, column) if place in places else column)
         for place, (output, column) in enumerate(zip(query.outputs, columns, strict=True))
     ]
-    order = tuple([replace(key, expr=columns[key.position - 1], position=0) for key in query.order_by])
+    named = {output.alias: output.expr for output in outputs}
+
+    def shown(part: object) -> Typed | None:
+        """An expression of ORDER BY names the outputs without a row source, and expects local times."""
+        if not isinstance(part, ColumnRef) or part.source:
+            return None
+        return with_outer(named[part.physical], (alias,), part.outer) if part.physical in named else None
+
+    order = tuple([
+        replace(key, expr=columns[key.position - 1] if key.position else rewritten(key.expr, shown), position=0)
+        for key in query.order_by
+    ])  # fmt: skip
     rows = replace(_of_instants(context, query, places), order_by=(), limit=None, offset=None)
     return BoundSelect(tuple(outputs), DerivedSource(rows, alias), order_by=order, limit=query.limit, offset=query.offset)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Callable
+from dataclasses import replace
 
 from fauna.answer import (
     BOOL_TYPE,
@@ -34,6 +35,7 @@ from fauna.shard.typed import Const, Convert, Op, RawText, Slot, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import ListOutOfPlace, SessionScope
+from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literal_widths import widest_type
 from fauna.sql.bind.long_decimals import LongDecimal
 from fauna.sql.convert import Mode, conversion
@@ -92,6 +94,9 @@ def _temporal_literal(binder: Binder, node: ast.Literal) -> Typed:
     conditions = StatementContext(dates=current().dates)
     with using(conditions):
         value = convert(_EXTRA_DIGITS.sub("", text)) if convert else text
+    if value is not None and "TIME_ROUND_FRACTIONAL" in binder.context.scope.sql_mode and convert is not None:
+        with using(StatementContext(dates=current().dates)):
+            value = convert(text)
     if value is None or conditions.warnings_count or not has_parts_of(node.kind, text):
         raise error("WRONG_TEMPORAL_LITERAL", {Kind.DATE: "DATE", Kind.TIME: "TIME"}.get(target.kind, "DATETIME"), text)
     modes = binder.context.scope.sql_mode
@@ -113,11 +118,14 @@ def marker(binder: Binder, node: ast.Marker) -> Typed:
         )
     declared = isinstance(node, ast.Variable) and isinstance(node.target, int)
     slot = Slot(sql_type, True, node.index, (), False, binder.context.conditionals > 0, declared=declared)
-    return Op(sql_type, True, "VALUE", (slot,), SAME) if slot.conditional and binder.context.anew.constants_by_row else slot
+    if isinstance(node, ast.Variable) and not declared:
+        slot = replace(slot, user_variable=True)
+    value = in_session_zone(binder.context, slot) if declared else slot
+    return Op(sql_type, True, "VALUE", (value,), SAME) if slot.conditional and binder.context.anew.constants_by_row else value
 
 
 def known(binder: Binder, node: ast.Known) -> Typed:
-    return Const(node.sql_type, True, node.value)
+    return in_session_zone(binder.context, Const(node.sql_type, True, node.value))
 
 
 def literal_value(node: ast.Literal, scope: SessionScope) -> tuple[SqlType, Stored]:

@@ -291,7 +291,11 @@ def aggregate_collation(nodes: Sequence[Typed], operation: str, default: str) ->
         if best is None:
             best = (strength, collation)
             continue
-        stronger = _stronger(best, (strength, collation)) or _of_variable(nodes, (best, (strength, collation)))
+        pair = best, (strength, collation)
+        stronger = _stronger(best, (strength, collation))
+        is_tie = best[0] == strength and best[1] != collation and _charset(best[1]) == _charset(collation)
+        if stronger is None or is_tie:
+            stronger = _of_variable(nodes, pair) or stronger
         if stronger is None:
             raise _illegal_mix(nodes if operation != "UNION" else (), (best, (strength, collation)), operation, default)
         best = stronger
@@ -300,9 +304,20 @@ def aggregate_collation(nodes: Sequence[Typed], operation: str, default: str) ->
 
 def _of_variable(nodes: Sequence[Typed], pair: Sequence[tuple[int, str]]) -> tuple[int, str] | None:
     """Settle a tie between a user variable and a literal: the variable's collation wins."""
-    own = {node.type.collation for node in nodes if isinstance(node, (SessionValue, Op)) and node.name.startswith("@")}
+    own = {node.type.collation for node in nodes if _is_from_variable(node)}
     found = [each for each in pair if each[1] in own]
     return found[0] if len(found) == 1 and found[0][0] == LITERAL else None
+
+
+def _is_from_variable(node: Typed) -> bool:
+    """Tell whether a text has its collation from a user variable."""
+    if isinstance(node, (SessionValue, Op)) and node.name.startswith("@"):
+        return True
+    if isinstance(node, Slot):
+        return node.user_variable
+    if isinstance(node, QueryOp):
+        return node.name == "SUBQUERY" and _is_from_variable(node.query.outputs[0].expr)
+    return isinstance(node, Op) and any(arg.type.collation == node.type.collation and _is_from_variable(arg) for arg in node.args)
 
 
 def _illegal_mix(nodes: Sequence[Typed], pair: Sequence[tuple[int, str]], operation: str, default: str) -> SqlError:

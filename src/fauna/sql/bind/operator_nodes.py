@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from fauna.answer import INT64_MAX, Kind, decimal_type, to_wide, varbinary
+from fauna.answer import CHARS, INT64_MAX, Kind, decimal_type, to_wide, varbinary
+from fauna.catalog.charsets import charset_of
 from fauna.errors import unsupported
-from fauna.shard.operations import Case
+from fauna.shard.operations import SAME, Case
 from fauna.shard.typed import Const, Op, Typed
 from fauna.sql import ast
 from fauna.sql.bind import functions as core
@@ -13,7 +14,9 @@ from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import shown, to_boolean, to_bytes
 from fauna.sql.bind.expression_text import told_apart
 from fauna.sql.bind.extracted import without_json_type
+from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.hashed import hidden, must_not_have
+from fauna.sql.bind.merge import aggregate_collation
 from fauna.sql.bind.operators import (
     all_of,
     any_of,
@@ -132,13 +135,25 @@ def case(binder: Binder, node: ast.Case) -> Typed:
         binder.context.conditionals -= 1
 
 
+def _in_common_collation(binder: Binder, operand: Typed, whens: list[Typed]) -> Typed:
+    """Return the operand of CASE in the one collation in which it is compared with all texts after WHEN."""
+    texts = [each for each in whens if each.type.kind in CHARS]
+    if operand.type.kind not in CHARS or len(texts) < 2 or any(form_of(each) for each in (operand, *texts)):
+        return operand
+    collation = aggregate_collation([operand, *texts], "case", binder.context.scope.collation)
+    is_own = collation == operand.type.collation
+    if is_own or charset_of(collation) != charset_of(operand.type.collation or collation):
+        return operand
+    return Op(operand.type.with_(collation=collation), operand.nullable, "COLLATE", (operand,), SAME)
+
+
 def _case(binder: Binder, node: ast.Case, operand: Typed | None) -> Typed:
-    conditions: list[Typed] = []
-    for when, _ in node.whens:
-        if operand is None:
-            conditions.append(to_boolean(binder.scalar(when)))
-        else:
-            conditions.append(compare(binder.context, "=", without_json_type(operand), binder.scalar(when)))
+    whens = [binder.scalar(when) for when, _ in node.whens]
+    if operand is None:
+        conditions = [to_boolean(when) for when in whens]
+    else:
+        compared = _in_common_collation(binder, without_json_type(operand), whens)
+        conditions = [compare(binder.context, "=", compared, when) for when in whens]
     values = [binder.scalar(then) for _, then in node.whens]
     if node.default is not None:
         values.append(binder.scalar(node.default))

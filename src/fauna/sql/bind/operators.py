@@ -78,6 +78,7 @@ from fauna.sql.bind.coerce import (
 )
 from fauna.sql.bind.context import BindContext, ListOutOfPlace
 from fauna.sql.bind.declared import compared_word, in_declared_form
+from fauna.sql.bind.enum_members import has_equal_members, is_member_text, member_positions
 from fauna.sql.bind.exact_constants import constants_against
 from fauna.sql.bind.fixed_floats import as_displayed, real_type
 from fauna.sql.bind.forms import form_of
@@ -87,7 +88,6 @@ from fauna.sql.bind.json_comparison import as_json_values
 from fauna.sql.bind.merge import aggregate_collation, operand_length, operand_precision, precision_of
 from fauna.sql.bind.ordering import compared_by
 from fauna.sql.bind.years import with_years
-from fauna.sql.collation import sort_key
 from fauna.sql.convert import Mode, conversion
 from fauna.sql.convert.temporal import zero_datetime
 from fauna.sql.long_lists import LISTED_MIN
@@ -349,28 +349,22 @@ def _member_operands(operands: list[Typed]) -> list[Typed] | None:
     columns = [n for n in operands if isinstance(n, ColumnRef) and n.type.kind is Kind.ENUM]
     if len(columns) != 1 or len(operands) < 2 or len(operands) > 2 and operands[0] is not columns[0]:
         return None
-    target = columns[0].type
-    out: list[Typed] = []
-    for node in operands:
-        if node is columns[0]:
-            out.append(retyped(node, BIGINT_TYPE))
-        elif isinstance(node, (Slot, Const)) and node.type.kind in CHARS:
-            out.append(mapped(node, BIGINT_TYPE, _member_position(target), "ENUM", SAME))
-        else:
-            return None
-    return out
+    column = columns[0]
+    if has_equal_members(column.type) or not all(n is column or is_member_text(n, column.type) for n in operands):
+        return None
+    return [retyped(n, BIGINT_TYPE) if n is column else member_positions(n, column.type)[0] for n in operands]
 
 
-def _member_position(sql_type: SqlType) -> Convert:
-    key = sort_key(sql_type.collation or "utf8mb4_general_ci")
-    positions = {key(m): i for i, m in reversed(list(enumerate(sql_type.members, 1)))}
-
-    def position(value: Stored) -> Stored:
-        if value is None:
-            return None
-        return 0 if value == "" else positions.get(key(str(value)), -1)
-
-    return position
+def _among_equal_members(operand: Typed, items: list[Typed], negate: bool) -> Typed | None:
+    """Bind `column IN (constants)` by positions, for an ENUM in which one text has several.  None: the operands are others."""
+    if not isinstance(operand, ColumnRef) or operand.table is None or not has_equal_members(operand.type):
+        return None
+    if len(items) >= LISTED_MIN or not all(is_member_text(item, operand.type) for item in items):
+        return None
+    positions = [position for item in items for position in member_positions(item, operand.type)]
+    nullable = operand.nullable or any(item.nullable for item in items)
+    word = "NOT IN" if negate else "IN"
+    return Op(BOOL_TYPE, nullable, word, (retyped(operand, BIGINT_TYPE), *positions), Among(("",), negate))
 
 
 def _temporal_operands(operands: list[Typed], kinds: Sequence[Kind]) -> list[Typed] | None:
@@ -495,6 +489,8 @@ def compare(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
     asked = compared(b, op, left, right)
     if asked is not None:
         return asked
+    if op == "=" and (among := _among_equal_members(left, [right], False) or _among_equal_members(right, [left], False)):
+        return among
     left, right = as_json_values([left, right], op)
     left, right = as_displayed(*extracted.beside(left, right, both_json=form_of(left) == form_of(right) == "json"))
     (left, right), collation = comparable(b, [left, right], op)
@@ -512,6 +508,8 @@ def between(b: BindContext, operand: Typed, low: Typed, high: Typed, negate: boo
 
 def in_list(b: BindContext, operand: Typed, items: list[Typed], negate: bool) -> Typed:
     word = "NOT IN" if negate else "IN"
+    if hidden(operand) is None and (members := _among_equal_members(operand, items, negate)) is not None:
+        return members
     if len(items) == 1:
         operand, items[0] = as_displayed(operand, items[0])
     forms = {_family(n) for n in items if n.type.kind is not Kind.NULL}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.answer import BIGINT_TYPE
+from fauna.answer import BIGINT_TYPE, Kind, ResultColumn
 from fauna.plan.parameters import value_of
 from fauna.plan.query import INSIDE, SKIP_LOCKED, LockedRows, QueryPlan, accesses
 from fauna.shard.operations import Count
@@ -25,6 +25,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.in_c import may_run_in_c
 from fauna.sql.bind.inner_locks import inner_locks
+from fauna.sql.bind.instants import INSTANT, with_instants
 from fauna.sql.bind.locked_rows import check_names, locked_rows, passing_over
 from fauna.sql.bind.locked_tables import has_untold_rows, locked_tables
 from fauna.sql.bind.measured import measured
@@ -38,6 +39,8 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     """A SELECT ready to run."""
     context.locking.outermost = query.locking if isinstance(query, ast.Select) else None
     bound = QueryBinder(context).bind(query)
+    if _is_in_utc(context):
+        bound = with_instants(context, bound, range(len(bound.outputs)) if _is_assigned(context) else ())
     if context.measured:
         bound = measured(bound)
     if context.scope.select_limit is not None and isinstance(bound, (BoundSelect, BoundSetOperation)) and bound.limit is None:
@@ -60,7 +63,7 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     is_plain = locking is None and not locks and count is None and not into
     return QueryPlan(
         statement,
-        result_columns(bound.outputs),
+        _columns(context, bound),
         accesses(rules),
         tables,
         (locking.wait or "WAIT") if locking is not None else INSIDE if locks else "",
@@ -79,6 +82,31 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         locks=locks,
         offset=value_of(bound.offset) if isinstance(bound.offset, (Const, Slot, SessionValue)) else None,
     )
+
+
+def _is_in_utc(context: BindContext) -> bool:
+    """Tell whether the query's TIMESTAMPs go to a routine, and would otherwise be local times."""
+    statement = context.statement
+    return isinstance(statement, ast.QueryStatement) and statement.in_utc and context.scope.time_zone != "UTC"
+
+
+def _is_assigned(context: BindContext) -> bool:
+    """Tell whether the query's values go straight to variables.  A cursor keeps them first, with their own types."""
+    statement = context.statement
+    return isinstance(statement, ast.QueryStatement) and (statement.is_value or statement.is_into)
+
+
+def _columns(context: BindContext, bound: BoundQuery) -> tuple[ResultColumn, ...]:
+    """Return the result's columns.  For a routine, a TIMESTAMP of which only the local time is known is a DATETIME."""
+    columns = result_columns(bound.outputs)
+    if not _is_in_utc(context):
+        return columns
+    return tuple([
+        replace(column, sql_type=column.sql_type.with_(kind=Kind.DATETIME))
+        if column.sql_type.kind is Kind.TIMESTAMP and output.form != INSTANT
+        else column
+        for column, output in zip(columns, bound.outputs, strict=True)
+    ])  # fmt: skip
 
 
 def _own_locking(context: BindContext, bound: BoundQuery) -> ast.Locking | None:

@@ -13,6 +13,7 @@ from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.instants import with_instants
 from fauna.sql.bind.literal_widths import widest_type
 from fauna.sql.bind.literals import literal_convert, literal_value
 from fauna.sql.bind.operators import all_of, any_of, compare, in_lifted_list, in_list, not_, rows_in_list
@@ -63,7 +64,8 @@ def _with_one_run(binder: Binder, op: str, query: BoundQuery, other: Row, *, is_
 
     for value, _ in _pairs(other, other):
         as_subquery_operand(context, binder.scope, value)
-    result = value_over(query, alias, compared(list(columns_of(query, alias))))
+    query = with_instants(context, query)
+    result = value_over(query, alias, compared(list(columns_of(context, query, alias))))
     if op != "<=>":
         return result
     without_row = compared([Const(NULL_TYPE, True, None) for _ in query.outputs])

@@ -7,7 +7,7 @@ from typing import Final
 from fauna.shard.operations import Case
 from fauna.shard.typed import AggregateOp, Op
 
-_ANY_ARGUMENT: Final = frozenset({"MIN", "MAX", "ANY_VALUE", "COALESCE", "IFNULL", "GREATEST", "LEAST", "CONVERT"})
+_ANY_ARGUMENT: Final = frozenset({"MIN", "MAX", "ANY_VALUE", "COALESCE", "IFNULL", "GREATEST", "LEAST", "CONVERT", "VALUE"})
 _ROW_VALUES: Final = frozenset({"FIRST_VALUE", "LAST_VALUE", "NTH_VALUE", "LAG", "LEAD"})
 
 
@@ -18,6 +18,8 @@ def value_places(node: Op | AggregateOp) -> range:
         return range(count // 2, count)
     if node.name in ("IF", "NULLIF", "NVL2"):
         return range(1, count)
+    if node.name == "LAST ARGUMENT":
+        return range(count - 1, count)
     if node.name == "PERCENTILE_DISC":
         return range(1)
     if node.name in _ROW_VALUES:

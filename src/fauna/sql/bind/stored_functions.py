@@ -6,7 +6,7 @@ import json
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from fauna.answer import BYTES_MAX, Kind, SqlType, datetime_type
+from fauna.answer import BYTES_MAX, Kind, SqlType
 from fauna.catalog.schema import Procedure
 from fauna.errors import error
 from fauna.plan.program_functions import ProgramFunction
@@ -17,6 +17,7 @@ from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import shown, to_text
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expression_text import call_text
+from fauna.sql.bind.instants import in_session_zone, instant_for_variable
 from fauna.sql.bind.variables import type_key
 from fauna.sql.declared import IN_VARIABLES
 from fauna.sql.routines.code import Target
@@ -45,7 +46,8 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     args = _gathered(binder, node) if is_aggregate(function) else _arguments(binder, node)
     context.users.given_back.update([target for target in targets if target is not None])
     context.users.may_change = context.users.may_change or sets_user_variables(context.catalog, function)
-    return _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets)
+    called = _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets)
+    return in_session_zone(context, called)
 
 
 def calls_have_effects(context: BindContext) -> bool:
@@ -94,8 +96,10 @@ class _Arguments(NamedTuple):
     types: tuple[SqlType, ...]
 
 
-def _arguments(binder: Binder, node: ast.Call) -> _Arguments:
+def _arguments(binder: Binder, node: ast.Call, *, in_utc: bool = True) -> _Arguments:
     args = tuple([_argument(binder.scalar(arg)) for arg in node.args])
+    if in_utc:
+        args = tuple([instant_for_variable(binder.context, arg) for arg in args])
     return _Arguments(args, tuple([arg.type for arg in args]))
 
 
@@ -119,7 +123,7 @@ def _of_program(binder: Binder, node: ast.Call, function: ProgramFunction) -> Ty
     if not function.low <= len(node.args) <= function.high:
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", function.name)
     binder.context.needed.functions.append(("", function.name))
-    return _called(binder, node, "", function.name, function.returns, _arguments(binder, node))
+    return _called(binder, node, "", function.name, function.returns, _arguments(binder, node, in_utc=False))
 
 
 def _called(
@@ -146,7 +150,7 @@ def returned_type(function: Procedure) -> SqlType:
 
 
 def variable_type(sql_type: SqlType, word: str = "") -> SqlType:
-    """A TIMESTAMP is in UTC only where a table has it.  word: as the type was written."""
+    """Return the type in which a variable holds its values.  word: as the type was written."""
     if word and word.upper() in IN_VARIABLES:
         return IN_VARIABLES[word.upper()]
-    return datetime_type(sql_type.scale) if sql_type.kind is Kind.TIMESTAMP else sql_type
+    return sql_type

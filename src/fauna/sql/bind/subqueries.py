@@ -28,9 +28,10 @@ from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, everything
 from fauna.sql.bind.coerce import before_rounding, unrounded
+from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
-from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
+from fauna.sql.bind.instants import INSTANT, column_in_session_zone, in_session_zone, with_instants
 from fauna.sql.bind.merge import is_coercible
 from fauna.sql.bind.operators import all_of, any_of, compare, is_test, not_
 from fauna.sql.bind.outer_references import as_subquery_operand
@@ -80,9 +81,9 @@ def only_value(query: BoundQuery) -> Typed:
     return QueryOp(output.expr.type, True, "SUBQUERY", (), OnlyValue(output.alias), query)
 
 
-def columns_of(query: BoundQuery, alias: str) -> list[Typed]:
-    """Return the columns of the query as those of a derived table."""
-    return [_column_of(output, alias, nullable=True) for output in query.outputs]
+def columns_of(context: BindContext, query: BoundQuery, alias: str) -> list[Typed]:
+    """Return the columns of the query as those of a derived table, with TIMESTAMPs in the session's time zone."""
+    return [column_in_session_zone(context, _column_of(output, alias, nullable=True)) for output in query.outputs]
 
 
 def _column_of(output: OutputColumn, alias: str, *, nullable: bool) -> ColumnRef:
@@ -99,8 +100,8 @@ def row_of(binder: Binder, query: BoundQuery) -> list[Typed]:
     """Return each value of a subquery that stands for a row."""
     if len(query.outputs) == 1:
         return [only_value(query)]
-    alias = binder.context.new_alias()
-    return [value_over(query, alias, column) for column in columns_of(query, alias)]
+    alias, query = binder.context.new_alias(), with_instants(binder.context, query)
+    return [value_over(query, alias, column) for column in columns_of(binder.context, query, alias)]
 
 
 def _operands(binder: Binder, node: ast.Expr) -> list[Typed]:

@@ -13,6 +13,7 @@ from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.coerce import shown, to_text
+from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literals import marker
 from fauna.sql.user_variables import UNDEFINED, assignment_type, type_in_variable
 
@@ -64,7 +65,8 @@ def body_variable(binder: Binder, node: ast.Variable) -> Typed:
         return given
     if isinstance(node.target, str):
         return user_variable(binder, ast.UserVariable(node.target[1:]))
-    return Op(given.type, True, "VARIABLE", (), Ours("variable_", (node.target,)), deterministic=False)
+    read = Op(given.type, True, "VARIABLE", (), Ours("variable_", (node.target,)), deterministic=False)
+    return in_session_zone(binder.context, read)
 
 
 def assign_variable(binder: Binder, node: ast.AssignVariable) -> Typed:

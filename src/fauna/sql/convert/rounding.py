@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 import datetime
-import re
 from collections.abc import Callable
 from typing import Any, Final
 
 from fauna.answer import Kind, SqlType
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.temporal import SECOND_US, cut_time, message_text, with_digits
-from fauna.sql.functions.temporal_parse import TIME_MAX_US, fields_of
+from fauna.sql.functions.temporal_parse import HALF_A_MICROSECOND, TIME_MAX_US, fields_of
 
 Converter = Callable[[Any], Any]
 ROUNDED_KINDS: Final = frozenset({Kind.TIME, Kind.DATETIME, Kind.TIMESTAMP})
-_HALF_A_MICROSECOND: Final = re.compile(r"\.\d{6}[5-9]\d*\s*$", re.ASCII)
 
 
 def _rounded(microseconds: int, digits: int, how: str) -> int:
@@ -60,7 +58,7 @@ def rounding(source: SqlType, target: SqlType, to_microseconds: Converter | None
         if exact is None:
             return None
         written = message(value)
-        more = int(_HALF_A_MICROSECOND.search(written if isinstance(written, str) else written.decode("latin-1")) is not None)
+        more = int(HALF_A_MICROSECOND.search(written if isinstance(written, str) else written.decode("latin-1")) is not None)
         if target.kind is Kind.TIME:
             return round_time(exact - more if exact < 0 else exact + more, digits)
         result = round_datetime(exact, digits, more=more)

@@ -37,7 +37,7 @@ def _same(value: Any) -> Any:
 
 def _rounds(source: SqlType, target: SqlType, mode: Mode) -> bool:
     """Whether a conversion that is chosen now rounds fractions of a second."""
-    if target.kind not in ROUNDED_KINDS or mode not in (Mode.STORE, Mode.CAST):
+    if target.kind not in ROUNDED_KINDS or mode not in (Mode.STORE, Mode.CAST) and source.kind in TEMPORAL:
         return False
     rounds = PLAN_ROUNDS_FRACTIONS.get(current().dates.round_fractions)
     return rounds and (source.kind not in TEMPORAL or source.scale > target.scale)

@@ -13,7 +13,7 @@ from functools import lru_cache
 from typing import Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
-from fauna.answer import Stored
+from fauna.answer import Kind, SqlType, Stored, datetime_type
 from fauna.errors import error
 from fauna.plan.context import current
 from fauna.sql.convert.modes import StoreLabel
@@ -161,27 +161,20 @@ def timestamp_from_utc(text: str, tz_name: str, digits: int) -> str:
     return text[:size] if len(text) > size else (text + "." if len(text) == 19 else text).ljust(size, "0")
 
 
-class RepeatedTime(str):
-    """A local time in the second pass through the hour that clocks repeat.  It remembers its instant, `utc`."""
-
-    __slots__ = ("utc",)
-    utc: str
+def shown_timestamp(tz_name: str, digits: int, value: Stored) -> Stored:
+    """As `timestamp_from_utc`, of a value that may be NULL."""
+    return timestamp_from_utc(value, tz_name, digits) if isinstance(value, str) else value
 
 
-def shown_with_instant(text: str, tz_name: str, digits: int) -> str:
-    """As `timestamp_from_utc`, but `instant_of_shown` gives `text` back for every instant."""
-    local = timestamp_from_utc(text, tz_name, digits)
-    if is_utc(tz_name) or (timestamp_to_utc(local, tz_name) or text)[:19] == text[:19]:
-        return local
-    repeated = RepeatedTime(local)
-    repeated.utc = timestamp_from_utc(text, "UTC", digits)
-    return repeated
+def as_local_time(sql_type: SqlType, value: Stored, tz_name: str) -> tuple[SqlType, Stored]:
+    """Return the value of a routine's variable with a TIMESTAMP, which is in UTC, as a DATETIME in the zone."""
+    if sql_type.kind is not Kind.TIMESTAMP:
+        return sql_type, value
+    return datetime_type(sql_type.scale), shown_timestamp(tz_name, sql_type.scale, value)
 
 
 def instant_of_shown(tz_name: str, value: Stored) -> Stored:
     """Return the UTC value of a TIMESTAMP in the session's zone."""
-    if isinstance(value, RepeatedTime):
-        return value.utc
     return timestamp_to_utc(value, tz_name) or value if isinstance(value, str) else value
 
 
@@ -193,8 +186,6 @@ def system_zone_name() -> str:
 def store_timestamp(text: str, tz_name: str, label: StoreLabel) -> str:
     """`timestamp_to_utc` on assignment to a column: what cannot be is an error under strict mode, else zero with a
     warning; a time that clocks skip moves to the end of the gap under lax mode."""
-    if isinstance(text, RepeatedTime):
-        return text.utc
     utc = timestamp_to_utc(text, tz_name)
     context = current()
     if utc is not None and (is_utc(tz_name) or is_zero(text) or not in_gap(text, tz_name)):

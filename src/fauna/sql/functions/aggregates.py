@@ -12,6 +12,7 @@ from fauna.answer import FLOATS, INT_WIDTHS, INTEGERS, STRINGS, Kind, SqlType, d
 from fauna.plan.context import current
 from fauna.sql.collation import casefold_key
 from fauna.sql.convert.modes import report
+from fauna.sql.convert.timestamp import timestamp_from_utc
 from fauna.sql.declared import order_key
 from fauna.sql.functions.json import from_sql
 from fauna.sql.functions.json_text import dump, escape
@@ -211,6 +212,7 @@ class JsonArrayAgg(_JsonItems):
 
     collation  by which DISTINCT compares texts; 'binary' for other values; '' without DISTINCT
     count      -1 without LIMIT
+    zone       if given, the value is a TIMESTAMP in UTC, which is shown in this time zone with `digits` fraction digits
     """
 
     name = "JSON_ARRAYAGG"
@@ -220,12 +222,16 @@ class JsonArrayAgg(_JsonItems):
         self._seen: set[object] = set()
         self._rows = 0
 
-    def step(self, value: Any, letters: str, collation: str = "", offset: int = 0, count: int = -1) -> None:
+    def step(
+        self, value: Any, letters: str, collation: str = "", offset: int = 0, count: int = -1, zone: str = "", digits: int = 0
+    ) -> None:
         if collation and not self._cut:
             key = casefold_key(collation)(value) if isinstance(value, str) else value
             if key in self._seen:
                 return
             self._seen.add(key)
+        if zone and value is not None:
+            value = timestamp_from_utc(value, zone, digits)
         self._rows += 1
         if offset < self._rows and (count < 0 or self._rows <= offset + count):
             self._add(dump(from_sql(value, letters[0], verbatim=True)))

@@ -7,6 +7,7 @@ to 65,535 bytes, then the TEXT families), so drivers see them.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Final
 
 from fauna.answer import (
@@ -136,13 +137,20 @@ def date_rule(_args: Sequence[ArgInfo]) -> SqlType:
     return DATE_TYPE
 
 
+@dataclass(frozen=True, slots=True)
+class DateText(ArgInfo):
+    """A text that a date function has made.  fraction: the most digits of a second that it has."""
+
+    fraction: int
+
+
 def fraction_of(arg: ArgInfo, *, as_time: bool = False) -> int:
     """Digits of a second of `arg` taken as a datetime (or a time), at most 6: a string that is not constant may have 6."""
     kind = arg.type.kind
     if kind in (Kind.TIME, Kind.DATETIME, Kind.TIMESTAMP, Kind.DECIMAL):
         return min(arg.type.scale, FRACTION_MAX)
     if kind in STRINGS:
-        return fraction_of_constant(arg.constant(), as_time=as_time)
+        return arg.fraction if isinstance(arg, DateText) else fraction_of_constant(arg.constant(), as_time=as_time)
     return FRACTION_MAX if kind in (Kind.FLOAT, Kind.DOUBLE) else 0
 
 

@@ -5,12 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 from datetime import date, datetime, timedelta
-from decimal import Decimal
+from decimal import ROUND_HALF_UP, Decimal
 from typing import Any, Final
 
-from fauna.answer import DATE_TYPE, INT64_MAX, STRINGS, TEMPORAL, Kind, SqlType, datetime_type, time_type
+from fauna.answer import CHARS, DATE_TYPE, INT64_MAX, STRINGS, TEMPORAL, Kind, SqlType, datetime_type, time_type
 from fauna.catalog.values import format_time
 from fauna.errors import error
+from fauna.plan.context import current
 from fauna.shard.operations import SAME, Native, Operation
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.temporal import TIME_NUMBER_MAX
@@ -45,6 +46,7 @@ from fauna.sql.functions.temporal_arguments import (
     as_datetime,
     as_text,
     as_time,
+    rounded_time,
     split_number,
     warn_incorrect,
     warn_truncated,
@@ -385,7 +387,7 @@ def _warn_clip(total: int, what: str, value: object) -> int:
 
 def _maketime(hour: int, minute: int, second: Any, scale: int) -> int | None:
     microseconds = _decimal_us(second)
-    if microseconds >= 60_000_000:
+    if microseconds >= 60_000_000 and Decimal(str(second)) >= 60:
         warn_truncated("seconds", second)
         return None
     if not 0 <= minute <= 59 or microseconds < 0:
@@ -398,10 +400,11 @@ def _maketime(hour: int, minute: int, second: Any, scale: int) -> int | None:
 
 
 def _decimal_us(value: Any) -> int:
-    """Microseconds of a number of seconds, cut after six digits."""
+    """Microseconds of a number of seconds, cut after six digits, or rounded under TIME_ROUND_FRACTIONAL."""
     if isinstance(value, int):
         return value * 1_000_000
-    return int(Decimal(repr(value) if isinstance(value, float) else value) * 1_000_000)
+    exact = Decimal(repr(value) if isinstance(value, float) else value) * 1_000_000
+    return int(exact.to_integral_value(ROUND_HALF_UP) if current().dates.round_fractions else exact)
 
 
 def _decimals_rule(index: int) -> TypeRule:
@@ -603,7 +606,7 @@ def interval_time(value: Any, letter: str) -> int | None:
             return None
         if found.truncated:
             warn_truncated("INTERVAL DAY TO SECOND", text)
-        return found.microseconds
+        return rounded_time(found, text)
     return as_time(value, letter)
 
 
@@ -961,7 +964,8 @@ register(
 def _from_unixtime_rule(args: Sequence[ArgInfo]) -> SqlType:
     if len(args) > 1:
         return _format_rule(1)(args)
-    return datetime_type(min(decimals_of(args[0]), FRACTION_MAX))
+    is_whole = args[0].type.kind in CHARS and str(args[0].constant()).isdigit()
+    return datetime_type(0 if is_whole else min(decimals_of(args[0]), FRACTION_MAX))
 
 
 def _from_unixtime(value: Any, *rest: Any, locale: str = ENGLISH.name) -> str | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from decimal import Decimal
 from typing import Any
 
@@ -9,6 +10,8 @@ from fauna.catalog.values import format_double
 from fauna.plan.context import current
 from fauna.sql.convert.modes import note, report
 from fauna.sql.functions.temporal_parse import (
+    HALF_A_MICROSECOND,
+    TIME_MAX_US,
     Fields,
     TimeFields,
     datetime_fields,
@@ -49,6 +52,7 @@ def as_datetime(value: Any, letter: str, today: str = "", *, zero_ok: bool = Fal
     today     the date that a TIME is of
     zero_ok   dates with zero parts pass
     """
+    rounds_up = letter not in "DTt" and _rounds_up(value)
     if letter in "DT":
         found: Fields | None = fields_of(value)
     elif letter == "t":
@@ -70,7 +74,20 @@ def as_datetime(value: Any, letter: str, today: str = "", *, zero_ok: bool = Fal
     if found is None or (not zero_ok and (found.month == 0 or found.day == 0)):
         warn_incorrect("datetime", value)
         return None
-    return found
+    return _next_microsecond(found) if rounds_up and found.has_time and found.month and found.day else found
+
+
+def _rounds_up(value: Any) -> bool:
+    """Tell whether TIME_ROUND_FRACTIONAL rounds the seventh fraction digit of a text or a number up."""
+    return current().dates.round_fractions and HALF_A_MICROSECOND.search(str(as_text(value))) is not None
+
+
+def _next_microsecond(fields: Fields) -> Fields:
+    from fauna.sql.functions.calendar import day_number, set_from_microseconds
+
+    total = day_number(fields.year, fields.month, fields.day) * 86_400_000_000 + fields.time_us() + 1
+    later = replace(fields)
+    return later if set_from_microseconds(later, total) else fields
 
 
 def time_as_datetime(microseconds: int, today: str) -> Fields | None:
@@ -105,4 +122,11 @@ def as_time(value: Any, letter: str, what: str = "time") -> int | None:
     if found.truncated or found.out_of_range or found.cut:
         level = "Note" if found.cut and not (found.truncated or found.out_of_range) else "Warning"
         (note if level == "Note" else report)("TRUNCATED_WRONG_VALUE", "time", value)
+    return rounded_time(found, value)
+
+
+def rounded_time(found: TimeFields, value: Any) -> int:
+    """Return the microseconds of the time that was read from `value`, rounded under TIME_ROUND_FRACTIONAL."""
+    if _rounds_up(value) and abs(found.microseconds) < TIME_MAX_US:
+        return found.microseconds + (-1 if str(value).lstrip().startswith("-") else 1)
     return found.microseconds

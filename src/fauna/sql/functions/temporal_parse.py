@@ -24,6 +24,7 @@ _DIGITS: Final = frozenset("0123456789")
 _FULL = re.compile(r"[\dT]{12,}(?:\.|$)|\d+[^\w\s]\d+[^\w\s]\d+(?:T|\s+)\d")
 _DATE_WITH_T = re.compile(r"\d+[^\w\s]\d+[^\w\s]\d+T$")
 _EXPONENT = re.compile(r"[eE][-+]?\d")
+HALF_A_MICROSECOND: Final = re.compile(r"\.\d{6}[5-9]\d*\s*$", re.ASCII)
 DAYS_IN_MONTH: Final = (0, 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31)
 
 

@@ -122,7 +122,7 @@ class _Compiler:
         into: tuple[Target, ...] | Row | None = None
         if isinstance(node, ast.QueryStatement) and isinstance(node.query, ast.Select) and node.query.into_variables:
             into = self._targets(node.query.into_variables, names)
-            node = ast.QueryStatement(replace(node.query, into_variables=()), is_into=True)
+            node = ast.QueryStatement(replace(node.query, into_variables=()), is_into=True, in_utc=True)
         bound, slots = with_markers(node, names)
         self._check_new(bound)
         self._add(to.Run(bound, slots, into))
@@ -409,7 +409,7 @@ class _Compiler:
         inner = names.inner()
         if node.query is not None:
             number = inner.new_cursor()
-            query, slots = with_markers(ast.QueryStatement(node.query), names)
+            query, slots = with_markers(ast.QueryStatement(node.query, in_utc=True), names)
             self._add(to.ClosedCursor(number))  # a LEAVE or a handler may have left the loop
             self._add(to.Open(number, query, slots, ()))
         else:
@@ -449,7 +449,7 @@ class _Compiler:
                 for (name, type_), value in zip(declared.parameters, node.arguments, strict=True)
             ]
         )
-        query, slots = with_markers(ast.QueryStatement(declared.query), seen)
+        query, slots = with_markers(ast.QueryStatement(declared.query, in_utc=True), seen)
         self._add(to.Open(cursor.number, query, slots, arguments))
 
     def _fetch(self, node: tree.FetchCursor, names: Names) -> None:

@@ -12,7 +12,6 @@ _JSON_TYPE = "the column's length only: type rules do not know that an argument 
 VALUES = {
     "from_unixtime(1e9)": _FRACTION,
     "from_unixtime('x')": _FRACTION,
-    "from_unixtime('1704067200')": _FRACTION,
     "unix_timestamp(concat('2024-01-01',''))": _FOLDED,
     "date_format('0000-00-00','%Y-%m-%d %H %U')": _ZERO_WEEK,
     "json_contains('{\"a\":1','1')": _WHOLE,
@@ -25,6 +24,7 @@ WARNINGS = {
 # The length follows the server's max_allowed_packet.
 TYPE_UNCHECKED = ("sformat",)
 TYPES = {
+    "from_unixtime('1704067200')": "MariaDB declares no fixed number of fraction digits, and shows none",
     "unix_timestamp(concat('2024-01-01',''))": _FOLDED,
     "str_to_date(concat('2024-01-01',''),concat('%Y-%m-%d',''))": _FOLDED,
     "json_set('{\"a\":1}','$.a',2,'$.b','x')": _LENGTH,

@@ -52,12 +52,16 @@ def library_aggregate(operation: LibraryAggregate, operands: Sequence[str], over
 
 def group_concat(operation: GroupConcat, operands: Sequence[str], over: str, order: str) -> str:
     operands, rows = (operands[:-2], ", ".join(operands[-2:])) if operation.limited else (operands, "NULL, 0")
+    joined = len(operands) - operation.instants
+    operands, instants = operands[:joined], operands[joined:]
     text = operands[0] if len(operands) == 1 else f"({' || '.join(operands)})"
     if operation.collation is None and len(operands) > 1:
         text = f"CAST({text} AS BLOB)"  # || makes text of byte strings
     key = "NULL"
     if operation.distinct:
-        key = text if operation.collation is None else f"sk({sqlite_literal(operation.collation)}, {text})"
+        by = operation.collation
+        keys = [*[each if by is None else f"sk({sqlite_literal(by)}, {each})" for each in operands], *instants]
+        key = keys[0] if len(keys) == 1 else f"row_key({', '.join(keys)})"
     elif order:  # as in MySQL and MariaDB, the last of the rows that sort alike comes first
         order += ", countdown_()"
     return f"group_concat_({text}, {sqlite_literal(operation.separator)}, {key}, {rows}{order}){over}"
