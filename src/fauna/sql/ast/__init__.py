@@ -57,7 +57,9 @@ class Marker(Expr):
 
 @dataclass(frozen=True, slots=True)
 class Variable(Marker):
-    """A variable in a routine's body, whose value is given as a marker's is.  target: its slot, or a user variable's `@name`."""
+    """A variable in a routine's body, whose value is given as a marker's is.  target: its slot, or a user variable's `@name`.
+
+    name: "" for a value that the body keeps without declaring it, such as the operand of CASE."""
 
     name: str
     target: int | str

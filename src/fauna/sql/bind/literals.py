@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Callable
-from dataclasses import replace
 
 from fauna.answer import (
     BOOL_TYPE,
@@ -116,11 +115,13 @@ def marker(binder: Binder, node: ast.Marker) -> Typed:
             if markers
             else Slot(SqlType(Kind.VARCHAR, 0, collation=binder.context.scope.collation), True, node.index, (), False)
         )
-    declared = isinstance(node, ast.Variable) and isinstance(node.target, int)
-    slot = Slot(sql_type, True, node.index, (), False, binder.context.conditionals > 0, declared=declared)
-    if isinstance(node, ast.Variable) and not declared:
-        slot = replace(slot, user_variable=True)
-    value = in_session_zone(binder.context, slot) if declared else slot
+    variable = node if isinstance(node, ast.Variable) else None
+    is_local = variable is not None and isinstance(variable.target, int)
+    slot = Slot(
+        sql_type, True, node.index, (), False, binder.context.conditionals > 0,
+        declared=is_local and variable is not None and variable.name != "", user_variable=variable is not None and not is_local,
+    )  # fmt: skip
+    value = in_session_zone(binder.context, slot) if is_local else slot
     return Op(sql_type, True, "VALUE", (value,), SAME) if slot.conditional and binder.context.anew.constants_by_row else value
 
 

@@ -265,7 +265,7 @@ class _Compiler:
             slots.append(names.declare(name))
         first: int | None = None
         for name, slot in zip(node.names, slots, strict=True):
-            given = default if first is None or default is None else Expression(ast.Marker(0), (first,))
+            given = default if first is None or default is None else Expression(ast.Variable(0, "", first), (first,))
             self._add(to.Declare(slot, name, self._type(node.type, names), given))
             self._defaults[slot] = default or _NULL
             first = slot if first is None else first
@@ -345,7 +345,7 @@ class _Compiler:
         for value, statements in node.branches:
             test = self._expression(value, names)
             if slot >= 0:
-                test = Expression(ast.Binary("=", ast.Marker(len(test.slots)), test.node), (*test.slots, slot))
+                test = Expression(ast.Binary("=", ast.Variable(len(test.slots), "", slot), test.node), (*test.slots, slot))
             tests.append(self._add(to.JumpUnless(test)))
             self._all(statements, names)
             ends.append(self._add(to.Jump()))
