@@ -508,6 +508,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "HY000",
         "Limit of {} on JSON nested structures depth is reached in argument {} to function '{}' at position {}",
     ),
+    "JSON_PATH_DEPTH": (
+        4043, "HY000", "Limit of {} on JSON path depth is reached in argument {} to function '{}' at position {}",
+    ),
     "JSON_PATH_END": (4041, "HY000", "Unexpected end of JSON path in argument {} to function '{}'"),
     "JSON_PATH_NO_WILDCARD": (4044, "HY000", "Wildcards or range in JSON path not allowed in argument {} to function '{}'"),
     "JSON_ONE_OR_ALL": (4046, "HY000", 'Argument 2 to function \'{}\' must be "one" or "all".'),

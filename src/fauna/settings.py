@@ -109,6 +109,10 @@ class Settings:
         64 * MIB, "bytes", "largest packet or statement; a larger one gets error 1153",
         low=1024, high=GIB, variable="max_allowed_packet",
     )  # fmt: skip
+    max_statement_memory: int = _setting(
+        512 * MIB, "bytes", "memory for the functions and aggregates of one statement; beyond it, error 1041; 0: no limit",
+        low=0, high=1024 * GIB,
+    )  # fmt: skip
     connect_timeout: int = _setting(
         10, "seconds", "how long a client may take to log in", low=2, high=DAY_S, variable="connect_timeout"
     )

@@ -28,12 +28,13 @@ class Result:
     ready     `rows` is already in memory (a list iterator) and can be sent without leaving the loop
     packets   the rows, written already, instead of `rows`
     source    what writes them piece by piece, instead of `rows`
+    streamed_warnings  gives the count of warnings once `rows` or `source` has been read to its end
     then      another result follows: to be called, as `execute` is, once this one has been sent
     """
 
     __slots__ = (
         "affected_rows", "close", "columns", "durable", "info", "insert_id", "packets", "ready", "rows", "source", "status",
-        "then", "warnings",
+        "streamed_warnings", "then", "warnings",
     )  # fmt: skip
 
     def __init__(
@@ -58,6 +59,7 @@ class Result:
         self.ready = ready
         self.packets: Packets | None = None
         self.source: PacketSource | None = None
+        self.streamed_warnings: Callable[[], int] | None = None
         self.then: Callable[..., Result] | None = None
 
     def after(self, affected_rows: int, insert_id: int = 0, info: str = "") -> Result:

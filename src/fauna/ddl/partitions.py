@@ -196,6 +196,8 @@ def renamed(table: Table, names: dict[str, str], context: DdlContext) -> Table:
 
 
 def numbered(first: int, count: int) -> tuple[Partition, ...]:
+    if first + count > PARTITIONS_MAX:
+        raise error("TOO_MANY_PARTITIONS")
     return tuple([Partition(f"p{first + at}") for at in range(count)])
 
 

@@ -42,6 +42,8 @@ def failed(
         problem = found.to_error() if found is not None else problem.sql_error()
     elif isinstance(problem, OverflowError):  # an expression left 64 bits where its type said that it could not
         problem = error("DATA_OUT_OF_RANGE", "BIGINT", "the expression")
+    elif isinstance(problem, MemoryError):
+        problem = error("OUT_OF_RESOURCES", "the system has no more memory for the statement")
     elif isinstance(problem, UnicodeEncodeError):  # raw bytes that are no characters, where text is wanted
         unfit = with_shown_bytes(str(problem.object)[problem.start : problem.end])
         problem = error("INVALID_CHARACTER_STRING", session.variables.values["character_set_client"], unfit)

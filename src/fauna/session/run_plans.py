@@ -213,7 +213,13 @@ def _result(
             session.diagnostics.last_insert_id = context.insert_id
         return Result(plan.columns, iter(listed), warnings=context.warnings_count, status=session.status, ready=True)
     session.diagnostics.keep_context()  # the stream's, while other statements run
-    return Result(plan.columns, _stream(session, rows, context, plan, args), warnings=0, status=session.status, close=rows.close)
+    result = Result(plan.columns, _stream(session, rows, context, plan, args), status=session.status, close=rows.close)
+    result.streamed_warnings = partial(_warnings_of, context)
+    return result
+
+
+def _warnings_of(context: StatementContext) -> int:
+    return context.warnings_count
 
 
 def _in_c(
@@ -231,6 +237,7 @@ def _in_c(
     session.diagnostics.keep_context()  # the source's, while other statements run
     result = Result(plan.columns, None, warnings=0, status=session.status, close=source.close)
     result.source = PacketRows(session, plan, source, context, args)
+    result.streamed_warnings = partial(_warnings_of, context)
     return result
 
 

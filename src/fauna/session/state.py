@@ -93,7 +93,7 @@ class State:
             node.accounts, client, lambda: node.audit.rules.asks_of_rows(client.user)
         )
         self.asked: native.Generation = native.generation()
-        self.watch = Watch()
+        self.watch = Watch(node.settings.max_statement_memory)
         self.tally: Tally = Tally()
         self.watch.waited = self.tally.waited_for_row
         self.watch.worked = self.tally.worked

@@ -77,6 +77,9 @@ class Overflow(EngineError):
 class TooBig(EngineError):
     """A value or a row above the engine's limit."""
 
+    def sql_error(self) -> SqlError:
+        return error("TOO_LONG_STRING")
+
 
 class Busy(EngineError):
     """The file is locked by somebody who should not be there."""

@@ -18,7 +18,7 @@ json_number, json_integer, json_real(text)  what JSON_EXTRACT has found, as a nu
 fk_checks()                 foreign_key_checks
 b2t, decode_, encode_, recode_  bytes and character sets; d_arg(x, scale) a DECIMAL as text
 r_round, r_truncate, i_round, i_truncate    ROUND and TRUNCATE of doubles and integers
-group_concat_(value, separator, key, limit, offset), first_(value)   aggregates
+group_concat_(value, separator, key, limit, offset), first_(value)   aggregates; window_concat_(…) the former over a window
 countdown_()   a smaller number at each call
 """
 
@@ -26,9 +26,11 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Callable
+from collections import deque
+from collections.abc import Callable, Sequence
 from decimal import ROUND_HALF_EVEN, Decimal
-from typing import Any
+from functools import partial
+from typing import Any, Final
 
 import apsw
 
@@ -36,6 +38,7 @@ from fauna.answer import Kind, SqlType, scaled_of, to_unsigned
 from fauna.catalog.charsets import find_charset, must_charset
 from fauna.errors import CONDITIONS, error, unsupported
 from fauna.plan.context import IGNORING, LEFT, READ, SequenceValues, current
+from fauna.shard.pace import Pace, pace_of
 from fauna.sql import index_bounds
 from fauna.sql.arithmetic import rounded
 from fauna.sql.convert import Mode, StoreLabel, conversion, timestamp_from_utc
@@ -50,6 +53,8 @@ from fauna.sql.functions.json_text import is_json
 from fauna.sql.group_rows import GroupRows
 from fauna.sql.parse.raw_text import raw
 from fauna.sql.user_variables import kept
+
+_KEPT_BYTES: Final = 64  # that a kept value takes besides its characters
 
 
 def _um(changed: Any) -> Any:
@@ -341,51 +346,73 @@ class _First:
 
 
 class _GroupConcat:
-    """GROUP_CONCAT: DISTINCT by `key`, LIMIT, and the length limit with its warning 1260."""
+    """GROUP_CONCAT: DISTINCT by `key`, LIMIT, and the length limit with its warning 1260.
 
-    __slots__ = ("keys", "limit", "offset", "parts", "separator")
+    It keeps only the values that can appear in the result, but all of them in a window, from which rows leave again."""
 
-    def __init__(self) -> None:
-        self.parts: list[Any] = []
-        self.keys: set[Any] = set()
-        self.separator: Any = ","
-        self.limit: int | None = None
-        self.offset = 0
+    __slots__ = ("_chosen", "_is_window", "_keys", "_pace", "_parts", "_room", "_rows", "_separator")
+
+    def __init__(self, pace: Pace, is_window: bool) -> None:
+        limits = current().limits
+        self._pace = pace
+        self._is_window = is_window
+        self._parts: deque[Any] = deque()
+        self._keys: set[Any] = set()
+        self._separator: Any = ","
+        self._rows = 0
+        self._chosen: tuple[int, int | None] = (0, None)  # of a window, by LIMIT
+        self._room = min(limits.group_concat_max_len, limits.max_allowed_packet)  # characters, each at least a byte
 
     def step(self, value: Any, separator: Any, key: Any, limit: Any, offset: Any) -> None:
-        if value is None:
+        if value is None or self._room < 0:
             return
         if key is not None:
-            if key in self.keys:
+            if key in self._keys:
                 return
-            self.keys.add(key)
-        self.separator, self.limit, self.offset = separator, limit, offset
-        self.parts.append(value)
+            self._keys.add(key)
+        self._separator = separator
+        self._rows += 1
+        size = len(value) + len(separator) * bool(self._parts)
+        self._pace.spend(size + _KEPT_BYTES)
+        if self._is_window:
+            self._parts.append(value)
+            self._chosen = (offset, None if limit is None else offset + limit)
+        elif limit is None or offset < self._rows <= offset + limit:
+            self._parts.append(value)
+            self._room -= size
+        elif self._rows > offset:
+            self._room = -1
 
     def inverse(self, value: Any, separator: Any, key: Any, limit: Any, offset: Any) -> None:
         if value is not None:
-            self.parts.pop(0)
+            self._parts.popleft()
+            self._rows -= 1
 
     def value(self) -> Any:
-        if not self.parts:
+        if not self._rows:
             return None
-        parts = self.parts
-        if self.limit is not None:
-            parts = parts[self.offset : self.offset + self.limit]
-        context = current()
-        if isinstance(parts[0] if parts else "", bytes):
-            joined: Any = self.separator.encode().join(parts)
-            if len(joined) > context.limits.group_concat_max_len:
-                joined = joined[: context.limits.group_concat_max_len]
-                report("CUT_VALUE_GROUP_CONCAT", len(self.parts), "GROUP_CONCAT()")
-            return joined
-        text = self.separator.join(parts)
-        if len(text) * 4 > context.limits.group_concat_max_len:
-            data = text.encode()
-            if len(data) > context.limits.group_concat_max_len:
-                text = data[: context.limits.group_concat_max_len].decode("utf-8", "ignore")
-                report("CUT_VALUE_GROUP_CONCAT", len(self.parts), "GROUP_CONCAT()")
-        return text
+        limits = current().limits
+        most = min(limits.group_concat_max_len, limits.max_allowed_packet)
+        parts = self._needed(most) if self._is_window else self._parts
+        is_bytes = bool(parts) and isinstance(parts[0], bytes)
+        joined: Any = (self._separator.encode() if is_bytes else self._separator).join(parts)
+        self._pace.spend(len(joined))
+        if len(joined) * 4 > most:
+            data = joined if is_bytes else joined.encode()
+            if len(data) > most:
+                report("CUT_VALUE_GROUP_CONCAT", len(parts), "GROUP_CONCAT()")
+                return data[:most] if is_bytes else data[:most].decode("utf-8", "ignore")
+        return joined
+
+    def _needed(self, most: int) -> Sequence[Any]:
+        """Return the first values of a window, up to the one that exceeds `most` characters."""
+        needed, size = [], -len(self._separator)
+        for part in itertools.islice(self._parts, *[None if each is None else min(each, self._rows) for each in self._chosen]):
+            needed.append(part)
+            size += len(part) + len(self._separator)
+            if size > most:
+                break
+        return needed
 
     def final(self) -> Any:
         return self.value()
@@ -441,10 +468,6 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
 )
 
 
-# Any: apsw's protocol of a window function knows those of one argument only.
-_AGGREGATES: tuple[tuple[str, Callable[[], Any], int], ...] = (("group_concat_", _GroupConcat, 5),)
-
-
 def register_statement_callbacks(connection: apsw.Connection) -> None:
     """Make the functions above known to `connection`."""
     for name, function, arguments, deterministic in _FUNCTIONS:
@@ -453,7 +476,9 @@ def register_statement_callbacks(connection: apsw.Connection) -> None:
         connection.create_scalar_function(name, function, deterministic=True)
     countdown: Callable[..., int] = itertools.count(0, -1).__next__
     connection.create_scalar_function("countdown_", countdown, 0)
-    for name, factory, arguments in _AGGREGATES:
-        connection.create_window_function(name, factory, arguments)
+    pace = pace_of(connection)
+    for name, is_window in ("group_concat_", True), ("window_concat_", True):
+        factory: Callable[[], Any] = partial(_GroupConcat, pace, is_window)  # apsw's protocol knows one argument only
+        connection.create_window_function(name, factory, 5)
     connection.create_aggregate_function("first_", _First, 1)
     connection.create_aggregate_function("a_group_rows", GroupRows, -1)

@@ -113,7 +113,8 @@ class RowSender:
                 reply.sequence = stream.sequence
             result.close()
             raise stream.problem
-        connection.write(data + replies.eof(stream.sequence, self._status(result), result.warnings, reply.deprecate_eof))
+        warnings = result.warnings if result.streamed_warnings is None else result.streamed_warnings()
+        connection.write(data + replies.eof(stream.sequence, self._status(result), warnings, reply.deprecate_eof))
         if result.then is not None:
             reply.following.append(partial(self._run, result.then))
         reply.end_result(stream.sequence + 1)

@@ -405,6 +405,14 @@ def decoded(value: str | bytes, charset: Charset) -> str:
         return value.decode(charset.codec, "replace").replace("\ufffd", "?")
 
 
+def _padded(data: bytes, size: int) -> bytes:
+    """Pad for CAST AS BINARY(size), up to max_allowed_packet."""
+    most = current().limits.max_allowed_packet
+    if size > most:
+        report("WARN_ALLOWED_PACKET_OVERFLOWED", "cast_as_binary", most)
+    return data.ljust(min(size, most), b"\0")
+
+
 def _to_bytes(source: SqlType, target: SqlType, mode: Mode) -> Converter | None:
     form = text_form(source)
     limit, padded = target.length, target.kind is Kind.BINARY
@@ -416,7 +424,7 @@ def _to_bytes(source: SqlType, target: SqlType, mode: Mode) -> Converter | None:
             _cut(source, f"BINARY({limit})", text)
             text = text[:limit]
         data: bytes = raw(text, codec) if isinstance(text, str) else text
-        return data.ljust(limit, b"\0") if padded and mode is Mode.CAST else data
+        return _padded(data, limit) if padded and mode is Mode.CAST else data
 
     return None if source.kind in BYTES and (mode is Mode.IMPLICIT or not limit) else convert
 

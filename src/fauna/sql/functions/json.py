@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from fauna.answer import STRINGS, TEMPORAL, Kind, SqlType, from_unsigned
 from fauna.catalog.values import format_double, format_time
 from fauna.errors import error
 from fauna.plan.context import current
+from fauna.sql.collation import like
 from fauna.sql.functions import json_text
 from fauna.sql.functions.collate import fold
 from fauna.sql.functions.json_text import (
@@ -29,11 +30,12 @@ from fauna.sql.functions.json_text import (
     parse,
     parse_path,
 )
-from fauna.sql.functions.limits import bounded
+from fauna.sql.functions.limits import bounded, fits, size_of, when_affordable
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, TypeRule, register
 from fauna.sql.functions.results import BLOB_WIDTH, fixed, int_type, same_width, string_type, text_of, width
 
 _J: Final = (Arg.JSON,)
+_OBJECT_STEPS: Final = 8  # for each object of a document and each character of what JSON_CONTAINS looks for
 _FLAG: Final = fixed(SqlType(Kind.INT, 1))
 _GROWING: Final = frozenset({
     "JSON_ARRAY", "JSON_OBJECT", "JSON_QUOTE", "JSON_SET", "JSON_INSERT", "JSON_REPLACE", "JSON_ARRAY_APPEND",
@@ -147,7 +149,7 @@ def _register(
     **flags: Any,
 ) -> None:
     guarded = bounded(name.lower(), _null_when_bad(call)) if name in _GROWING else _null_when_bad(call)
-    register(Function(name, args, min_args, max_args, rule, guarded, **flags), *synonyms)
+    register(Function(name, args, min_args, max_args, rule, guarded, cost=1 if name == "JSON_VALID" else 4, **flags), *synonyms)
 
 
 # --- looking ----------------------------------------------------------------------------------------------------
@@ -164,7 +166,13 @@ def _extract(text: str, *paths: str) -> str | None:
     else:
         hits = [hit for index, path in enumerate(paths, 2) for hit in find_all(document, _path(path, index, "json_extract"))]
         hits.sort(key=lambda hit: hit.order)
-    return dump([hit.value for hit in hits]) if hits else None
+    parts, size = [], 0
+    for hit in hits:  # they may contain each other, so together they can be many times the document
+        parts.append(dump(hit.value))
+        size += size_of(parts[-1]) + 2
+        if not fits(size, "json_extract"):
+            return None
+    return f"[{', '.join(parts)}]" if hits else None
 
 
 def _first(document: Any, steps: tuple[Step, ...]) -> Any:
@@ -256,18 +264,45 @@ def _valid(text: str) -> int:
     return int(is_json(text))
 
 
-def _contains_value(target: Any, candidate: Any) -> bool:
-    """MariaDB's rule: an array contains what any of its items contains, and an array all of whose items it contains."""
-    if isinstance(target, Obj):
-        if not isinstance(candidate, Obj):
-            return False
-        places = [(target.find(key), value) for key, value in candidate]
-        return all(index >= 0 and _contains_value(target[index][1], value) for index, value in places)
-    if isinstance(target, list):
+class _Containment:
+    """MariaDB's rule: an array contains what any of its items contains, and an array all of whose items it contains.
+
+    Each array and object of the target is indexed once, so scalars and keys are found in constant time."""
+
+    def __init__(self) -> None:
+        self._arrays: dict[int, tuple[set[object], list[Obj]]] = {}
+        self._objects: dict[int, dict[str, int]] = {}
+
+    def holds(self, target: Any, candidate: Any) -> bool:
+        if isinstance(target, Obj):
+            return isinstance(candidate, Obj) and self._has_members(target, candidate)
+        if not isinstance(target, list):
+            return not isinstance(candidate, list) and json_text.equal(target, candidate)
         if isinstance(candidate, list) and not isinstance(candidate, Obj):
-            return all(_contains_value(target, item) for item in candidate)
-        return any(_contains_value(item, candidate) for item in target)
-    return not isinstance(candidate, list) and json_text.equal(target, candidate)
+            return all(self.holds(target, item) for item in candidate)
+        if id(target) not in self._arrays:
+            leaves = list(_leaves(target))
+            scalars = {json_text.equality_key(each) for each in leaves if not isinstance(each, Obj)}
+            self._arrays[id(target)] = scalars, [each for each in leaves if isinstance(each, Obj)]
+        scalars, objects = self._arrays[id(target)]
+        if isinstance(candidate, Obj):
+            return any(self._has_members(each, candidate) for each in objects)
+        return json_text.equality_key(candidate) in scalars
+
+    def _has_members(self, target: Obj, candidate: Obj) -> bool:
+        places = self._objects.get(id(target))
+        if places is None:
+            places = self._objects[id(target)] = target.places()
+        return all(key in places and self.holds(target[places[key]][1], value) for key, value in candidate)
+
+
+def _leaves(array: list[Any]) -> Iterator[Any]:
+    """Yield the scalars and objects of an array and of the arrays in it."""
+    for item in array:
+        if isinstance(item, list) and not isinstance(item, Obj):
+            yield from _leaves(item)
+        else:
+            yield item
 
 
 def _contains(text: str, candidate: str, *path: str) -> int | None:
@@ -276,7 +311,8 @@ def _contains(text: str, candidate: str, *path: str) -> int | None:
         value = find_one(value, _path(path[0], 3, "json_contains", wild=False))
         if value is NOTHING:
             return 0
-    return int(_contains_value(value, _document(candidate, 2, "json_contains")))
+    wanted = _document(candidate, 2, "json_contains")
+    return when_affordable(_OBJECT_STEPS * text.count("{") * len(candidate), lambda: int(_Containment().holds(value, wanted)))
 
 
 def _one_or_all(mode: str, function: str) -> bool:
@@ -295,18 +331,6 @@ def _contains_path(text: str, mode: str, *paths: str) -> int:
     return int(all(found) if want_all else any(found))
 
 
-def like_regex(pattern: str, escape: str = "\\") -> re.Pattern[str]:
-    """A LIKE pattern as a regular expression over the whole text."""
-    parts: list[str] = []
-    chars = iter(pattern)
-    for char in chars:
-        if char == escape:
-            parts.append(re.escape(next(chars, escape)))
-        else:
-            parts.append(".*" if char == "%" else "." if char == "_" else re.escape(char))
-    return re.compile("".join(parts), re.DOTALL)
-
-
 def _search(text: str | None, mode: str | None, wanted: str | None, *rest: Any) -> str | None:
     *rest_args, collation = rest
     if text is None or mode is None or wanted is None:
@@ -314,18 +338,24 @@ def _search(text: str | None, mode: str | None, wanted: str | None, *rest: Any) 
     escape = rest_args[0] if rest_args and rest_args[0] else "\\"
     want_all = _one_or_all(mode, "json_search")
     document = _document(text, 1, "json_search")
-    pattern = like_regex(fold(wanted, collation), escape)
+    matches = like("utf8mb4_bin", fold(wanted, collation), escape)
     starts = [Hit("$", document)]
     if len(rest_args) > 1:
         paths = [(path, index) for index, path in enumerate(rest_args[1:], 5) if path is not None]
         starts = [hit for path, index in paths for hit in find_all(document, _path(path, index, "json_search"))]
-    found: list[str] = []
-    for start in starts:
-        _search_in(start, lambda s: pattern.fullmatch(fold(s, collation)) is not None, found)
-    if not found:
-        return None
-    quoted = [json_text.string_value(path) for path in dict.fromkeys(found)]
-    return dump(quoted) if want_all and len(quoted) > 1 else dump(quoted[0])
+
+    def search() -> str | None:
+        found: list[str] = []
+        for start in starts:
+            _search_in(start, lambda each: matches(fold(each, collation)), found)
+        quoted = [json_text.string_value(path) for path in dict.fromkeys(found if want_all else found[:1])]
+        return _limited(dump(quoted if len(quoted) > 1 else quoted[0]), "json_search") if quoted else None
+
+    return when_affordable(len(text) * len(wanted), search)
+
+
+def _limited(result: str, function: str) -> str | None:
+    return result if fits(size_of(result), function) else None
 
 
 def _search_in(at: Hit, matches: Callable[[str], bool], found: list[str]) -> None:
@@ -339,10 +369,11 @@ def _search_in(at: Hit, matches: Callable[[str], bool], found: list[str]) -> Non
 def _overlaps(left_text: str, right_text: str) -> int:
     left, right = _document(left_text, 1, "json_overlaps"), _document(right_text, 2, "json_overlaps")
     if isinstance(left, Obj) and isinstance(right, Obj):
-        return int(any(right.find(key) >= 0 and json_text.equal(value, right[right.find(key)][1]) for key, value in left))
+        members = {key: json_text.equality_key(right[place][1]) for key, place in right.places().items()}
+        return int(any(key in members and json_text.equality_key(value) == members[key] for key, value in left))
     lefts = left if isinstance(left, list) and not isinstance(left, Obj) else [left]
     rights = right if isinstance(right, list) and not isinstance(right, Obj) else [right]
-    return int(any(json_text.equal(a, b) for a in lefts for b in rights))
+    return int(not set(map(json_text.equality_key, lefts)).isdisjoint(map(json_text.equality_key, rights)))
 
 
 def _extract_rule(args: Sequence[ArgInfo]) -> SqlType:
@@ -525,33 +556,38 @@ def _remove(text: str, *paths: str) -> str | None:
 
 def _merge_two(left: Any, right: Any) -> Any:
     if isinstance(left, Obj) and isinstance(right, Obj):
-        merged = Obj(left)
+        merged, places = Obj(left), left.places()
         for key, value in right:
-            index = merged.find(key)
-            if index >= 0:
+            index = places.setdefault(key, len(merged))
+            if index < len(merged):
                 merged[index] = (key, _merge_two(merged[index][1], value))
             else:
                 merged.append((key, value))
         return merged
     lefts = left if isinstance(left, list) and not isinstance(left, Obj) else [left]
     rights = right if isinstance(right, list) and not isinstance(right, Obj) else [right]
-    return [*lefts, *rights]
+    lefts += rights  # in place: a key that is repeated merges into the same array again and again
+    return lefts
 
 
 def _merge_patch_two(left: Any, right: Any) -> Any:
     if not isinstance(right, Obj):
         return right
-    merged = Obj(left) if isinstance(left, Obj) else Obj()
+    merged = list(left) if isinstance(left, Obj) else []
+    places: defaultdict[str, list[int]] = defaultdict(list)  # of each key, the first one last
+    for index in reversed(range(len(merged))):
+        places[merged[index][0]].append(index)
     for key, value in right:
-        index = merged.find(key)
+        own = places[key]
         if value is None:
-            if index >= 0:
-                del merged[index]
-        elif index >= 0:
-            merged[index] = (key, _merge_patch_two(merged[index][1], value))
+            if own:
+                merged[own.pop()] = (key, NOTHING)
+        elif own:
+            merged[own[-1]] = (key, _merge_patch_two(merged[own[-1]][1], value))
         else:
+            own.append(len(merged))
             merged.append((key, _merge_patch_two(None, value)))
-    return merged
+    return Obj([member for member in merged if member[1] is not NOTHING])
 
 
 def _merger(function: str, merge: Callable[[Any, Any], Any]) -> Callable[..., str]:

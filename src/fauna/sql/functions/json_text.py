@@ -49,6 +49,10 @@ class Obj(list[tuple[str, Any]]):
                 return index
         return -1
 
+    def places(self) -> dict[str, int]:
+        """Return what `find` gives for each key."""
+        return {self[index][0]: index for index in reversed(range(len(self)))}
+
 
 class Arr(list[Any]):
     """An array from the careful parser, which remembers where it stood."""
@@ -71,7 +75,13 @@ def _refuse(_text: str) -> Any:
 
 
 _FAST: Final = json.JSONDecoder(parse_int=Num, parse_float=Num, parse_constant=_refuse, object_pairs_hook=Obj)
-
+# The decoder's C holds the interpreter lock; while it calls Python functions, other threads get a turn.
+_YIELDING: Final = json.JSONDecoder(
+    parse_int=lambda text: Num(text), parse_float=lambda text: Num(text), parse_constant=_refuse,  # noqa: PLW0108
+    object_pairs_hook=lambda pairs: Obj(pairs),  # noqa: PLW0108
+)  # fmt: skip
+_HUGE: Final = 256 * 1024
+_VALUES_MAX: Final = 1 << 21  # strings and arrays, for which the decoder calls no Python function
 
 _LONG: Final = 1024  # characters from which on it pays to ask SQLite first
 
@@ -87,11 +97,17 @@ def is_json(text: str) -> bool:
     return True
 
 
+def _is_mostly_strings(text: str) -> bool:
+    """Tell whether so many strings or arrays may follow each other that the decoder would run long without a pause."""
+    return (text.count('"') // 2 + text.count("[")) > _VALUES_MAX + 64 * text.count("{")
+
+
 def parse(text: str) -> Any:
     """The value that `text` is; JsonError when it is none."""
-    if "\\" not in text:
+    is_huge = len(text) > _HUGE
+    if "\\" not in text and not (is_huge and _is_mostly_strings(text)):
         try:
-            value = _FAST.decode(text)
+            value = (_YIELDING if is_huge else _FAST).decode(text)
         except (ValueError, RecursionError):
             return parse_carefully(text)
         if nests_below(text, DEPTH_MAX):
@@ -101,9 +117,9 @@ def parse(text: str) -> Any:
 
 _SPACE = re.compile(r"[ \t\r\n]*")
 _NUMBER = re.compile(r"-?(?:0|[1-9]\d*)(?:\.\d*)?(?:[eE][-+]?\d+)?", re.ASCII)
-_STRING = re.compile(r'"((?:[^"\\\x00-\x1f]|\\(?!u)[^\x00-\x1f]|\\u[0-9a-fA-F]{4})*)"')
-_BAD_ESCAPE = re.compile(r'"(?:[^"\\\x00-\x1f]|\\(?!u).|\\u[0-9a-fA-F]{4})*\\u[0-9a-fA-F]{0,3}(?=(.))', re.DOTALL)
-_BAD_CHARACTER = re.compile(r'"(?:[^"\\\x00-\x1f]|\\.)*([\x00-\x1f])', re.DOTALL)
+_STRING = re.compile(r'"((?:[^"\\\x00-\x1f]++|\\(?!u)[^\x00-\x1f]|\\u[0-9a-fA-F]{4})*+)"')
+_BAD_ESCAPE = re.compile(r'"(?:[^"\\\x00-\x1f]++|\\(?!u).|\\u[0-9a-fA-F]{4})*+\\u[0-9a-fA-F]{0,3}(?=(.))', re.DOTALL)
+_BAD_CHARACTER = re.compile(r'"(?:[^"\\\x00-\x1f]++|\\.)*+([\x00-\x1f])', re.DOTALL)
 _ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
 _ESCAPES: Final = {"b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t"}
 
@@ -376,6 +392,13 @@ def equal(left: Any, right: Any) -> bool:
     return type(left) is type(right) and left == right or (_is_string(left) and _is_string(right) and str(left) == str(right))
 
 
+def equality_key(value: Any) -> object:
+    """Return a hashable key that is the same exactly for values that are `equal`."""
+    if isinstance(value, Num):
+        return Num, _scientific(value)
+    return (list, dump(normalize(value))) if isinstance(value, list) else value
+
+
 def _is_string(value: Any) -> bool:
     return isinstance(value, str) and not isinstance(value, Num)
 
@@ -384,7 +407,7 @@ def _is_string(value: Any) -> bool:
 
 Step = tuple[str, Any]  # ('key', name) ('keys', None) ('index', n) ('items', None) ('range', (a, b)) ('any', None)
 _INDEX_DIGITS_MAX: Final = 18
-_KEY = re.compile(r'\.\s*(?:(\*)|"((?:[^"\\]|\\.)*)"|([^.\["*]+))')
+_KEY = re.compile(r'\.\s*(?:(\*)|"((?:[^"\\]++|\\.)*+)"|([^.\["*]+))')
 _INDEX = re.compile(r"\[\s*(?:(\*)|(last(?:\s*-\s*\d+)?|-?\d+)(?:\s+to\s+(last(?:\s*-\s*\d+)?|-?\d+))?)\s*\]", re.ASCII)
 
 
@@ -395,9 +418,12 @@ def _index(text: str) -> int:
     return int(text[:_INDEX_DIGITS_MAX])
 
 
-@lru_cache(maxsize=1024)
 def parse_path(path: str) -> tuple[Step, ...]:
-    """The steps of a path; JsonError (kept out of the cache) when it is none."""
+    """The steps of a path; JsonError when it is none."""
+    return _cached_path(path) if len(path) <= _LONG else _parse_path(path)
+
+
+def _parse_path(path: str) -> tuple[Step, ...]:
     text = path.lstrip()
     offset = len(path) - len(path.lstrip())
     if not text:
@@ -405,15 +431,18 @@ def parse_path(path: str) -> tuple[Step, ...]:
     if text[0] != "$":
         raise JsonError("JSON_PATH_SYNTAX", offset + 1)
     steps: list[Step] = []
-    position = 1
+    position = depth = 1
     while position < len(text):
         if text.startswith("**", position):
-            steps.append(("any", None))
+            steps += [] if steps[-1:] == [("any", None)] else [("any", None)]
             position += 2
             continue
         match = _KEY.match(text, position) or _INDEX.match(text, position)
         if match is None:
             raise _path_error(text, position, offset)
+        depth += 1
+        if depth > DEPTH_MAX:
+            raise JsonError("JSON_PATH_DEPTH", position + offset + 2)
         steps.append(_step(match))
         position = match.end()
         while position < len(text) and text[position].isspace():
@@ -421,6 +450,9 @@ def parse_path(path: str) -> tuple[Step, ...]:
     if steps and steps[-1][0] == "any":
         raise JsonError("JSON_PATH_END")
     return tuple(steps)
+
+
+_cached_path: Final = lru_cache(maxsize=1024)(_parse_path)
 
 
 def _path_error(text: str, position: int, offset: int) -> JsonError:
@@ -481,32 +513,33 @@ class Hit(NamedTuple):
 
 def find_all(value: Any, steps: tuple[Step, ...]) -> list[Hit]:
     """Everything a path with wildcards matches, each once, in document order."""
+    hits, wrap = [Hit("$", value)], True
+    for kind, what in steps:
+        wrap = wrap and kind != "any"  # a scalar counts as an array of itself, but not behind `**`
+        hits = _with_descendants(hits) if kind == "any" else [each for at in hits for each in _step_from(at, kind, what, wrap)]
+    return sorted(hits, key=lambda hit: hit.order)
+
+
+def _with_descendants(hits: list[Hit]) -> list[Hit]:
+    """Each value once, however many of its ancestors are among the hits."""
     found: dict[tuple[int, ...], Hit] = {}
-    _find(Hit("$", value), steps, found, wrap=True)
-    return sorted(found.values(), key=lambda hit: hit.order)
+    while hits:
+        at = hits.pop()
+        if at.order not in found:
+            found[at.order] = at
+            hits += children(at)
+    return list(found.values())
 
 
-def _find(at: Hit, steps: tuple[Step, ...], found: dict[tuple[int, ...], Hit], *, wrap: bool) -> None:
-    """wrap: a scalar counts as an array of itself; not behind `**`."""
-    if not steps:
-        found.setdefault(at.order, at)
-        return
-    kind, what = steps[0]
-    rest = steps[1:]
-    if kind == "any":
-        _find(at, rest, found, wrap=False)
-        for child in children(at):
-            _find(child, steps, found, wrap=False)
-    elif kind in ("key", "keys"):
-        if isinstance(at.value, Obj):
-            named = [child for child, (name, _) in zip(children(at), at.value, strict=True) if kind == "keys" or name == what]
-            for child in named if kind == "keys" else named[:1]:
-                _find(child, rest, found, wrap=wrap)
-    elif isinstance(at.value, list) and not isinstance(at.value, Obj):
-        for child in _chosen(children(at), kind, what):
-            _find(child, rest, found, wrap=wrap)
-    elif wrap and kind != "items" and _chosen([at], kind, what):
-        _find(at, rest, found, wrap=wrap)
+def _step_from(at: Hit, kind: str, what: Any, wrap: bool) -> list[Hit]:
+    if kind == "key":
+        index = at.value.find(what) if isinstance(at.value, Obj) else -1
+        return [Hit(f"{at.path}.{what}", at.value[index][1], (*at.order, index))] if index >= 0 else []
+    if kind == "keys":
+        return children(at) if isinstance(at.value, Obj) else []
+    if isinstance(at.value, list) and not isinstance(at.value, Obj):
+        return _chosen(children(at), kind, what)
+    return _chosen([at], kind, what) if wrap and kind != "items" else []
 
 
 def _chosen(items: list[Hit], kind: str, what: Any) -> list[Hit]:
@@ -530,7 +563,7 @@ def children(at: Hit) -> list[Hit]:
 
 def warn(err: JsonError, argument: int, function: str) -> None:
     """The warning for a bad document or path in argument number `argument` of `function`."""
-    if err.condition == "JSON_DEPTH":
+    if err.condition in ("JSON_DEPTH", "JSON_PATH_DEPTH"):
         current().warn(err.condition, DEPTH_MAX, argument, function, err.position)
     elif err.position:
         current().warn(err.condition, argument, function, err.position)

@@ -1,12 +1,32 @@
-"""The limit that max_allowed_packet sets on the result of a function."""
+"""Limits on a function: max_allowed_packet for its result, and calls that are too expensive for the event loop."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import Any, Final, TypeVar
 
 from fauna.plan.context import current
+from fauna.shard.watch import Watch
 from fauna.sql.convert.modes import report
+from fauna.sql.functions.supervisor import supervised
+
+Result = TypeVar("Result")
+_STEPS_MAX: Final = 1 << 22
+
+
+class Deferred(Exception):  # noqa: N818
+    """Raised by a function whose result takes long: `finish` computes it off the event loop, and obeys the watch itself."""
+
+    def __init__(self, finish: Callable[[Watch | None], Any]) -> None:
+        super().__init__()
+        self.finish = finish
+
+
+def when_affordable(steps: int, compute: Callable[[], Result]) -> Result:
+    """Run a pure computation that is not linear in its arguments; one of many steps is deferred and supervised."""
+    if steps <= _STEPS_MAX:
+        return compute()
+    raise Deferred(lambda watch: compute() if watch is None else supervised(watch, compute, ()))
 
 
 def fits(size: int, name: str) -> bool:

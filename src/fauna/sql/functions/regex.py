@@ -2,25 +2,36 @@
 
 The patterns are PCRE2's, as in MariaDB.  Case follows the collation: _ci ignores it.  A match that exceeds PCRE2's limit of
 steps, or our limit of memory, counts as no match, with warning 1139.
+
+A match is first tried here, limited to a few milliseconds' worth of steps; an expensive one runs in a helper process.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from bisect import bisect_left
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from functools import lru_cache
-from itertools import islice
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from fauna.answer import Kind, SqlType
 from fauna.errors import error
+from fauna.plan.context import current
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.collate import is_case_insensitive
-from fauna.sql.functions.limits import fits, size_of
+from fauna.sql.functions.limits import Deferred, fits, size_of
+from fauna.sql.functions.regex_helpers import outcome_in_helper
+from fauna.sql.functions.regex_matching import MATCH_LIMIT, Outcome, compiled, outcome
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, register
 from fauna.sql.functions.results import BLOB_WIDTH, collation_of, fixed, int_type, same_width, string_type
 
 Text = str | bytes
+Result = TypeVar("Result")
+# Subject lengths, and the steps that a match in this process may take: PCRE2 counts them anew at each starting position.
+# The last tier is for patterns without quantifiers.
+_TIERS: Final = ((1024, 500), (4096, 64), (65536, 64))
+_LENGTHS: Final = tuple([length for length, _ in _TIERS])
 PATTERN_MAX: Final = 32_764  # characters; where MariaDB says that the expression is too large
 # The values of default_regex_flags, in the order of their bits, with PCRE2's letter for each.
 _FLAGS: Final = {
@@ -53,8 +64,23 @@ def _in_octal(escape: re.Match[str]) -> str:
     return f"\\o{{{int(digits, 16):o}}}" if digits else escape[0]
 
 
+@dataclass(frozen=True, slots=True)
+class Pattern:
+    """A valid pattern.
+
+    source   for PCRE2, with our options
+    limited  the same with each limit of `_TIERS`
+    repeats  it has a quantifier, so one step may scan the whole subject
+    """
+
+    source: Text
+    limited: tuple[Text, ...]
+    groups: int
+    repeats: bool
+
+
 @lru_cache(maxsize=512)
-def compile_pattern(pattern: Text, collation: str, match_type: str = "", flags: str = "", *, not_empty: bool = False) -> Any:
+def compile_pattern(pattern: Text, collation: str, match_type: str = "", flags: str = "", *, not_empty: bool = False) -> Pattern:
     """Compile a pattern; error 1139 when it is none.  match_type: MySQL's letters.  flags: default_regex_flags."""
     import pcre2  # on first use, which keeps it out of an idle server's memory
 
@@ -63,13 +89,15 @@ def compile_pattern(pattern: Text, collation: str, match_type: str = "", flags: 
         raise error("REGEXP", f"regular expression is too large at offset {len(text)}")
     options = "(?i)" if is_case_insensitive(collation) and isinstance(pattern, str) else ""
     options += "".join(f"(?{_FLAGS[name]})" for name in flags.split(",") if name)
-    options += "".join(_MATCH_TYPES.get(letter, "") for letter in match_type)
+    options += "".join(_MATCH_TYPES.get(letter, "") for letter in _last_of_each(match_type))
     ours = _HEAP_LIMIT + ("(*NOTEMPTY)" if not_empty else "") + options
     leading = _LEADING_OPTIONS.match(text)
     start = leading.end() if leading else 0
-    source = text[:start] + ours + _ESCAPE.sub(_in_octal, text[start:])
+    rest = ours + _ESCAPE.sub(_in_octal, text[start:])
+    texts = [text[:start] + limit + rest for limit in ("", *[f"(*LIMIT_MATCH={steps})" for _, steps in _TIERS])]
+    source, *limited = texts if isinstance(pattern, str) else [each.encode("latin-1") for each in texts]
     try:
-        return pcre2.compile(source if isinstance(pattern, str) else source.encode("latin-1"), jit=False)
+        return Pattern(source, tuple(limited), compiled(source).groups, any(char in text for char in "*+{"))
     except pcre2.PatternError as failure:
         offset = min(max(failure.pos - len(ours) - (failure.code in _REPORTED_BEHIND), 0), len(text))
         raise error("REGEXP", f"{failure.msg.partition('; ')[2]} at offset {offset}") from None
@@ -77,17 +105,26 @@ def compile_pattern(pattern: Text, collation: str, match_type: str = "", flags: 
         raise error("REGEXP", "UTF-8 error at offset 0") from None
 
 
-def _failures() -> tuple[type[Exception], ...]:
-    import pcre2
-
-    return pcre2.LibraryError, UnicodeEncodeError
+def _last_of_each(letters: str) -> list[str]:
+    return sorted(_MATCH_TYPES.keys() & set(letters), key=letters.rindex)
 
 
-def _matches(compiled: Any, text: Text, start: int = 0) -> Iterator[Any]:
-    try:
-        yield from compiled.finditer(text, start)
-    except _failures() as failure:
-        report("REGEXP", failure)
+def _match(pattern: Pattern, operation: str, arguments: tuple[Any, ...], finish: Callable[[Any], Result]) -> Result:
+    """Run an operation of `regex_matching` on the subject `arguments[0]`; `finish` gets its result; None is no match."""
+    tier = bisect_left(_LENGTHS, len(arguments[0]))
+    if tier < len(_TIERS) - pattern.repeats:
+        found = outcome(pattern.limited[tier], operation, arguments)
+        if found[1] != MATCH_LIMIT:
+            return finish(_reported(found) if found[1] else found[0])
+    request = (pattern.source, operation, arguments)
+    raise Deferred(lambda watch: finish(_reported(outcome_in_helper(request, watch))))
+
+
+def _reported(found: Outcome) -> Any:
+    result, code, message = found
+    if code:
+        report("REGEXP", message)
+    return result
 
 
 def _pair(text: Text, pattern: Text) -> tuple[Text, Text]:
@@ -99,15 +136,10 @@ def _pair(text: Text, pattern: Text) -> tuple[Text, Text]:
 def regexp_like(text: Text, pattern: Text, *rest: str, regex_flags: str = "") -> int:
     """`text REGEXP pattern`: the collation is the last argument."""
     text, pattern = _pair(text, pattern)
-    compiled = compile_pattern(pattern, rest[-1], rest[0] if len(rest) > 1 else "", regex_flags)
-    try:
-        return int(compiled.search(text) is not None)
-    except _failures() as failure:
-        report("REGEXP", failure)
-        return 0
+    found = compile_pattern(pattern, rest[-1], rest[0] if len(rest) > 1 else "", regex_flags)
+    return _match(found, "search", (text,), bool)
 
 
-_SPECIAL: Final = re.compile(r"[\\$]")
 _PIECE: Final = re.compile(r"\\(.?)|\$([0-9])|[^\\$]+|\$", re.DOTALL)
 
 
@@ -138,59 +170,43 @@ def _replace(text: Text, pattern: Text, replacement: Text, *rest: Any, regex_fla
     text, pattern = _pair(text, pattern)
     start = max(options[0] - 1, 0) if options else 0
     occurrence = min(options[1], len(text) + 1) if len(options) > 1 else 0
-    compiled = compile_pattern(pattern, collation, options[2] if len(options) > 2 else "", regex_flags, not_empty=True)
-    is_bytes = isinstance(text, bytes)
-    template = _template(_latin(_pair(text, replacement)[1] if is_bytes else replacement), compiled.groups)
-    given: list[Any] = [part.encode("latin-1") if is_bytes and isinstance(part, str) else part for part in template]
-    subject: Any = text[start:]
-    size, done = size_of(text), 0
-    matches = _matches(compiled, subject)
-    for match in islice(matches, occurrence - 1, occurrence) if occurrence > 0 else matches:
-        parts = [(match[part] or subject[:0]) if isinstance(part, int) else part for part in given]
-        size += sum(map(size_of, parts)) - size_of(match[0])
-        if not fits(size, "regexp_replace"):
+    found = compile_pattern(pattern, collation, options[2] if len(options) > 2 else "", regex_flags, not_empty=True)
+    template = _template(_latin(_pair(text, replacement)[1] if isinstance(text, bytes) else replacement), found.groups)
+    size = size_of(text)
+
+    def finish(result: Any) -> Text | None:
+        if isinstance(result, int):
+            fits(size + result, "regexp_replace")
             return None
-        if occurrence > 0:
-            first, end = match.span()
-            one: Text = subject[:0].join([text[:start], subject[:first], *parts, subject[end:]])
-            return one
-        done += 1
-    if not done:
-        return text
-    # PCRE2 replaces them itself: the binding needs time linear in the subject to give the position of each match.
-    written = "".join(f"${{{part}}}" if isinstance(part, int) else _SPECIAL.sub(r"\\\g<0>", part) for part in template)
-    try:
-        result: Text = text[:start] + compiled.sub(written.encode("latin-1") if is_bytes else written, subject)
-    except _failures():  # `_matches` has reported it
-        return None
-    return result
+        return text if result is None else text[:start] + result
+
+    return _match(found, "replace", (text[start:], template, occurrence, current().limits.max_allowed_packet - size), finish)
 
 
 def _latin(text: Text) -> str:
     return text if isinstance(text, str) else text.decode("latin-1")
 
 
-def _nth(text: Text, pattern: Text, options: Sequence[Any], collation: str, type_at: int, flags: str) -> Any:
-    text, pattern = _pair(text, pattern)
-    compiled = compile_pattern(pattern, collation, options[type_at] if len(options) > type_at else "", flags)
+def _nth(
+    text: Text, pattern: Text, options: Sequence[Any], collation: str, type_at: int, flags: str,
+    finish: Callable[[tuple[int, int] | None], Result],
+) -> Result:  # fmt: skip
+    found = compile_pattern(pattern, collation, options[type_at] if len(options) > type_at else "", flags)
     start = min(options[0] - 1, len(text)) if options else 0
     occurrence = min(max(options[1] if len(options) > 1 else 1, 1), len(text) + 2)
-    return next(islice(_matches(compiled, text, max(start, 0)), occurrence - 1, None), None)
+    return _match(found, "span", (text, max(start, 0), occurrence), finish)
 
 
 def _instr(text: Text, pattern: Text, *rest: Any, regex_flags: str = "") -> int:
     *options, collation = rest
-    match = _nth(text, pattern, options, collation, 3, regex_flags)
-    if match is None:
-        return 0
-    return int(match.end() if len(options) > 2 and options[2] else match.start()) + 1
+    edge = int(len(options) > 2 and bool(options[2]))
+    return _nth(*_pair(text, pattern), options, collation, 3, regex_flags, lambda span: span[edge] + 1 if span else 0)
 
 
 def _substr(text: Text, pattern: Text, *rest: Any, regex_flags: str = "") -> Text:
     *options, collation = rest
-    match = _nth(text, pattern, options, collation, 2, regex_flags)
-    found: Text = match.group() if match else text[:0]
-    return found
+    subject, pattern = _pair(text, pattern)
+    return _nth(subject, pattern, options, collation, 2, regex_flags, lambda span: subject[slice(*span)] if span else text[:0])
 
 
 def _replace_rule(args: Sequence[ArgInfo]) -> SqlType:
@@ -200,7 +216,7 @@ def _replace_rule(args: Sequence[ArgInfo]) -> SqlType:
 _S: Final = Arg.STRING
 _I: Final = Arg.INTEGER
 _FLAG: Final = fixed(SqlType(Kind.INT, 1))
-_COMMON: Final[dict[str, Any]] = {"bytes_too": True, "collate_args": True, "setting": "regex_flags"}
+_COMMON: Final[dict[str, Any]] = {"bytes_too": True, "collate_args": True, "setting": "regex_flags", "cost": 16}
 register(Function("REGEXP_LIKE", (_S,), 2, 3, _FLAG, regexp_like, **_COMMON))
 register(Function("REGEXP_REPLACE", (_S, _S, _S, _I, _I, _S), 3, 6, _replace_rule, _replace, **_COMMON))
 register(Function("REGEXP_INSTR", (_S, _S, _I, _I, _I, _S), 2, 6, int_type(11), _instr, nullable=False, **_COMMON))

@@ -73,6 +73,7 @@ class Function:
                      b boolean, d DECIMAL, r float, s string, x bytes, j JSON, D date, T datetime, t time, n NULL.  For ANY and
                      TEMPORAL arguments, whose values alone do not tell; there a DECIMAL arrives as its text.
     blocking         may wait on purpose (SLEEP, GET_LOCK): the statement must not run on the event loop
+    cost             work for each byte of its arguments, relative to the usual: see `shard.pace`
     of_shapes        its BYTES arguments are geometries: a text or a number there is error 4079
     own_bytes        what it gives for a character string depends on the bytes of that in its own character set (HEX, LENGTH): it
                      arrives as them, unless they are UTF-8, which `call` and `native` do themselves
@@ -100,6 +101,7 @@ class Function:
     collate_args: bool = False
     pass_types: bool = False
     blocking: bool = False
+    cost: int = 1
     own_bytes: bool = False
     of_shapes: bool = False
     setting: str = ""
@@ -136,7 +138,7 @@ def register(function: Function, *synonyms: str) -> None:
 
 def register_of_shapes(function: Function, *synonyms: str) -> None:
     """The same for one whose byte strings are geometries."""
-    register(replace(function, of_shapes=True), *synonyms)
+    register(replace(function, of_shapes=True, cost=8), *synonyms)
 
 
 def register_aggregate(aggregate: Aggregate, *synonyms: str) -> None:

@@ -2,7 +2,8 @@
 `with_setting(name, value, …)` for a function whose setting does not have its default.
 
 The wrappers stand between SQLite's values and the plain values that functions take: NULL in, NULL out; a BIGINT
-UNSIGNED may arrive as 8 bytes and leaves so; a DECIMAL arrives as text.
+UNSIGNED may arrive as 8 bytes and leaves so; a DECIMAL arrives as text.  They also count large arguments and results
+(`shard.pace`), and have long calls supervised.
 """
 
 from __future__ import annotations
@@ -11,15 +12,22 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from decimal import Decimal
 from functools import cache, lru_cache, partial
-from typing import Any
+from operator import length_hint
+from types import MethodType
+from typing import Any, Final
 
 import apsw
 
 from fauna.answer import INT64_MAX, scaled_of
 from fauna.catalog.values import format_scaled
+from fauna.shard.pace import SLICE_BYTES, SMALL_BYTES, Pace, pace_of
+from fauna.sql.functions.limits import Deferred
 from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS, Aggregate, Arg, Function
+from fauna.sql.functions.supervisor import supervised
 
 Call = Callable[..., Any]
+Values = tuple[Any, ...]
+_KEPT_BYTES: Final = 64  # that an aggregate may keep for a row, besides its strings
 
 
 def _extras(function: Function) -> int:
@@ -42,14 +50,60 @@ def _decode(value: Any, form: Arg, letter: str) -> Any:
 
 
 def wrapped(function: Function) -> Call:
-    """`function.call` over SQLite's values; also right for folding constants."""
+    """Return `function.call` over SQLite's values, for use without a connection."""
+    return MethodType(_wrapped(function), Pace())
+
+
+def _wrapped(function: Function) -> Call:
+    """Return `function.call` over SQLite's values, which follow the connection's `Pace`."""
     call = function.call
     assert call is not None, function.name
     if Arg.BYTES in function.args:
         call = _given_bytes(call, function.args, _extras(function))
-    if not any(form in (Arg.INTEGER, Arg.BITS, Arg.DECIMAL, Arg.ANY, Arg.TEMPORAL) for form in function.args):
-        return _null_aware(call) if function.null_aware else _plain(call)
-    return _decoding(call, function)
+    if any(form in (Arg.INTEGER, Arg.BITS, Arg.DECIMAL, Arg.ANY, Arg.TEMPORAL) for form in function.args):
+        return _paced(call, function, _decoder(function))
+    return _paced(call, function, None)
+
+
+def _paced(call: Call, function: Function, decode: Callable[[Values], Values] | None) -> Call:
+    """One closure does all of it: it runs for every row."""
+    null_aware, cost, has_decimal = function.null_aware, function.cost, Arg.DECIMAL in function.args
+    small, is_pure = SMALL_BYTES // cost, not function.blocking
+
+    def large(pace: Pace, size: int, values: Values) -> Any:
+        work = size * cost * max(len(values) // 4, 1)  # a function of many arguments may go through the first for each
+        pace.spend(work)
+        watch = pace.watch
+        return call(*values) if work < SLICE_BYTES or watch is None or not is_pure else supervised(watch, call, values)
+
+    def run(pace: Pace, *values: Any) -> Any:
+        size, has_bytes = 0, has_decimal
+        for value in values:
+            kind = type(value)
+            if kind is str:
+                size += len(value)
+            elif kind is bytes:
+                size += len(value)
+                has_bytes = True
+            elif value is None and not null_aware:
+                return None
+        if has_bytes and decode is not None:
+            values = decode(values)
+        try:
+            result = call(*values) if size <= small else large(pace, size, values)
+        except (TypeError, AttributeError):
+            result = run(pace, *_as_text(values))
+        except Deferred as deferred:
+            pace.spend(SLICE_BYTES)
+            result = deferred.finish(pace.watch)
+        kind = type(result)
+        if kind is int:
+            return result if result <= INT64_MAX else _stored(result)
+        if (kind is str or kind is bytes) and len(result) > SMALL_BYTES:
+            pace.spend(len(result))
+        return result
+
+    return run
 
 
 def _given_bytes(call: Call, forms: Sequence[Arg], extras: int) -> Call:
@@ -71,18 +125,6 @@ def _given_bytes(call: Call, forms: Sequence[Arg], extras: int) -> Call:
     return run
 
 
-def _plain(call: Call) -> Call:
-    def run(*values: Any) -> Any:
-        if None in values:
-            return None
-        try:
-            return _stored(call(*values))
-        except (TypeError, AttributeError):
-            return _stored(call(*_as_text(values)))
-
-    return run
-
-
 def _as_text(values: tuple[Any, ...]) -> tuple[Any, ...]:
     """The values with byte strings as text.  An expression's bytes may arrive where its type promised characters (a
     function of a BLOB that says VARCHAR); without any the caller's exception goes on."""
@@ -91,36 +133,18 @@ def _as_text(values: tuple[Any, ...]) -> tuple[Any, ...]:
     return tuple(value.decode("latin-1") if type(value) is bytes else value for value in values)
 
 
-def _null_aware(call: Call) -> Call:
-    def run(*values: Any) -> Any:
-        try:
-            return _stored(call(*values))
-        except (TypeError, AttributeError):
-            return _stored(call(*_as_text(values)))
+def _decoder(function: Function) -> Callable[[Values], Values]:
+    extras, forms, letters_passed = _extras(function), function.args, function.pass_types
 
-    return run
+    def decode(values: Values) -> Values:
+        count = len(values) - extras
+        letters = values[-1] if letters_passed else ""
+        return tuple(
+            _decode(value, forms[min(index, len(forms) - 1)] if index < count else Arg.STRING, letters[index : index + 1])
+            for index, value in enumerate(values)
+        )
 
-
-def _decoding(call: Call, function: Function) -> Call:
-    extras, forms, null_aware, letters_passed = _extras(function), function.args, function.null_aware, function.pass_types
-    has_decimal = Arg.DECIMAL in forms
-
-    def run(*values: Any) -> Any:
-        if not null_aware and None in values:
-            return None
-        if has_decimal or bytes in map(type, values):
-            count = len(values) - extras
-            letters = values[-1] if letters_passed else ""
-            values = tuple(
-                _decode(value, forms[min(index, len(forms) - 1)] if index < count else Arg.STRING, letters[index : index + 1])
-                for index, value in enumerate(values)
-            )
-        try:
-            return _stored(call(*values))
-        except (TypeError, AttributeError):
-            return _stored(call(*_as_text(values)))
-
-    return run
+    return decode
 
 
 class _Window:
@@ -155,8 +179,36 @@ class _Window:
         return _stored(self._inner.final())
 
 
-def _window_factory(aggregate: Aggregate) -> Callable[[], _Window]:
-    return lambda: _Window(aggregate)
+class _PacedWindow(_Window):
+    """The same for an aggregate that may keep its arguments."""
+
+    __slots__ = ("_pace",)
+
+    def __init__(self, aggregate: Aggregate, pace: Pace) -> None:
+        super().__init__(aggregate)
+        self._pace = pace
+
+    def step(self, *values: Any) -> None:
+        size = _KEPT_BYTES
+        for value in values:
+            if type(value) is str or type(value) is bytes:
+                size += len(value)
+        self._pace.spend(size)
+        watch = self._pace.watch
+        if size < SLICE_BYTES or watch is None:
+            self._inner.step(*values)
+        else:
+            supervised(watch, self._inner.step, values)
+
+    def value(self) -> Any:
+        result = self._inner.value()
+        self._pace.spend(length_hint(result))
+        return result
+
+
+def _window_factory(aggregate: Aggregate, pace: Pace) -> Callable[[], _Window]:
+    keeps = aggregate.pass_types or Arg.STRING in aggregate.args
+    return partial(_PacedWindow, aggregate, pace) if keeps else partial(_Window, aggregate)
 
 
 @cache
@@ -165,26 +217,21 @@ def _scalars() -> tuple[tuple[str, Call, bool], ...]:
 
     load()
     return tuple(
-        (f"f_{name.lower()}", wrapped(function), function.deterministic)
+        (f"f_{name.lower()}", _wrapped(function), function.deterministic)
         for name, function in FUNCTIONS.items()
         if function.call is not None
     )
-
-
-@cache
-def _windows() -> tuple[tuple[str, Callable[[], _Window]], ...]:
-    return tuple((f"a_{name.lower()}", _window_factory(aggregate)) for name, aggregate in AGGREGATES.items())
 
 
 @lru_cache(maxsize=256)
 def _variant(name: str, value: str | int) -> Call:
     function = FUNCTIONS[name]
     assert function.call is not None, name
-    return wrapped(replace(function, call=partial(function.call, **{function.setting: value})))
+    return _wrapped(replace(function, call=partial(function.call, **{function.setting: value})))
 
 
-def _with_setting(*values: Any) -> Any:
-    return _variant(values[0], values[1])(*values[2:])
+def _with_setting(pace: Pace, *values: Any) -> Any:
+    return _variant(values[0], values[1])(pace, *values[2:])
 
 
 def _decimal_argument(*values: Any) -> Any:
@@ -200,10 +247,11 @@ def _unsigned_argument(*values: Any) -> Any:
 
 def register_all(connection: apsw.Connection) -> None:
     """Register the whole library with a connection: a few milliseconds."""
+    pace = pace_of(connection)
     for name, call, deterministic in _scalars():
-        connection.create_scalar_function(name, call, deterministic=deterministic)
-    for name, factory in _windows():
-        connection.create_window_function(name, factory)
-    connection.create_scalar_function("with_setting", _with_setting, deterministic=True)
+        connection.create_scalar_function(name, MethodType(call, pace), deterministic=deterministic)
+    for name, aggregate in AGGREGATES.items():
+        connection.create_window_function(f"a_{name.lower()}", _window_factory(aggregate, pace))
+    connection.create_scalar_function("with_setting", MethodType(_with_setting, pace), deterministic=True)
     connection.create_scalar_function("d_arg", _decimal_argument, 2, deterministic=True)
     connection.create_scalar_function("u_arg", _unsigned_argument, 1, deterministic=True)

@@ -10,7 +10,7 @@ import base64
 import binascii
 import re
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from decimal import ROUND_HALF_EVEN, ROUND_HALF_UP, Context, Decimal
 from typing import Any, Final
 
@@ -23,7 +23,7 @@ from fauna.sql.collation import compare, is_supported, weight_string
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.collate import compare_key, fold
 from fauna.sql.functions.intervals import integer_of
-from fauna.sql.functions.limits import bounded, fits, size_of
+from fauna.sql.functions.limits import bounded, fits, size_of, when_affordable
 from fauna.sql.functions.locales import ENGLISH, find_locale, locale_or_english
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, TypeRule, register
 from fauna.sql.functions.results import (
@@ -43,6 +43,7 @@ from fauna.sql.functions.results import (
 
 Text = str | bytes
 _S: Final = (Arg.STRING,)
+_PIECE: Final = 65_536
 _FORMAT_DIGITS_MAX: Final = 38
 _DOUBLE_MAX: Final = sys.float_info.max
 _DOUBLE_WHOLE_DIGITS: Final = 309
@@ -319,11 +320,19 @@ def _substring_index(text: Text, delimiter: Text, count: int, single_byte: int =
     text, delimiter = _same(text, delimiter)
     if not delimiter or not count or not text:
         return text[:0]
-    parts: list[Any] = text.rsplit(delimiter) if single_byte and count < 0 else text.split(delimiter)  # type: ignore[arg-type]
-    if abs(count) >= len(parts):
+    whole: Any = text
+    total = whole.count(delimiter)
+    if abs(count) > total:
         return text
-    result: Text = delimiter.join(parts[:count] if count > 0 else parts[count:])
-    return result
+    if single_byte and count < 0:
+        end = len(text)
+        for _ in range(-count):
+            end = whole.rfind(delimiter, 0, end)
+        return text[end + len(delimiter) :]
+    end = 0
+    for _ in range(count if count > 0 else total + count + 1):
+        end = whole.find(delimiter, end) + len(delimiter)
+    return text[: end - len(delimiter)] if count > 0 else text[end:]
 
 
 def _insert(text: Text, start: int, count: int, new: Text) -> Text | None:
@@ -357,17 +366,17 @@ register(
 
 
 def _trim_start(text: Any, remove: Any) -> Text:
-    size = len(remove)
-    while size and text.startswith(remove):
-        text = text[size:]
-    return text  # type: ignore[no-any-return]
+    start = 0
+    while remove and text.startswith(remove, start):
+        start += len(remove)
+    return text[start:]  # type: ignore[no-any-return]
 
 
 def _trim_end(text: Any, remove: Any) -> Text:
-    size = len(remove)
-    while size and text.endswith(remove):
-        text = text[:-size]
-    return text  # type: ignore[no-any-return]
+    end = len(text)
+    while remove and text.endswith(remove, 0, end):
+        end -= len(remove)
+    return text[:end]  # type: ignore[no-any-return]
 
 
 def _trimmer(*, start: bool, end: bool) -> Callable[..., Text]:
@@ -559,8 +568,13 @@ def _find(text: Text, wanted: Text, collation: str, start: int = 1) -> int:
     if collation.startswith("utf8") and not (text.isascii() and wanted.isascii()):
         # MariaDB compares runs of as many bytes as the wanted text has, so 'a' does not find 'á'.
         size = size_of(wanted)
-        while at >= 0 and size_of(text[at : at + len(wanted)]) != size:
-            at = folded.find(key, at + 1)
+
+        def first_of_that_size(at: int) -> int:
+            while at >= 0 and size_of(text[at : at + len(wanted)]) != size:
+                at = folded.find(key, at + 1)
+            return at + 1
+
+        return when_affordable(len(text) * len(wanted) if at >= 0 else 0, lambda: first_of_that_size(at))
     return at + 1
 
 
@@ -582,11 +596,23 @@ def _find_in_set(wanted: Text, texts: Text, collation: str) -> int:
     if not texts or as_bytes(b"," if isinstance(wanted, bytes) else ",") in as_bytes(wanted):
         return 0
     end: Any = b"x" if isinstance(wanted, bytes) else "x"  # spaces at the end count here
-    members: list[Any] = texts.split(b",") if isinstance(texts, bytes) else texts.split(",")
-    for index, text in enumerate(members, 1):
-        if not _strcmp(text + end, wanted + end, collation):
-            return index
-    return 0
+    comma: Any = b"," if isinstance(texts, bytes) else ","
+    key: Any = wanted + end
+
+    def find() -> int:
+        found = (index for index, text in enumerate(_members(texts, comma), 1) if not _strcmp(text + end, key, collation))
+        return next(found, 0)
+
+    return when_affordable(len(wanted) * texts.count(comma), find)
+
+
+def _members(text: Any, separator: Any) -> Iterator[Any]:
+    """Split a piece at a time: all members of a long text together would need many times its memory."""
+    start = 0
+    while (end := text.find(separator, start + _PIECE)) >= 0:
+        yield from text[start:end].split(separator)
+        start = end + 1
+    yield from text[start:].split(separator)
 
 
 def _field(wanted: Any, *rest: Any) -> int:

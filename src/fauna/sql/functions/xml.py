@@ -220,5 +220,5 @@ def _update_xml(text: str, path: str, new: str, collation: str) -> str | None:
 
 
 _S: Final = (Arg.STRING,)
-register(Function("EXTRACTVALUE", _S, 2, 2, text_of(BLOB_WIDTH), _extract_value, collate_args=True))
-register(Function("UPDATEXML", _S, 3, 3, text_of(BLOB_WIDTH), bounded("updatexml", _update_xml), collate_args=True))
+register(Function("EXTRACTVALUE", _S, 2, 2, text_of(BLOB_WIDTH), _extract_value, collate_args=True, cost=8))
+register(Function("UPDATEXML", _S, 3, 3, text_of(BLOB_WIDTH), bounded("updatexml", _update_xml), collate_args=True, cost=8))

@@ -13,7 +13,7 @@ from fauna.errors import SqlError, error
 from fauna.plan.context import SessionCalls, SizeLimits, StatementContext, using
 from fauna.shard.engines.sqlite.compile.table import expression
 from fauna.sql.functions import load
-from fauna.sql.functions.regex import compile_pattern
+from fauna.sql.functions.regex import compile_pattern, regexp_like
 from fauna.sql.functions.sqlite import register_all
 from fauna.sql.functions.temporal_parse import datetime_from_number, parse_date, parse_datetime, parse_time
 from fauna.sql.functions.time_zone import to_time_zone
@@ -147,9 +147,9 @@ def test_pcre_syntax(pattern: str, text: str, matches: bool | None) -> None:
     if matches is None:
         assert _refused(lambda: compile_pattern(pattern, "utf8mb4_general_ci")) == 1139
     else:
-        assert (compile_pattern(pattern, "utf8mb4_general_ci").search(text) is not None) is matches
+        assert regexp_like(text, pattern, "utf8mb4_general_ci") == matches
 
 
 def test_case_follows_the_collation() -> None:
-    assert compile_pattern("A", "utf8mb4_bin").search("a") is None
-    assert compile_pattern("A", "utf8mb4_bin", "i").search("a") is not None
+    assert not regexp_like("a", "A", "utf8mb4_bin")
+    assert regexp_like("a", "A", "i", "utf8mb4_bin")

@@ -19,6 +19,7 @@ from fauna.shard.engines.sqlite.free_rows import FreeRows
 from fauna.shard.engines.sqlite.packet_reader import PacketReader
 from fauna.shard.engines.sqlite.page_caches import PageCache
 from fauna.shard.engines.sqlite.settings import EngineSettings
+from fauna.shard.pace import Pace, pace_of
 from fauna.shard.sqlite_files import connect, spill_to_files
 from fauna.shard.watch import Watch
 
@@ -59,12 +60,15 @@ class Guard:
     undoes that statement alone.  Any other writing statement is stopped by SQLite's interrupt, see `Mode`.
     """
 
-    __slots__ = ("_limit", "_pending", "_ticked", "_value_bytes", "inline", "looks_left", "mode", "overran", "replaying", "watch")
+    __slots__ = (
+        "_limit", "_pending", "_ticked", "_value_bytes", "inline", "looks_left", "mode", "overran", "pace", "replaying", "watch",
+    )  # fmt: skip
 
     def __init__(self, connection: apsw.Connection | None = None) -> None:
         """connection: None where nothing runs on the event loop."""
         self._limit = connection.limit if connection is not None else None
         self._value_bytes = connection.limit(apsw.SQLITE_LIMIT_LENGTH) if connection is not None else 0
+        self.pace = pace_of(connection) if connection is not None else Pace()
         self.inline = False
         self.watch: Watch | None = None
         self.looks_left = 0
@@ -75,10 +79,11 @@ class Guard:
         self._pending: Exception | None = None
 
     def start(self, watch: Watch | None, *, inline: bool, mode: Mode = Mode.READ) -> None:
-        self.watch = watch
+        self.watch = self.pace.watch = watch
+        self.pace.spent = 0
         self.looks_left = _INLINE_LOOKS if inline else 0
         if inline is not self.inline:
-            self.inline = inline
+            self.inline = self.pace.inline = inline
             if self._limit is not None:
                 self._limit(apsw.SQLITE_LIMIT_LENGTH, _INLINE_VALUE_BYTES if inline else self._value_bytes)
         self.mode = mode

@@ -22,6 +22,9 @@ _NO_ROWS: Final[list[Row]] = []
 # fetched on the loop.
 _FEW_ROWS: Final = 32
 _LARGE_ROW_BYTES: Final = 8 * 1024
+# Off the loop, the first rows of a batch tell how many make this size.
+_SAMPLE_ROWS: Final = 2
+_BATCH_BYTES: Final = 16 * 1024 * 1024
 
 
 class StreamRows:
@@ -46,16 +49,23 @@ class StreamRows:
     def __next__(self) -> Row:
         for row in self._buffer:
             return row
-        batch = self._read(256)
+        batch = self._read_batch(256)
         if not batch:
             raise StopIteration
         self._buffer = iter(batch)
         return next(self._buffer)
 
     def fetch(self, rows_max: int) -> list[Row]:
+        """Large rows come in smaller batches; only an empty one is the end."""
         rows = list(islice(self._buffer, rows_max))
         if len(rows) < rows_max:
-            rows += self._read(rows_max - len(rows))
+            rows += self._read_batch(rows_max - len(rows))
+        return rows
+
+    def _read_batch(self, rows_max: int) -> list[Row]:
+        rows = self._read(min(rows_max, _SAMPLE_ROWS))
+        if self._cursor is not None and rows_max > _SAMPLE_ROWS:
+            rows += self._read(_more_rows(rows, rows_max))
         return rows
 
     def reads_from(self, handle: Handle) -> bool:
@@ -147,17 +157,27 @@ def _size_of(row: Row) -> int:
     return sum(len(value) for value in row if isinstance(value, (str, bytes)))
 
 
+def _more_rows(sample: list[Row], rows_max: int) -> int:
+    """Return how many rows may follow the first ones of a batch."""
+    return min(rows_max - len(sample), _BATCH_BYTES // (max(_size_of(sample[0]), _size_of(sample[-1])) + 1))
+
+
 def run_streamed(
     handle: Handle, sql: str, params: Params, prefetch_rows: int, finish: Callable[[StreamRows], None]
 ) -> AnyRows:
     """The result; in memory when it is short.  `finish` is called only for a StreamRows."""
     try:
-        rows: list[Row] = list(islice(handle.execute(sql, params), prefetch_rows + 1))
+        cursor = handle.execute(sql, params)
+        wanted = min(prefetch_rows + 1, _SAMPLE_ROWS)
+        rows: list[Row] = list(islice(cursor, wanted))
+        if len(rows) == wanted:
+            wanted += _more_rows(rows, prefetch_rows + 1)
+            rows += islice(cursor, wanted - len(rows))
     except apsw.Error as raised:
         if handle.attach_versions(raised):
             return run_streamed(handle, sql, params, prefetch_rows, finish)
         raise translate(raised) from None
-    if len(rows) <= prefetch_rows:
+    if len(rows) < wanted:
         return MemoryRows(rows)
     return StreamRows(rows, handle.renew_cursor(), finish)
 

@@ -36,7 +36,7 @@ class SqliteScratch:
         connection.execute("PRAGMA temp.journal_mode = OFF")
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DDL, 0)
-        guard = Guard()
+        guard = Guard(connection)
         FreeRows(connection)
         configure(connection)
         connection.set_progress_handler(guard.look, _STEPS)

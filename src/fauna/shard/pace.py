@@ -1,0 +1,44 @@
+"""Accounting for work that SQLite's progress handler does not see: one step may call a function on a large value."""
+
+from __future__ import annotations
+
+import weakref
+from typing import Final
+
+from fauna.answer import MustMove
+from fauna.shard.watch import Watch
+
+SMALL_BYTES: Final = 256
+"""Values up to this size need not be counted: the progress handler comes soon enough."""
+SLICE_BYTES: Final = 128 * 1024
+"""What a statement handles between two checks, and at most on the event loop."""
+
+
+class Pace:
+    """The account of the statement that runs on one connection.  watch: None for work that must not be stopped."""
+
+    __slots__ = ("inline", "spent", "watch")
+
+    def __init__(self) -> None:
+        self.watch: Watch | None = None
+        self.inline = False
+        self.spent = 0
+
+    def spend(self, size: int) -> None:
+        """Count bytes that a callback handles; raise MustMove, or the error that stops the statement."""
+        self.spent += size
+        if self.spent >= SLICE_BYTES:
+            spent, self.spent = self.spent, 0
+            watch = self.watch
+            if watch is not None:
+                if self.inline:
+                    raise MustMove
+                watch.handled(spent)
+
+
+_PACES: Final[weakref.WeakKeyDictionary[object, Pace]] = weakref.WeakKeyDictionary()
+
+
+def pace_of(connection: object) -> Pace:
+    """Return the one that a connection's guard and its callbacks share."""
+    return _PACES.setdefault(connection, Pace())

@@ -1,0 +1,20 @@
+"""The memory that this process uses, by which the limit for a statement is enforced."""
+
+from __future__ import annotations
+
+import resource
+import sys
+from typing import Final
+
+_PAGE_BYTES: Final = resource.getpagesize()
+_PEAK_UNIT: Final = 1 if sys.platform == "darwin" else 1024
+
+
+def used_bytes() -> int:
+    """Return the resident memory that no file backs; without /proc, the peak of all resident memory."""
+    try:
+        with open("/proc/self/statm", "rb", buffering=0) as file:
+            fields = file.read(256).split()
+    except OSError:
+        return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * _PEAK_UNIT
+    return (int(fields[1]) - int(fields[2])) * _PAGE_BYTES

@@ -1,0 +1,149 @@
+"""Every registered function, called with extreme arguments.
+
+python -m tests.limits.sweep [--bytes N] [--seconds S] [PATTERN]    prints the calls that exceed a bound, and the worst figures
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+import time
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+import pymysql
+
+from fauna.sql.functions import load
+from fauna.sql.functions.registry import AGGREGATES, Arg, Function
+from tests.limits.capped import CAP_BYTES, Neighbour, capped_server, peak_bytes
+from tests.servers import Server
+
+NUMBERS = ("-1", "60000000", "2147483647", "9223372036854775807", "18446744073709551615", "-9223372036854775808", "1e308")
+_NUMERIC = (Arg.INTEGER, Arg.BITS, Arg.REAL, Arg.DECIMAL)
+_TEMPORAL = (Arg.DATE, Arg.DATETIME, Arg.TIME, Arg.TEMPORAL)
+# Start, repeated part and end of a long value, and a short value that makes work with it.
+_TEXTS = (("", "ab,", "", "','"), ("", "ä1 ", "", "'ä'"), ("", "1", "", "'1'"), ("", "%W", "", "'%W'"))
+_JSON = (
+    ("[", "1,", "1]", "'$[*]'"), ("{", '"a":{"b":[]},', '"c":1}', "'$**.b'"), ("[", '"ab",', '""]', "'$'"),
+    ('"', "\\\\n", '"', "'one'"), ("[", "[],", "[]]", "'[[]]'"),
+)  # fmt: skip
+_XML = (("<r>", "<a>x</a>", "</r>", "'//a'"), ("", "<a>", "", "'//a//a'"))
+_WKT = (("LINESTRING(", "0 0,1 1,1 0,", "0 1)", "1"), ("MULTIPOINT(", "0 0,", "0 1)", "1"), ("POLYGON((", "0 0,1 1,1 0,", "0 0))", "1"))
+# Operators, and functions with a syntax of their own; {0} is a long text.
+_OTHERS = (
+    "{0} LIKE CONCAT('%', {0}, 'x%')", "{0} LIKE CONCAT('%', LEFT({0}, LENGTH({0}) / 4), '_x%')",
+    "BINARY {0} LIKE CONCAT('%', LEFT({0}, LENGTH({0}) / 4), '_x')", "{0} REGEXP '.*.*[xy]'", "{0} REGEXP '^(.|..)*[xy]'",
+    "TRIM(LEADING LEFT({0}, 3) FROM {0})", "TRIM(TRAILING RIGHT({0}, 3) FROM {0})", "{0} = CONCAT({0}, ' ')", "{0} + 0", "{0} | 0",
+    "CAST({0} AS DECIMAL(65))", "CAST({0} AS SIGNED)", "CAST({0} AS DATETIME)", "CAST({0} AS TIME)", "CAST({0} AS JSON)",
+    "CAST({0} AS BINARY(4000000000))", "CAST({0} AS CHAR(4000000000))", "CONVERT({0} USING utf32)", "CONVERT({0} USING latin1)",
+    "NOW() + INTERVAL {0} DAY_SECOND", "EXTRACT(DAY FROM {0})", "WEIGHT_STRING({0} AS CHAR(60000000))", "GREATEST({0}, {0})",
+    "LOCATE(CONCAT(LEFT({0}, LENGTH({0}) / 4), 'x'), {0})", "{0} COLLATE utf8mb4_unicode_ci < CONCAT({0}, 'x')",
+    "CONCAT(" + ", ".join(["{0}"] * 40) + ")", "COALESCE(NULLIF({0}, {0}), {0})",
+)  # fmt: skip
+
+
+class Outcome(NamedTuple):
+    """errno: 0 for a result."""
+
+    call: str
+    errno: int
+    seconds: float
+    neighbour_s: float
+    peak_bytes: int
+    cpu_s: float
+
+    @property
+    def is_clear(self) -> bool:
+        """It is a result or an error of SQL, not an internal error or a lost connection."""
+        return self.errno != 1105 and not 2000 <= self.errno < 3000
+
+
+def _long(start: str, part: str, end: str, size: int) -> str:
+    repeated = f"REPEAT('{part}', {size // len(part.encode())})"
+    return f"CONCAT('{start}', {repeated}, '{end}')" if start or end else repeated
+
+
+def _values(name: str, function: Function, size: int) -> Iterator[tuple[str, str]]:
+    """Yield pairs of a long and a short argument."""
+    if function.of_shapes:
+        for start, part, end, _ in _WKT:
+            text = _long(start, part, end, min(size, 1 << 20))
+            yield text if Arg.STRING in function.args[:1] else f"ST_GeomFromText({text})", "POINT(1, 1)"
+        return
+    kinds = _JSON if "JSON" in name else _XML if name in ("EXTRACTVALUE", "UPDATEXML") else _TEXTS
+    is_converted = all(form in (*_NUMERIC, *_TEMPORAL) for form in function.args)  # `_OTHERS` has the conversions
+    for start, part, end, short in kinds[2:3] if is_converted else kinds:
+        yield _long(start, part, end, size), short
+
+
+def _calls_of(name: str, function: Function, size: int) -> Iterator[str]:
+    most = function.max_args if function.max_args is not None else function.min_args + 2
+    for count in {function.min_args, most} - {0}:
+        forms = [function.args[min(place, len(function.args) - 1)] for place in range(count)]
+        for number in NUMBERS:
+            usual = {**dict.fromkeys(_TEMPORAL, "'2020-01-31 10:00:00'"), Arg.JSON: "'[1]'", Arg.STRING: "'ab'"}
+            usual |= {Arg.BYTES: "LINESTRING(POINT(0, 0), POINT(1, 1))"} if function.of_shapes else {}
+            yield f"{name}({', '.join(usual.get(form, number) for form in forms)})"
+            yield f"{name}({', '.join([number] * count)})"
+        for long, short in _values(name, function, size) if size else ():
+            yield f"{name}({', '.join('3' if form in _NUMERIC else long for form in forms)})"
+            others = [NUMBERS[1] if form in _NUMERIC else short for form in forms[1:]]
+            yield f"{name}({', '.join([long, *others])})"
+            if count > 1 and forms[0] not in _NUMERIC:
+                first = "'2020-01-31 10:00:00'" if forms[0] in _TEMPORAL else short
+                yield f"{name}({', '.join([first, *['3' if form in _NUMERIC else long for form in forms[1:]]])})"
+
+
+def calls(size: int) -> list[str]:
+    """Return expressions with extreme numbers, and with strings of `size` bytes unless that is 0."""
+    library = {id(function): function for function in load().values() if not function.blocking}
+    found = [call for function in library.values() for call in _calls_of(function.name, function, size)]
+    for start, part, end, _ in _TEXTS[:3] if size else ():
+        long = _long(start, part, end, size)
+        found += [other.format(long) for other in _OTHERS]
+        found += [f"{name}({', '.join([long] * (2 if name == 'JSON_OBJECTAGG' else 1))})" for name in AGGREGATES]
+    return list(dict.fromkeys(found))
+
+
+def outcomes(server: Server, expressions: Iterable[str], limit_s: float) -> Iterator[Outcome]:
+    """Run each with that time limit, beside a neighbour."""
+    with server.connect(autocommit=True, read_timeout=60) as connection, Neighbour(server) as neighbour:
+        cursor = connection.cursor()
+        cursor.execute(f"SET max_statement_time = {limit_s}")
+        for call in expressions:
+            began, cpu_s, errno = time.monotonic(), server.cpu_s(), 0
+            try:
+                cursor.execute(f"SELECT ({call}) IS NULL AS a")
+            except pymysql.MySQLError as problem:
+                errno = problem.args[0]
+            yield Outcome(call, errno, time.monotonic() - began, neighbour.worst_s(), peak_bytes(server), server.cpu_s() - cpu_s)
+
+
+def summary(found: list[Outcome]) -> str:
+    slowest, worst, largest = [max(found, key=lambda each: each[field]) for field in (2, 3, 4)]  # noqa: B023
+    late = sum(each.neighbour_s > 0.2 for each in found)
+    return (
+        f"{len(found)} calls; slowest {slowest.seconds:.2f} s: {slowest.call[:120]}\n"
+        f"the neighbour's worst latency {worst.neighbour_s * 1000:.0f} ms, over 200 ms in {late} calls: {worst.call[:120]}\n"
+        f"most memory {largest.peak_bytes >> 20} MiB: {largest.call[:120]}"
+    )
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("pattern", nargs="?", default="", help="a regular expression that chooses calls")
+    parser.add_argument("--bytes", type=int, default=16_000_000)
+    parser.add_argument("--seconds", type=float, default=0.5)
+    options = parser.parse_args()
+    found = []
+    with capped_server() as server:
+        for each in outcomes(server, [call for call in calls(options.bytes) if re.search(options.pattern, call)], options.seconds):
+            found.append(each)
+            if not each.is_clear or each.seconds > options.seconds + 1 or each.neighbour_s > 0.2 or each.peak_bytes > CAP_BYTES:
+                times = f"{each.seconds:.2f} s ({each.cpu_s:.2f} CPU), neighbour {each.neighbour_s:.2f} s"
+                print(f"{each.errno:4} {times}, {each.peak_bytes >> 20} MiB: {each.call[:130]}", flush=True)
+    print(summary(found))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,180 @@
+"""One statement cannot take the server down: time limits, memory limits, and work that is linear in its input."""
+
+from __future__ import annotations
+
+import json
+import os
+import threading
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pymysql
+import pytest
+
+from tests.limits import sweep
+from tests.limits.capped import CAP_BYTES, capped_server, peak_bytes
+from tests.servers import Server
+
+MEMORY_MAX = 48 << 20
+ENDLESS = {
+    "regular expression": "SELECT REPEAT('a', 1000000) REGEXP 'a*a*[bc]'",
+    "regular expressions of many rows": "SELECT COUNT(*) FROM n a, n b, n c WHERE REPEAT('a', 30 + c.i % 2) REGEXP '^(a+)+[bc]'",
+    "one long call": "SELECT FIND_IN_SET(REPEAT('a', 1000000), REPEAT('b,', 1000000))",
+    "many medium calls": "SELECT COUNT(*) FROM n a, n b WHERE SOUNDEX(REPEAT('bc', 30000 + a.i + b.i)) = ''",
+}
+
+
+@pytest.fixture(scope="module")
+def server() -> Iterator[Server]:
+    with capped_server("--max-statement-memory", str(MEMORY_MAX)) as found:
+        found.query("CREATE DATABASE d")
+        found.query("CREATE TABLE d.n (i INT PRIMARY KEY)")
+        found.query("INSERT INTO d.n VALUES " + ", ".join(f"({number})" for number in range(300)))
+        yield found
+
+
+@pytest.fixture
+def cursor(server: Server) -> Iterator[Any]:
+    with server.connect(database="d", autocommit=True, read_timeout=120) as connection:
+        yield connection.cursor()
+
+
+def answer(cursor: Any, text: str) -> tuple[Any, list[int]]:
+    """Return the first value or the error's number, and the warnings that the reply has announced."""
+    try:
+        cursor.execute(text)
+    except pymysql.MySQLError as problem:
+        return problem.args[0], []
+    row = cursor.fetchone()
+    return row and row[0], [each[1] for each in cursor.connection.show_warnings()] if cursor.warning_count else []
+
+
+@pytest.mark.parametrize("kind", ENDLESS)
+def test_the_time_limit_ends_it(cursor: Any, kind: str) -> None:
+    assert answer(cursor, f"SET STATEMENT max_statement_time = 0.1 FOR {ENDLESS[kind]}") == (1969, [])
+    assert answer(cursor, "SELECT REPEAT('a', 5000) REGEXP '^a+$'") == (1, [])
+
+
+@pytest.mark.parametrize("kind", ["regular expression", "one long call"])
+def test_a_neighbour_can_kill_it(server: Server, cursor: Any, kind: str) -> None:
+    found: list[Any] = []
+    thread = threading.Thread(target=lambda: found.append(answer(cursor, ENDLESS[kind])))
+    thread.start()
+    while thread.is_alive():
+        time.sleep(0.1)
+        server.query(f"KILL QUERY {cursor.connection.thread_id()}")
+    assert found == [(1317, [])]
+
+
+@pytest.mark.parametrize(
+    ("expression", "expected"),
+    [
+        ("CONCAT(REPEAT('a', 40), '!') REGEXP '^([a-z0-9]+[._-]?)+@[a-z]+[.][a-z]+$'", (0, [])),
+        ("CONCAT(REPEAT('a', 40), '!') REGEXP '^([a-z0-9]+[._-]?)+$'", (0, [1139])),
+        ("LEFT(REGEXP_REPLACE(CONCAT('b', REPEAT('a', 40), '!'), 'b|([a-z0-9]+[._-]?)+$', 'x'), 2)", ("xa", [1139])),
+        ("REGEXP_REPLACE(REPEAT('x', 100000), 'x', REPEAT('y', 100000))", (None, [1301])),
+        ("REGEXP_INSTR(CONCAT(REPEAT('ä', 9000), 'bb'), 'b+')", (9001, [])),
+        ("REGEXP_SUBSTR(CONCAT(REPEAT('ä', 9000), 'bb'), 'b+')", ("bb", [])),
+        ("RIGHT(REGEXP_REPLACE(CONCAT(REPEAT('ä', 9000), 'bb'), '(b+)', '<\\\\1>'), 5)", ("ä<bb>", [])),
+        ("JSON_SEARCH(JSON_ARRAY(REPEAT('a', 200)), 'one', '%a%a%a%a%a%a%a%a%a%a%b')", (None, [])),
+        ("JSON_EXTRACT('[1]', CONCAT('$', REPEAT('[0]', 32)))", (None, [4043])),
+        ("JSON_LENGTH(JSON_EXTRACT(CONCAT(REPEAT('[', 30), REPEAT(']', 30)), CONCAT('$', REPEAT('**[0]', 15))))", (15, [])),
+        ("TRIM(BOTH 'ab' FROM CONCAT(REPEAT('ab', 200000), 'c', REPEAT('ab', 200000)))", ("c", [])),
+        ("JSON_LENGTH(CONCAT('[', REPEAT('1,', 5000000), '1]'))", (1041, [])),
+        ("LENGTH(CONCAT_WS('', " + ", ".join(f"REPEAT('a', 900000{n})" for n in range(10)) + "))", (1041, [])),
+    ],
+    ids=lambda value: value[:40] if isinstance(value, str) else "",
+)
+def test_expression(cursor: Any, expression: str, expected: tuple[Any, list[int]]) -> None:
+    assert answer(cursor, f"SELECT {expression} FROM n WHERE i = 1") == expected
+
+
+def test_results_are_bounded_by_max_allowed_packet() -> None:
+    with capped_server("--max-allowed-packet", "1M") as server, server.connect() as connection:
+        cursor = connection.cursor()
+        assert answer(cursor, "SELECT CONCAT(REPEAT('x', 600000), REPEAT('y', 600000))") == (None, [1301])
+        assert answer(cursor, "SELECT HEX(REPEAT('x', 600000))") == (None, [1301])
+        assert answer(cursor, "SELECT LENGTH(CAST('a' AS BINARY(4000000000)))") == (1 << 20, [1301])
+        assert answer(cursor, "SELECT JSON_EXTRACT(JSON_QUOTE(REPEAT('x', 600000)), '$', '$')") == (None, [1301])
+        doubling = "BEGIN NOT ATOMIC DECLARE s LONGTEXT DEFAULT 'x'; LOOP SET s = CONCAT(s, s); END LOOP; END"
+        assert answer(cursor, doubling) == (1301, [])
+
+
+def test_an_aggregate_that_needs_too_much_is_stopped(cursor: Any) -> None:
+    assert answer(cursor, "SELECT JSON_ARRAYAGG(DISTINCT CAST(CONCAT(a.i, REPEAT('x', 1000000)) AS BINARY) LIMIT 1) FROM n a") == (1041, [])
+
+
+def test_a_statement_that_frees_its_memory_is_not_stopped(cursor: Any) -> None:
+    assert answer(cursor, "SELECT COUNT(*) FROM n WHERE LENGTH(REPEAT('x', 1000000 + i)) > 0") == (300, [])
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "CREATE TABLE p (a INT) PARTITION BY HASH (a) PARTITIONS 100000000",
+        "CREATE TABLE p (a INT PRIMARY KEY) PARTITION BY KEY (a) PARTITIONS 100000000",
+        "ALTER TABLE hashed ADD PARTITION PARTITIONS 100000000",
+        "CREATE TABLE p (a INT) PARTITION BY RANGE (a) SUBPARTITION BY HASH (a) SUBPARTITIONS 100000000 "
+        "(PARTITION p0 VALUES LESS THAN (1))",
+    ],
+)
+def test_partitions_are_counted_before_they_are_built(cursor: Any, text: str) -> None:
+    cursor.execute("CREATE TABLE IF NOT EXISTS hashed (a INT) PARTITION BY HASH (a) PARTITIONS 2")
+    assert answer(cursor, text) == (1499, [])
+
+
+def test_json_functions_are_linear(cursor: Any) -> None:
+    """With quadratic work each would take minutes."""
+    numbers = range(12_000)
+    array, others = json.dumps([*numbers]), json.dumps([-1 - number for number in numbers])
+    members, new = json.dumps(dict.fromkeys(numbers, 1)), json.dumps(dict.fromkeys([f"n{number}" for number in numbers], 1))
+    cursor.execute("SET @a = %s, @b = %s, @m = %s, @n = %s", (array, others, members, new))
+    cursor.execute(
+        "SELECT JSON_CONTAINS(@a, @a), JSON_OVERLAPS(@a, @b), JSON_CONTAINS(@m, @m), JSON_OVERLAPS(@m, @n), "
+        "JSON_LENGTH(JSON_MERGE_PRESERVE(@m, @n)), JSON_LENGTH(JSON_MERGE_PATCH(@m, @n))"
+    )
+    assert cursor.fetchone() == (1, 0, 1, 0, 24_000, 24_000)
+
+
+def test_a_helper_ends_with_its_server() -> None:
+    with capped_server() as server, server.connect() as connection:
+        connection._execute_command(3, ENDLESS["regular expression"])  # type: ignore[attr-defined]
+        deadline = time.monotonic() + 30
+        while not (helpers := _busy_children(server.pid)):
+            assert time.monotonic() < deadline
+            time.sleep(0.05)
+        server.kill()
+        while _state(helpers[0])[:1] not in ([], ["Z"]):
+            assert time.monotonic() < deadline
+            time.sleep(0.05)
+
+
+def _state(pid: int) -> list[str]:
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    except OSError:
+        return []
+
+
+def _busy_children(parent: int) -> list[int]:
+    states = {int(name): _state(int(name)) for name in os.listdir("/proc") if name.isdigit()}
+    return [pid for pid, state in states.items() if state and int(state[1]) == parent and int(state[11]) > 15]
+
+
+def test_extreme_numbers(server: Server) -> None:
+    found = list(sweep.outcomes(server, sweep.calls(0)[::7], 10))
+    assert [each for each in found if not each.is_clear] == []
+
+
+@pytest.mark.long
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize("size", [100_000, 16_000_000])
+def test_every_function_with_extreme_arguments(size: int) -> None:
+    limit_s = 0.5
+    with capped_server() as server:
+        found = list(sweep.outcomes(server, sweep.calls(size), limit_s))
+        assert peak_bytes(server) < CAP_BYTES
+    print(sweep.summary(found))
+    assert [each for each in found if not each.is_clear or each.seconds > limit_s + 1 or each.peak_bytes > CAP_BYTES] == []
