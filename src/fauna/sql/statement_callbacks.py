@@ -364,7 +364,10 @@ class _GroupConcat:
         self._room = min(limits.group_concat_max_len, limits.max_allowed_packet)  # characters, each at least a byte
 
     def step(self, value: Any, separator: Any, key: Any, limit: Any, offset: Any) -> None:
-        if value is None or self._room < 0:
+        if value is None:
+            return
+        if self._room < 0:
+            self._rows += 1
             return
         if key is not None:
             if key in self._keys:
@@ -400,7 +403,7 @@ class _GroupConcat:
         if len(joined) * 4 > most:
             data = joined if is_bytes else joined.encode()
             if len(data) > most:
-                report("CUT_VALUE_GROUP_CONCAT", len(parts), "GROUP_CONCAT()")
+                report("CUT_VALUE_GROUP_CONCAT", self._rows, "GROUP_CONCAT()")
                 return data[:most] if is_bytes else data[:most].decode("utf-8", "ignore")
         return joined
 
@@ -477,7 +480,7 @@ def register_statement_callbacks(connection: apsw.Connection) -> None:
     countdown: Callable[..., int] = itertools.count(0, -1).__next__
     connection.create_scalar_function("countdown_", countdown, 0)
     pace = pace_of(connection)
-    for name, is_window in ("group_concat_", True), ("window_concat_", True):
+    for name, is_window in ("group_concat_", False), ("window_concat_", True):
         factory: Callable[[], Any] = partial(_GroupConcat, pace, is_window)  # apsw's protocol knows one argument only
         connection.create_window_function(name, factory, 5)
     connection.create_aggregate_function("first_", _First, 1)

@@ -73,7 +73,8 @@ def _replace(pattern: Any, text: Text, template: list[str | int], occurrence: in
 
 
 def _replaced(text: Any, matches: Iterable[Any], template: list[Any]) -> Text:
-    pieces, position = [], 0
+    pieces: list[Any] = []
+    position = 0
     for match in matches:
         first, end = match.span()
         pieces += text[position:first], *[(match[part] or text[:0]) if isinstance(part, int) else part for part in template]

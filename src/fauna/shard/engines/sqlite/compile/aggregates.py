@@ -64,7 +64,8 @@ def group_concat(operation: GroupConcat, operands: Sequence[str], over: str, ord
         key = keys[0] if len(keys) == 1 else f"row_key({', '.join(keys)})"
     elif order:  # as in MySQL and MariaDB, the last of the rows that sort alike comes first
         order += ", countdown_()"
-    return f"group_concat_({text}, {sqlite_literal(operation.separator)}, {key}, {rows}{order}){over}"
+    name = "window_concat_" if over else "group_concat_"
+    return f"{name}({text}, {sqlite_literal(operation.separator)}, {key}, {rows}{order}){over}"
 
 
 def _distinct(distinct: bool) -> str:
