@@ -28,7 +28,11 @@ _JSON = (
     ('"', "\\\\n", '"', "'one'"), ("[", "[],", "[]]", "'[[]]'"),
 )  # fmt: skip
 _XML = (("<r>", "<a>x</a>", "</r>", "'//a'"), ("", "<a>", "", "'//a//a'"))
-_WKT = (("LINESTRING(", "0 0,1 1,1 0,", "0 1)", "1"), ("MULTIPOINT(", "0 0,", "0 1)", "1"), ("POLYGON((", "0 0,1 1,1 0,", "0 0))", "1"))
+_WKT = (
+    ("LINESTRING(", "0 0,1 1,1 0,", "0 1)", "1"),
+    ("MULTIPOINT(", "0 0,", "0 1)", "1"),
+    ("POLYGON((", "0 0,1 1,1 0,", "0 0))", "1"),
+)
 # Operators, and functions with a syntax of their own; {0} is a long text.
 _OTHERS = (
     "{0} LIKE CONCAT('%', {0}, 'x%')", "{0} LIKE CONCAT('%', LEFT({0}, LENGTH({0}) / 4), '_x%')",
@@ -137,7 +141,9 @@ def main() -> None:
     options = parser.parse_args()
     found = []
     with capped_server() as server:
-        for each in outcomes(server, [call for call in calls(options.bytes) if re.search(options.pattern, call)], options.seconds):
+        for each in outcomes(
+            server, [call for call in calls(options.bytes) if re.search(options.pattern, call)], options.seconds
+        ):
             found.append(each)
             if not each.is_clear or each.seconds > options.seconds + 1 or each.neighbour_s > 0.2 or each.peak_bytes > CAP_BYTES:
                 times = f"{each.seconds:.2f} s ({each.cpu_s:.2f} CPU), neighbour {each.neighbour_s:.2f} s"

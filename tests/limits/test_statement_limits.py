@@ -103,7 +103,9 @@ def test_results_are_bounded_by_max_allowed_packet() -> None:
 
 
 def test_an_aggregate_that_needs_too_much_is_stopped(cursor: Any) -> None:
-    assert answer(cursor, "SELECT JSON_ARRAYAGG(DISTINCT CAST(CONCAT(a.i, REPEAT('x', 1000000)) AS BINARY) LIMIT 1) FROM n a") == (1041, [])
+    assert answer(
+        cursor, "SELECT JSON_ARRAYAGG(DISTINCT CAST(CONCAT(a.i, REPEAT('x', 1000000)) AS BINARY) LIMIT 1) FROM n a"
+    ) == (1041, [])
 
 
 def test_a_statement_that_frees_its_memory_is_not_stopped(cursor: Any) -> None:
