@@ -138,7 +138,8 @@ def _required(options: Mapping[str, Option]) -> str:
 
 def _limits(options: Mapping[str, Option]) -> str:
     found = [(word, options.get(key, 0)) for word, key in LIMITS.items()]
-    return "".join([f" {word} {limit:.6f}" if isinstance(limit, float) else f" {word} {limit}" for word, limit in found if limit])
+    shown = [(word, f"{limit:.6f}" if word == "MAX_STATEMENT_TIME" else limit) for word, limit in found if limit]
+    return "".join([f" {word} {limit}" for word, limit in shown])
 
 
 def _lifetime(options: Mapping[str, Option]) -> str:

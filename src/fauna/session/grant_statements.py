@@ -9,7 +9,7 @@ from typing import Literal as OneOf
 from fauna.access import granting
 from fauna.access.granting import SERVER, Granted, Level
 from fauna.access.privilege_names import ON_DATABASE
-from fauna.access.privileges import GRANT_OPTION, Grants, Need
+from fauna.access.privileges import GRANT_OPTION, Grants, Need, Rights
 from fauna.access.roster import PUBLIC, Document, Name, Roster, StoredAccount
 from fauna.answer.result import Result
 from fauna.catalog.schema import Table
@@ -33,13 +33,11 @@ _ORDER: Final = (*PRIVILEGES, GRANT_OPTION)
 
 def grant(session: State, statement: Grant) -> Result:
     level = _level(session, statement.level)
-    privileges = _privileges(level, statement.privileges)
+    privileges = _grantable(session, level, statement.privileges)
     if statement.grant_option:
         privileges = {**privileges, GRANT_OPTION: ()}
     privileges = _existing(session, level, privileges)
     _may_grant(session, level, privileges)
-    if statement.options and lacks(session, Need("CREATE USER")) and lacks(session, Need("UPDATE", "mysql")):
-        raise error("DBACCESS_DENIED", *current_account(session), "mysql")
     passwords = NewPasswords(session)
 
     def changed(roster: Roster) -> Roster:
@@ -48,13 +46,22 @@ def grant(session: State, statement: Grant) -> Result:
             document = roster.document(name) or Document()
             document = replace(document, grants=granting.granted(document.grants, level, privileges))
             roster = roster.with_document(name, document)
-            if statement.options and name.host:
+            if statement.options:
+                _may_set_options(session, name)
                 roster = roster.with_account(with_options(roster.accounts[name], statement.options))
         return roster
 
     change(session, changed)
     passwords.remember()
     return session.done()
+
+
+def _may_set_options(session: State, name: Name) -> None:
+    """REQUIRE and limits are for accounts, and take what ALTER USER takes: otherwise an account could lift its own."""
+    if not name.host:
+        raise error("PASSWORD_NO_MATCH")
+    if lacks(session, Need("CREATE USER")) and lacks(session, Need("UPDATE", "mysql")):
+        raise error("DBACCESS_DENIED", *current_account(session), "mysql")
 
 
 def _receiver(session: State, roster: Roster, spec: AccountSpec, passwords: NewPasswords) -> tuple[Roster, Name]:
@@ -128,7 +135,7 @@ def revoke(session: State, statement: Revoke) -> Result:
     """Sessions that are open may do less at once."""
     level = _level(session, statement.level)
     privileges = _privileges(level, statement.privileges)
-    _may_grant(session, level, privileges)
+    _may_grant(session, level, _grantable(session, level, statement.privileges), revokes=True)
 
     def changed(roster: Roster) -> Roster:
         for each in statement.of:
@@ -212,6 +219,19 @@ def _privileges(level: Level, written: tuple[Privilege, ...]) -> Granted:
     return found
 
 
+def _grantable(session: State, level: Level, written: tuple[Privilege, ...]) -> Granted:
+    """Leave DECRYPT out of ALL for an account that lacks it: on MariaDB it would hold all privileges."""
+    privileges, rights = _privileges(level, written), _rights_at(session, level)
+    if rights is not None and any(each.name == ALL for each in written) and rights.lacks(Need(DECRYPT, *level[:2])):
+        return {name: columns for name, columns in privileges.items() if name != DECRYPT}
+    return privileges
+
+
+def _rights_at(session: State, level: Level) -> Rights | None:
+    rights = session.security.rights
+    return rights.within_pattern(level.database) if rights is not None and level.database and not level.table else rights
+
+
 def _existing(session: State, level: Level, privileges: Granted) -> Granted:
     """With columns as the catalog writes them; the error for a table, column or routine that does not exist."""
     if level.routine:
@@ -244,14 +264,16 @@ def _columns(relation: object) -> dict[str, str]:
     return {column.name.lower(): column.name for column in columns}
 
 
-def _may_grant(session: State, level: Level, privileges: Granted) -> None:
-    """Nobody grants what he does not hold WITH GRANT OPTION."""
-    rights, table = session.security.rights, level.table
+def _may_grant(session: State, level: Level, privileges: Granted, *, revokes: bool = False) -> None:
+    """Refuse to grant or revoke what the session does not hold WITH GRANT OPTION.
+
+    As in MariaDB, GRANT requires each of its column privileges on all columns that it names, and REVOKE on any column."""
+    rights, table = _rights_at(session, level), level.table
+    columns = tuple({column: None for each in privileges.values() for column in each})
     names = sorted(privileges, key=_ORDER.index)
-    needs = [Need(name, level.database, table, privileges[name] or None, level.routine) for name in names]
+    needs = [Need(name, level.database, table, columns if privileges[name] else None, level.routine) for name in names]
+    needs = [need._replace(columns=()) for need in needs] if revokes else needs
     needs.append(Need(GRANT_OPTION, level.database, table, None, level.routine))
-    if rights is not None and level.database and not table:
-        rights = rights.within_pattern(level.database)
     lacking = rights.first_lacking(needs) if rights is not None else None
     if rights is None or lacking is None:
         return

@@ -53,9 +53,12 @@ class RowSight:
         plan = self._visible(table).plan
         if plan is None:
             return True
+        diagnostics = self._session.diagnostics
+        found_rows = diagnostics.found_rows  # which must not tell that a hidden row was looked at
         with self._in_this_thread():
-            result = run_plans.query(self._session, plan, [row.get(column.physical) for column in table.columns])
-            return next(result.rows)[0] == 1
+            ((seen,),) = run_plans.query(self._session, plan, [row.get(column.physical) for column in table.columns]).rows
+        diagnostics.found_rows = found_rows
+        return seen == 1
 
     @contextmanager
     def _in_this_thread(self) -> Iterator[None]:

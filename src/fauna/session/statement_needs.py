@@ -209,6 +209,11 @@ def event(session: State, statement: CreateEvent | AlterEvent | DropEvent) -> It
         yield from _definer(session, statement.definer)
 
 
+def revoke_all(session: State, statement: ast.Statement) -> Iterator[Need]:
+    if lacks(session, Need("UPDATE", "mysql")):
+        yield Need("CREATE USER")
+
+
 def set_transaction(session: State, statement: ast.SetTransaction) -> Iterator[Need]:
     if statement.scope == "GLOBAL":
         yield Need("SUPER")

@@ -253,7 +253,7 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     account_ast.GrantProxy: _of_accounts(grant_statements.grant_proxy, asks_itself),
     account_ast.RevokeProxy: _of_accounts(grant_statements.revoke_proxy, asks_itself),
     account_ast.Revoke: _of_accounts(grant_statements.revoke, asks_itself),
-    account_ast.RevokeAll: _of_accounts(grant_statements.revoke_all),
+    account_ast.RevokeAll: _of_accounts(grant_statements.revoke_all, statement_needs.revoke_all),
     account_ast.GrantRole: _of_accounts(role_statements.grant_role, asks_itself),
     account_ast.RevokeRole: _of_accounts(role_statements.revoke_role, asks_itself),
     account_ast.SetDefaultRole: _of_accounts(role_statements.set_default_role, asks_itself),

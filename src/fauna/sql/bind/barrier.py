@@ -13,8 +13,9 @@ from typing import Final
 
 from fauna.answer import BIGINT_TYPE, BOOL_TYPE, SqlType
 from fauna.catalog.schema import Column, Table
-from fauna.shard.operations import Among, Between, Case, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same
+from fauna.shard.operations import Among, Between, Case, Collated, Comparison, Is, Like, Logic, Named, NotZero, OnlyValue, Same
 from fauna.shard.typed import (
+    AggregateOp,
     ColumnRef,
     Const,
     DerivedSource,
@@ -27,6 +28,8 @@ from fauna.shard.typed import (
     Typed,
     ValueList,
 )
+from fauna.sql import ast
+from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.operators import all_of, any_of, is_test
 from fauna.sql.bind.scope import Allowed, Scope
 from fauna.sql.bind.terms import conjuncts
@@ -49,12 +52,27 @@ def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
 def is_silent(node: Typed) -> bool:
     """Whether it says yes or no of a row, and nothing else."""
     if isinstance(node, QueryOp):
-        return all(map(is_silent, node.args)) and not any(
-            isinstance(inner, ColumnRef) and inner.outer for inner in walk(node.query, without=(Table, Column, SqlType))
-        )
+        inside = walk(node, without=(Table, Column, SqlType))
+        return all(map(is_silent, node.args)) and not any(map(_tells_that_it_ran, inside))
     if isinstance(node, Op):
         return isinstance(node.operation, _SILENT) and all(map(is_silent, node.args))
     return isinstance(node, (ColumnRef, Const, Slot, SessionValue, ValueList))
+
+
+def _tells_that_it_ran(node: object) -> bool:
+    """Tell whether a part of a subquery reads the outer row, or may fail or warn.  A subquery runs only once a row needs it."""
+    if isinstance(node, ColumnRef):
+        return node.outer
+    if isinstance(node, QueryOp):
+        return isinstance(node.operation, OnlyValue)
+    if isinstance(node, AggregateOp):
+        return node.name not in ("COUNT", "MIN", "MAX")
+    return isinstance(node, Op) and not isinstance(node.operation, _SILENT)
+
+
+def after_grouping(binder: Binder, having: Typed) -> Typed:
+    """Keep the engine from moving terms of HAVING into WHERE, which would ask them of hidden rows: an aggregate stays."""
+    return behind([is_test(binder.scalar(ast.AggregateCall("COUNT", star=True)), "NULL", True)], having)
 
 
 def fenced(source: Source) -> Source:

@@ -39,7 +39,7 @@ from fauna.shard.typed import (
 )
 from fauna.sql import ast
 from fauna.sql.bind.asked_last import asked_last
-from fauna.sql.bind.barrier import allowed_or_none, among_allowed, behind, fenced, is_silent
+from fauna.sql.bind.barrier import after_grouping, allowed_or_none, among_allowed, behind, fenced, is_silent
 from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer, unrounded
 from fauna.sql.bind.context import BindContext
@@ -65,7 +65,7 @@ from fauna.sql.bind.ordering import sorted_by
 from fauna.sql.bind.outer_references import selected_column, with_anchor
 from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive
-from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, must_pass_by_all
+from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, has_hidden_rows, must_pass_by_all
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
 from fauna.sql.bind.security import in_view, past_of_table, past_of_view
 from fauna.sql.bind.select_names import HavingNames, SelectNames
@@ -206,6 +206,8 @@ class QueryBinder:
             scope.narrowed = None
             if has_window_call(having):
                 raise error("WRONG_PLACEMENT_OF_WINDOW_FUNCTION")
+            if source is not None and self.context.guards > guards and not is_silent(having):
+                source, having = (source, after_grouping(binder, having)) if group_by else (fenced(source), having)
         scope.clause = "ORDER"
         order = ExpressionBinder(self.context, scope, self.subquery, aliases=columns, aggregates=aggregates, windows=windows)
         order_by = tuple(self._order_key(item, order, outputs, columns) for item in select.order_by)
@@ -597,6 +599,7 @@ class QueryBinder:
         context.alias_count, context.times.uses = inner.alias_count, times.uses
         context.volatile, context.guards = context.volatile or inner.volatile, inner.guards
         context.tables.update(inner.tables)
+        context.guards += has_hidden_rows(context)  # the definer may see them, and then the view's own condition hides them
         outputs = _renamed(query.outputs, view.columns)
         query = replace(query, outputs=tuple(replace(o, alias=f"k{i + 1}") for i, o in enumerate(query.outputs)))
         query = context.searched.with_row_numbers(query)

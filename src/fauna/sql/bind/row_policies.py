@@ -145,6 +145,12 @@ def _of_reader(context: BindContext, expr: ast.Expr) -> ast.Expr:
     return changed
 
 
+def has_hidden_rows(context: BindContext) -> bool:
+    """Tell whether policies restrict the reader in any table that has been bound."""
+    reader = context.policies.reader
+    return reader is not None and any(policies_for(reader, table, "SELECT") is not None for table, _ in context.tables.values())
+
+
 def must_pass_by_all(context: BindContext) -> None:
     """Error 1142 for whom policies hold on any table: of what has the rows of all."""
     reader = context.policies.reader

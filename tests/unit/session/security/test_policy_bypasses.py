@@ -25,6 +25,22 @@ def test_statements_that_would_reveal_hidden_rows(story: Story) -> None:
     """)
 
 
+def test_warnings_and_errors_do_not_come_from_hidden_rows(story: Story) -> None:
+    story.tell(OWNED)
+    story.tell("""
+        CREATE SQL SECURITY INVOKER VIEW v AS SELECT * FROM o
+        ann: SELECT n FROM v GROUP BY n HAVING 1 / (n - 4242) < 0 => [(10,)]
+        ann: SHOW WARNINGS => []
+        CREATE VIEW roots AS SELECT * FROM o WHERE owner LIKE 'a%'
+        ann: SELECT n FROM roots WHERE n > 0 AND 1 / (n - 4242) < 0 => [(10,)]
+        ann: SHOW WARNINGS => []
+        ann: SELECT id FROM o WHERE n > 4000 AND n <> (SELECT 1 UNION SELECT 2) => []
+        ann: SELECT 1 FROM o WHERE id = 0 => []
+        ann: CALL fauna.history('o', 2) => 1032
+        ann: SELECT FOUND_ROWS() => [(0,)]
+    """)
+
+
 def test_a_cascade_into_a_unique_key(story: Story) -> None:
     story.tell("""
         CREATE TABLE par (id INT PRIMARY KEY, o INT, UNIQUE (id, o))

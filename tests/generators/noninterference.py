@@ -1,0 +1,185 @@
+"""Non-interference test: what an account may not see has no effect on its answers, and its writes have none on that.
+
+    python -m tests.generators.noninterference --seed 1 --statements 100000 [--shards 4 | --query-node | --port PORT]
+
+A seed decides the account's statements and two worlds that differ only in what is hidden from it.  The statements run in one world
+after the other, on the same server and under the same names.  Rows, column names, affected rows, errors and warnings must be equal,
+no answer may have a hidden text, and root must find the hidden part unchanged.  A failure is shrunk to a short script.
+
+Left out, as documented exceptions: unique and foreign keys (hidden rows have the same keys in both worlds wherever the account
+writes), TRUNCATE and DROP of a shared table, AUTO_INCREMENT, relevance scores, optimizer statistics, status counters and times.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import re
+import sys
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import pymysql
+
+from tests.generators import noninterference_statements as statements
+from tests.generators.noninterference_statements import MARKER, USER, Step
+from tests.generators.shrinking import shrink
+from tests.relay.cluster import cluster
+from tests.servers import Server, faunadb, mariadb
+from tests.servers.server import PASSWORD
+
+STATEMENTS_PER_SEED = 500
+_TIME = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{6}")
+_CHANGED = "the hidden part has changed"
+
+
+@dataclass
+class Report:
+    statements: int = 0
+    answered: int = 0  # without an error
+    failures: list[str] = field(default_factory=list)
+
+
+def _comparable(names: list[str], rows: Sequence[tuple[Any, ...]]) -> list[str]:
+    """Sort the rows, and leave out the positions and transaction names of change streams and histories."""
+    if names == ["position", "event"]:
+        events = [json.loads(event) for _, event in rows if event is not None]
+        rows = [(event["op"], event.get("before"), event.get("after")) for event in events]
+    elif names[:4] == ["op", "row_start", "row_end", "transaction"]:
+        rows = [(row[0], *row[4:]) for row in rows]
+    return sorted(map(repr, rows))
+
+
+def answer(link: pymysql.Connection[Any], sql: str) -> str:
+    cursor, parts = link.cursor(), []
+    try:
+        cursor.execute(sql)
+        while True:
+            names = [column[0] for column in cursor.description or ()]
+            parts.append(f"{names} {_comparable(names, cursor.fetchall())}" if names else f"OK {cursor.rowcount}")
+            warnings = cursor.warning_count
+            if not cursor.nextset():
+                break
+        if warnings:
+            parts.append(f"{warnings} warnings {sorted(link.show_warnings())}")
+    except pymysql.MySQLError as problem:
+        parts.append(f"ERROR {problem.args}")
+    return _TIME.sub("<time>", " ".join(parts))
+
+
+class Subject:
+    """A server or a query node, on which the worlds are made."""
+
+    def __init__(self, port: int) -> None:
+        self._port = port
+        self._root = self._connect("root")
+        self._as_root("CREATE OR REPLACE DATABASE ni")
+        self._as_root(f"CREATE OR REPLACE USER {USER} IDENTIFIED VIA mysql_native_password USING PASSWORD('{PASSWORD}')")
+        self._encrypts = answer(self._root, "CREATE TABLE ni.probe (s TEXT ENCRYPTED)").startswith("OK")
+
+    def _connect(self, user: str, database: str | None = None) -> pymysql.Connection[Any]:
+        options: dict[str, Any] = {"ssl_disabled": True, "autocommit": True, "conv": {}, "read_timeout": 60}
+        return pymysql.connect(host="127.0.0.1", port=self._port, user=user, password=PASSWORD, database=database, **options)
+
+    def _as_root(self, sql: str) -> None:
+        self._root.cursor().execute(sql)
+
+    def close(self) -> None:
+        for name in statements.DATABASES:
+            self._as_root(f"DROP DATABASE IF EXISTS {name}")
+        self._as_root(f"DROP USER {USER}")
+        self._root.close()
+
+    def _hidden_part(self) -> list[str]:
+        return [answer(self._root, sql) for sql in statements.HIDDEN_PART]
+
+    def answers(self, seed: int, world: int, steps: Sequence[Step]) -> list[str]:
+        """Return an answer for each step, and a last one.  Those of root's steps tell whether the hidden part was left alone."""
+        for sql in statements.setup(seed, world, encrypts=self._encrypts):
+            self._as_root(sql)
+        hidden, found = self._hidden_part(), []
+        with closing(self._connect(USER, "ni")) as link:
+            for sql in statements.OPENING:
+                answer(link, sql)
+            for step in (*steps, Step(None)):
+                if step.sql is not None:
+                    found.append(answer(link, step.sql))
+                    continue
+                link.commit()  # shrinking may have removed the end of a transaction, whose locks root would wait for
+                found.append("" if self._hidden_part() == hidden else _CHANGED)
+                self._as_root(statements.hidden_write(seed, world, step.number))
+                hidden = self._hidden_part()
+        return found
+
+
+def first_failure(subject: Subject, seed: int, steps: Sequence[Step], report: Report) -> tuple[int, str] | None:
+    """Run the steps in both worlds; return after how many something is revealed or changed, and the two answers."""
+    one, other = [subject.answers(seed, world, steps) for world in (0, 1)]
+    report.statements += sum(step.sql is not None for step in steps)
+    report.answered += sum(bool(each) and "ERROR (" not in each for each in one)
+    for count, pair in enumerate(zip(one, other, strict=True), 1):
+        if pair[0] != pair[1] or any(word in pair[0] for word in (MARKER, _CHANGED, "Internal error", "ERROR (20")):
+            return count, "\n".join(f"-- world {world}: {text[:1000]}" for world, text in enumerate(pair))
+    return None
+
+
+def run(port: int, seed: int, count: int, *, failures_max: int = 1, shrink_attempts: int = 30) -> Report:
+    report = Report()
+    with closing(Subject(port)) as subject:
+        while report.statements < count and len(report.failures) < failures_max:
+            steps = statements.steps_of(seed, min(STATEMENTS_PER_SEED, count))
+            found = first_failure(subject, seed, steps, report)
+            if found is not None:
+                report.failures.append(_shrunk(subject, seed, steps[: found[0]], found[1], shrink_attempts))
+            seed += 1
+    return report
+
+
+def _shrunk(subject: Subject, seed: int, steps: list[Step], answers: str, attempts: int) -> str:
+    def fails(some: list[Step]) -> bool:
+        nonlocal answers
+        found = first_failure(subject, seed, some, Report())
+        answers = answers if found is None else found[1]
+        return found is not None
+
+    short = steps[-1:] if fails(steps[-1:]) else shrink(steps, fails, attempts_max=attempts)
+    script = [f"{step.sql};" if step.sql is not None else f"-- hidden write {step.number}" for step in short]
+    return "\n".join([f"-- seed {seed}", *script, answers])
+
+
+@contextmanager
+def own_server(shards: int) -> Iterator[Server]:
+    """Start a server that has a master key."""
+    with tempfile.NamedTemporaryFile("w") as key:
+        Path(key.name).write_text("ab" * 32)
+        with faunadb.start("--shards", str(shards), "--master-key-file", key.name) as server:
+            yield server
+
+
+def main(argv: Sequence[str] | None = None) -> int:
+    parser = argparse.ArgumentParser(description="Check that hidden data has no effect on an account's answers.")
+    parser.add_argument("--seed", type=int, default=1, help=f"the first seed; each serves for {STATEMENTS_PER_SEED} statements")
+    parser.add_argument("--statements", type=int, default=5000, help="how many statements to run in both worlds")
+    parser.add_argument("--failures", type=int, default=5, help="stop after this many failures")
+    parser.add_argument("--shrink", type=int, default=30, metavar="N", help="replay a failing script at most N times")
+    where = parser.add_mutually_exclusive_group()
+    where.add_argument("--shards", type=int, default=1, help="start a server with this many shards")
+    where.add_argument("--query-node", action="store_true", help="start a query node and a MariaDB")
+    where.add_argument("--port", type=int, help="use a running test server or query node")
+    options = parser.parse_args(argv)
+    with ExitStack() as stack:
+        if options.query_node:
+            options.port = stack.enter_context(cluster(stack.enter_context(mariadb.start()))).node.port
+        port = options.port or stack.enter_context(own_server(options.shards)).port
+        report = run(port, options.seed, options.statements, failures_max=options.failures, shrink_attempts=options.shrink)
+    print(*report.failures, sep="\n\n")
+    print(f"{report.statements} statements in both worlds, {report.answered} without an error: {len(report.failures)} failures")
+    return 1 if report.failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
