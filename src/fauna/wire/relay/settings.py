@@ -154,7 +154,15 @@ def _written(value: object) -> str:
 def variable_assignments(session: State, names: Iterable[str]) -> dict[str, str]:
     """The same of those with an @, with their types."""
     known = session.variables.user_defined
-    return {name: f"@{quote_name(name)}={literal(*known[name])}" for name in names if name in known}
+    return {name: f"@{quote_name(name)}={_collated(*known[name])}" for name in names if name in known}
+
+
+def _collated(sql_type: SqlType, value: Stored) -> str:
+    """Return `literal` with the collation of a utf8mb4 text."""
+    collation = COLLATIONS_THERE.get(sql_type.collation, sql_type.collation)
+    if isinstance(value, str) and collation.startswith("utf8mb4_"):
+        return f"{literal(sql_type, value)} COLLATE {collation}"
+    return literal(sql_type, value)
 
 
 def literal(sql_type: SqlType, value: Stored) -> str:
