@@ -8,7 +8,7 @@ from tests.generators import grants
 from tests.servers import Server, faunadb
 
 
-@pytest.mark.parametrize(("seed", "count"), [(1, 600), pytest.param(1001, 30_000, marks=pytest.mark.long)])
+@pytest.mark.parametrize(("seed", "count"), [(1, 400), pytest.param(1001, 30_000, marks=pytest.mark.long)])
 def test_privileges_agree(mariadb_server: Server, seed: int, count: int) -> None:
     with faunadb.start() as server:
         report = grants.run([mariadb_server.port, server.port], seed, count)

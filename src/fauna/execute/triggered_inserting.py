@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from fauna.answer import Stored
 from fauna.execute import inserting
 from fauna.execute.inserting import Inserter
+from fauna.execute.row_queries import query_row
 from fauna.execute.run import Args, Counts, Run, whole_row
 from fauna.execute.triggers import has_after, settle_nulls
 from fauna.plan.writing import InsertPlan
@@ -22,7 +23,10 @@ class TriggeredInserter(Inserter):
 
     def insert_all(self, rows: Iterator[Sequence[Stored]]) -> None:
         for row in rows:
-            self._one(self.numbering.numbered(self._before(row)))
+            numbered = self.numbering.numbered(self._before(row))
+            if self.plan.policy_check is not None:
+                query_row(self.run, self.plan.policy_check, (), numbered)
+            self._one(numbered)
 
     def _before(self, row: Sequence[Stored]) -> Sequence[Stored]:
         plan, run, width = self.plan, self.run, len(self.plan.columns)

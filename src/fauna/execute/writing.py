@@ -275,6 +275,8 @@ def _update_row(run: Run, target: TargetUpdate, shards: Sequence[int], values: R
                 transaction.writer(copy).write(target.sql, values)
             if settles:
                 _settle(run, target, shard, rowid_after(target, values), old)
+        for query in target.policy_checks if matched else ():
+            query_row(run, query, (), (rowid_after(target, values),))
         if matched and target.view_check is not None:
             must_be_in_view(run, target.view_check, rowid_after(target, values))
         kept = True

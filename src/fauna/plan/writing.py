@@ -180,6 +180,7 @@ class InsertPlan:
     returned: RowQuery | None = None  # RETURNING with a subquery; `insert` then returns the rowid
     view_check: ViewCheck | None = None
     generated: RowQuery | None = None  # the generated columns of a new row, where its keys are needed before it is written
+    policy_check: RowQuery | None = None  # fails for a row that policies refuse as BEFORE triggers have left it
 
     @property
     def into(self) -> Into | None:
@@ -246,6 +247,7 @@ class TargetUpdate:
     triggered: bool = False
     view_check: ViewCheck | None = None
     values: RowQuery | None = None
+    policy_checks: tuple[RowQuery, ...] = ()  # fail for a written row that policies refuse, if BEFORE triggers set columns
 
 
 @dataclass(frozen=True, slots=True)

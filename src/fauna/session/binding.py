@@ -42,7 +42,7 @@ def planned(
     try:
         plan = bind_statement(context, statement)
     except SqlError as problem:
-        refused = refusal_of_failed(session, context, statement, problem)
+        refused = refusal_of_failed(session, context, statement, problem, ask)
         if refused is not None:
             raise refused from None
         raise

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from fauna.access import refusals
@@ -92,10 +92,11 @@ _UNKNOWN_COLUMN: Final = re.compile(r"Unknown column '(?:[^']*\.)?([^'.]+)'")
 
 
 def refusal_of_failed(
-    session: State, context: BindContext, statement: ast.Statement, problem: SqlError
+    session: State, context: BindContext, statement: ast.Statement, problem: SqlError,
+    ask: Callable[[State, Needs], None] = must_hold_all,
 ) -> SqlError | None:
     """What is told instead of why `statement` cannot be planned: who lacks a privilege on a table, or has it on some columns,
-    learns nothing of the others."""
+    learns nothing of the others.  ask: what would have checked the plan, so that the refusal is the same."""
     rights = session.security.rights
     if rights is None:
         return None
@@ -110,8 +111,7 @@ def refusal_of_failed(
             if table not in known and not is_free:
                 tables.append(Need("SELECT", *table, ()))
     try:
-        must_hold(session, tables)
-        must_hold(session, tuple(found.columns))
+        ask(session, Needs(tuple(tables), (), tuple(found.columns)))
         unknown = _UNKNOWN_COLUMN.match(problem.message)
         if unknown is not None and len({need[1:3] for need in tables}) == 1:
             must_hold(session, [need._replace(columns=(unknown[1],)) for need in tables])

@@ -79,6 +79,21 @@ class RowPolicies:
 
 
 @dataclass(frozen=True, slots=True)
+class DeferredCheck:
+    """A policy check that has to wait for BEFORE triggers: see `policy_checks`.
+
+    needed, policies  of the account in whose name the table is written
+    seen              the new row must be visible, too"""
+
+    table_id: int
+    command: str
+    needed: Needed
+    policies: RowPolicies
+    seen: bool
+    replaces: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class BoundAnew:
     """What a run of the first plan has shown to be necessary.
 
@@ -110,6 +125,7 @@ class BindContext:
     policies         see RowPolicies
     program          functions of the program that embeds the database, by upper-case name
     guards           filled while binding: how many conditions of row policies there are
+    deferred_checks  filled while binding: see DeferredCheck
     locking          filled while binding: see LockingParts
     searched         filled while binding: see SearchedColumns
     measured         rows that are read are counted, for ANALYZE
@@ -135,6 +151,7 @@ class BindContext:
     needed: Needed = field(default_factory=Needed)
     policies: RowPolicies = RowPolicies()
     guards: int = 0
+    deferred_checks: list[DeferredCheck] = field(default_factory=list)
     locking: LockingParts = field(default_factory=LockingParts)
     measured: bool = False
     program: Mapping[str, ProgramFunction] = field(default_factory=dict)

@@ -12,6 +12,7 @@ from typing import Final
 
 from fauna.answer import BIGINT_TYPE, BOOL_TYPE, SqlType
 from fauna.catalog.schema import Column, Table
+from fauna.catalog.triggers import of
 from fauna.errors import unsupported
 from fauna.shard.operations import Case, Exists, Ours
 from fauna.shard.typed import (
@@ -28,7 +29,7 @@ from fauna.shard.typed import (
     Typed,
     has_query,
 )
-from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.context import BindContext, DeferredCheck
 from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.operators import all_of, any_of, compare, is_test
@@ -39,6 +40,7 @@ from fauna.sql.bind.row_policies import Command, allowed, may_be_written, may_di
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.bind.system_time import generated_value
 from fauna.sql.parse.trees import walk
+from fauna.sql.routines.triggers import assigned_columns
 
 ROW: Final = "row"
 CHANGE: Final = "change"
@@ -85,6 +87,16 @@ def asked_of_new(
 
 
 def checked_row(
+    context: BindContext, table: Table, written: Sequence[Column], row: BoundSelect, *, first: int, seen: bool, replaces: bool
+) -> BoundSelect:
+    """Return `row` with what policies ask of it, or defer that until BEFORE triggers have run."""
+    if of(table.triggers, "BEFORE", "INSERT"):
+        context.deferred_checks.append(DeferredCheck(table.id, "INSERT", context.needed, context.policies, seen, replaces))
+        return row
+    return with_row_check(context, table, written, row, first=first, seen=seen, replaces=replaces)
+
+
+def with_row_check(
     context: BindContext, table: Table, written: Sequence[Column], row: BoundSelect, *, first: int, seen: bool, replaces: bool
 ) -> BoundSelect:
     """`row`, whose outputs are the values for `written`, from number `first` on, with what policies ask of them."""
@@ -171,6 +183,9 @@ def checked_sets(
 ) -> list[tuple[Column, Typed]]:
     """What UPDATE sets, the first of it with what policies ask of the row as it will be."""
     if not source.table.row_security.enabled or not sets:
+        return sets
+    if assigned_columns(context.catalog, source.table):
+        context.deferred_checks.append(DeferredCheck(source.table.id, "UPDATE", context.needed, context.policies, seen))
         return sets
     given = [(column, _repeated(context, column, value)) for column, value in with_new_values(source, sets)]
     if not may_differ(context, source.table, {column.name.lower() for column, _ in sets}, seen=seen):

@@ -16,6 +16,7 @@ from fauna.sql.bind.delete import bind_delete
 from fauna.sql.bind.inner_locks import inner_locks
 from fauna.sql.bind.insert import InsertBinder
 from fauna.sql.bind.key_access import check_scans
+from fauna.sql.bind.policy_checks import with_deferred_checks
 from fauna.sql.bind.query_plan import bind_query_plan
 from fauna.sql.bind.update import bind_update
 from fauna.sql.convert.specs import PLAN_ROUNDS_FRACTIONS
@@ -30,6 +31,8 @@ def bind_statement(context: BindContext, statement: ast.Statement) -> Plan:
     rounding = PLAN_ROUNDS_FRACTIONS.set("TIME_ROUND_FRACTIONAL" in context.scope.sql_mode)
     try:
         plan = _bound(context, statement)
+        if context.deferred_checks:
+            plan = with_deferred_checks(context, plan)
         check_scans(context, statement)
         if context.locking.is_asked and not isinstance(plan, QueryPlan):
             plan = replace(plan, locks=inner_locks(context))

@@ -6,7 +6,6 @@ from dataclasses import replace
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.triggers import of
-from fauna.errors import unsupported
 from fauna.plan.parameters import ShardStatement
 from fauna.shard.statements import Matching
 from fauna.shard.typed import ColumnRef, Source, TableSource, Typed, has_query, is_random_call
@@ -45,8 +44,6 @@ def with_assigned(context: BindContext, source: TableSource, sets: list[tuple[Co
     """What UPDATE sets, and the columns that BEFORE triggers may set, as they are."""
     table = source.table
     names = assigned_columns(context.catalog, table)
-    if names and table.row_security.enabled:
-        raise unsupported("an UPDATE under row policies of a table whose triggers set columns")
     given = {column.number for column, _ in sets}
     more = [column for column in table.columns if column.name.lower() in names and column.number not in given]
     return sets + [

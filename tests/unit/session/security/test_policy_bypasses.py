@@ -5,6 +5,30 @@ from __future__ import annotations
 from tests.unit.session.security.stories import OWNED, Story
 
 
+def test_the_row_is_checked_as_triggers_leave_it(story: Story) -> None:
+    story.tell(OWNED.replace("s VARCHAR(50)", "s VARCHAR(50), e TEXT ENCRYPTED INVISIBLE"))
+    story.tell("""
+        CREATE TRIGGER k BEFORE INSERT ON o FOR EACH ROW SET NEW.id = NEW.id + 1, NEW.owner = NEW.s
+        CREATE TRIGGER u BEFORE UPDATE ON o FOR EACH ROW SET NEW.owner = IF(NEW.n = 0, 'bob@%', OLD.owner)
+        ann: REPLACE INTO o VALUES (1, 'ann@%', 'ann@%', 0) => 1369
+        ann: INSERT INTO o VALUES (5, 'ann@%', 'bob@%', 0) => 1369
+        ann: INSERT IGNORE INTO o VALUES (6, NULL, 'ann@%', 0), (7, 'ann@%', 'bob@%', 0) => 1369
+        ann: INSERT INTO o SELECT 5, owner, 'bob@%', n FROM o => 1369
+        ann: INSERT INTO o VALUES (1, NULL, 'ann@%', 0) ON DUPLICATE KEY UPDATE n = 1 => 1369
+        ann: INSERT INTO o VALUES (0, NULL, 'ann@%', 0) ON DUPLICATE KEY UPDATE n = 0 => 1369
+        ann: UPDATE o SET n = 0 => 1369
+        ann: UPDATE IGNORE o SET n = 0, id = 77 => 1369
+        ann: INSERT INTO o (id, s, e) VALUES (8, 'ann@%', 'x')
+        ann: REPLACE INTO o VALUES (8, 'bob@%', 'ann@%', 3)
+        ann: UPDATE o SET owner = 'bob@%', id = id + 10 WHERE n = 3
+        CREATE DEFINER = bob VIEW bobs AS SELECT * FROM o
+        ann: INSERT INTO bobs VALUES (30, NULL, 'ann@%', 1) => 1369
+        ann: INSERT INTO bobs VALUES (30, NULL, 'bob@%', 1)
+        SELECT id, owner, n FROM o ORDER BY id => [(1, 'ann@%', 10), (2, 'bob@%', 4242), (19, 'ann@%', 3), (31, 'bob@%', 1)]
+        UPDATE o SET n = 0
+    """)
+
+
 def test_statements_that_would_reveal_hidden_rows(story: Story) -> None:
     story.tell(OWNED)
     story.tell("""
