@@ -391,6 +391,11 @@ def _quoted(member: str) -> str:
     return "'" + member.translate(ESCAPES) + "'"
 
 
+def has_own_text(sql_type: SqlType) -> bool:
+    """Tell whether a number of this type is shown otherwise than as its plain value: rounded, or with leading zeros."""
+    return sql_type.kind in FLOATS or sql_type.kind is Kind.YEAR or sql_type.zerofill and sql_type.kind in INTEGERS
+
+
 def keeps_values(old: SqlType, new: SqlType) -> bool:
     """Whether every stored value of one type is a stored value of the other, with the same meaning."""
     if old == new:
@@ -414,8 +419,14 @@ def keeps_values(old: SqlType, new: SqlType) -> bool:
     return old.kind is Kind.BIT and new.length >= old.length and old.is_big_unsigned == new.is_big_unsigned
 
 
-def implicit_default(sql_type: SqlType) -> Stored:
+_DECLARED_ZEROS: Final = {"uuid": "00000000-0000-0000-0000-000000000000", "inet4": "0.0.0.0", "inet6": "::"}
+
+
+def implicit_default(column: Column) -> Stored:
     """What a NOT NULL column without a DEFAULT holds when a statement gives it nothing and that is let pass."""
+    sql_type = column.sql_type
+    if column.declared in _DECLARED_ZEROS:
+        return _DECLARED_ZEROS[column.declared]
     if sql_type.kind in (Kind.DATETIME, Kind.TIMESTAMP):
         return "0000-00-00 00:00:00" + ("." + "0" * sql_type.scale if sql_type.scale else "")
     if sql_type.kind is Kind.DATE:

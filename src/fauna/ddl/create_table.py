@@ -246,7 +246,7 @@ def inheriting(column: Column, origin: Column | None) -> Column:
 
 def with_implicit_default(column: Column) -> Column:
     """Make zero, or the empty string, the column's default."""
-    value = implicit_default(column.sql_type)
+    value = implicit_default(column)
     return replace(column, has_default=True, default=value, default_text=constant_text(value, column.sql_type))
 
 

@@ -13,14 +13,14 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.access.hashed_text import Cost, hash_of
-from fauna.answer import BYTES, CHARS, FLOATS, INTEGERS, Kind, SqlType, Stored, varbinary
+from fauna.answer import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, UBIGINT_TYPE, Kind, SqlType, Stored, varbinary
 from fauna.catalog import sqlite_schema
 from fauna.catalog.expressions import names_in, rename_columns
 from fauna.catalog.foreign_keys import at_query_node, is_self_reference
 from fauna.catalog.literals import quote_name, sqlite_literal
 from fauna.catalog.schema import Check, Column, ForeignKey, ScriptLine, Table
 from fauna.catalog.sqlite_secrets import decrypted, encrypted, json_check, key_columns, referred
-from fauna.catalog.values import implicit_default, keeps_values
+from fauna.catalog.values import has_own_text, implicit_default, keeps_values
 from fauna.ddl import sqlite_tables
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.drop import with_new_id
@@ -101,7 +101,7 @@ def _keeps_types(old: Table, new: Table) -> bool:
     before = {column.number: column for column in old.columns}
     for column in new.columns:
         previous = before.get(column.number)
-        if previous is None or previous.sql_type != column.sql_type:
+        if previous is None or (previous.sql_type, previous.declared) != (column.sql_type, column.declared):
             return False
         if previous.generated != column.generated or previous.auto_increment != column.auto_increment:
             return False
@@ -184,7 +184,7 @@ def _same_storage(work: DdlWork, old: Column, new: Column, renames: Mapping[str,
         return False
     if sqlite_schema.collate_clause(old.sql_type) != sqlite_schema.collate_clause(new.sql_type):
         return False
-    if old.secret != new.secret:
+    if old.secret != new.secret or new.declared not in ("", old.declared):
         return False
     if old.nullable != new.nullable or bool(old.generated) != bool(new.generated) or old.stored != new.stored:
         return False
@@ -239,7 +239,7 @@ def _value_for_old_rows(work: DdlWork, column: Column) -> int | float | str | by
         return _hashed(column, column.default)
     if column.declared_json and not column.nullable:
         return "null"  # as in MySQL: the empty text is no JSON
-    return None if column.nullable else _hashed(column, implicit_default(column.sql_type))
+    return None if column.nullable else _hashed(column, implicit_default(column))
 
 
 def _now(work: DdlWork, column: Column) -> str:
@@ -330,13 +330,7 @@ def _encrypted_value(work: DdlWork, old: Table, new: Table, column: Column, befo
 def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previous: Column | None) -> str:
     if previous is None:
         return _added_value(work, old, new, column)
-    text, source = decrypted(old, previous), previous.sql_type
-    if source.kind in FLOATS and column.sql_type.kind in CHARS | BYTES and not previous.is_encrypted:  # as it was shown
-        text, source = work.context.compile_expression(old, work.context.parse_expression(f"CONCAT({quote_name(previous.name)})"))
-    if source.kind in CHARS | BYTES and column.sql_type.kind in INTEGERS:
-        text = f"leading_integer({text})"
-    if previous.declared in TEXTUAL and column.sql_type.kind in BYTES:
-        text, source = f"declared_bytes({text}, '{previous.declared}')", varbinary(BYTES_IN[previous.declared])
+    text, source = _read_for(work, old, previous, column.sql_type)
     is_parsed = column.declared in TEXTUAL and source.kind in BYTES  # `declared` reads the bytes of a UUID or an address
     if not is_parsed and not keeps_values(source if previous.declared else previous.sql_type, column.sql_type):
         text = stored_value(work.context, source, text, column)
@@ -351,8 +345,30 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
     if previous.nullable and not column.nullable and column.sql_type.kind is Kind.TIMESTAMP:
         return f"coalesce({text}, {sqlite_literal(_now(work, column))})"
     if previous.nullable and not column.nullable and not work.context.strict:
-        return f"coalesce({text}, {sqlite_literal(implicit_default(column.sql_type))})"
+        zero = 0 if column.sql_type.kind is Kind.ENUM else implicit_default(column)  # the empty value, not the first member
+        return f"coalesce({text}, null_for({sqlite_literal(column.name)}, {sqlite_literal(zero)}))"
     return text
+
+
+def _read_for(work: DdlWork, old: Table, previous: Column, target: SqlType) -> tuple[str, SqlType]:
+    """Return the SQL and the type of a column's value as ALTER TABLE reads it for another type; an assignment reads otherwise."""
+    text, source = decrypted(old, previous), previous.sql_type
+
+    def computed(function: str) -> tuple[str, SqlType]:
+        call = work.context.parse_expression(f"{function}({quote_name(previous.name)})")
+        return (text, source) if previous.is_encrypted else work.context.compile_expression(old, call)
+
+    if has_own_text(source) and target.kind in CHARS | BYTES or source.kind is Kind.BIT and target.kind in TEXTS | BLOBS:
+        return computed("CONCAT")
+    if source.kind in FLOATS | {Kind.DECIMAL} and target.kind in (Kind.BIT, Kind.ENUM, Kind.SET):
+        return computed("ROUND")
+    if source.kind in CHARS | BYTES and target.kind in INTEGERS:
+        return f"leading_integer({text})", source
+    if source.kind in CHARS | BYTES and target.kind is Kind.BIT:
+        return work.context.store_expression(source, UBIGINT_TYPE, f"leading_integer({text})", previous.name), UBIGINT_TYPE
+    if previous.declared in TEXTUAL and target.kind in BYTES:
+        return f"declared_bytes({text}, '{previous.declared}')", varbinary(BYTES_IN[previous.declared])
+    return text, source
 
 
 def _added_value(work: DdlWork, old: Table, new: Table, column: Column) -> str:

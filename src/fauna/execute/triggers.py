@@ -11,11 +11,12 @@ from typing import Protocol
 
 from fauna.answer import Kind, Stored
 from fauna.catalog.schema import Table
+from fauna.catalog.values import implicit_default
 from fauna.errors import error
 from fauna.plan.context import StatementContext
 from fauna.plan.parameters import Supply
 from fauna.sql.ast.triggers import RowEvent, Time
-from fauna.sql.bind.assignment import cut_to, implicit_default
+from fauna.sql.bind.assignment import cut_to
 
 RowValues = MutableMapping[str, Stored]
 """Of a row, by lower-case column name."""

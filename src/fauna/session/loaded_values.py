@@ -11,9 +11,9 @@ from typing import Final
 from fauna.answer import BYTES, CHARS, STRINGS, Kind, SqlType, Stored, varchar
 from fauna.catalog.charsets import SHOWN_BYTES, charset_of, unfit_bytes
 from fauna.catalog.schema import Column, Table
+from fauna.catalog.values import implicit_default
 from fauna.errors import error
 from fauna.plan.context import StatementContext
-from fauna.sql.bind.assignment import implicit_default
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.modes import Reporter
 from fauna.sql.declared import checked
@@ -24,7 +24,6 @@ Read = Callable[[str | None], Stored]
 Convert = Callable[[Stored], Stored]
 _TEXT: Final = varchar(65535, "utf8mb4_general_ci")
 _BYTES: Final = SqlType(Kind.VARBINARY, 65535, collation="binary")
-_DECLARED_ZEROS: Final = {"uuid": "00000000-0000-0000-0000-000000000000", "inet4": "0.0.0.0", "inet6": "::"}
 
 
 class ColumnField:
@@ -76,7 +75,7 @@ class ColumnField:
             return self._now
         if column.sql_type.kind is Kind.ENUM:
             return 0
-        return _DECLARED_ZEROS.get(column.declared) or implicit_default(column)
+        return implicit_default(column)
 
     def _reader(self, file: FileText, label: StoreLabel) -> Read:
         column, null = self.column, self._null

@@ -145,6 +145,7 @@ def _plan(session: State, transaction: Transaction, statement: ast.Statement, co
     if isinstance(statement, ast.AlterTable) and statement.ignore:
         context.strict = False
         planning = replace(planning, sql_mode=planning.sql_mode - STRICT_MODES)
+    context.null_fails = context.strict
     if isinstance(statement, (ast.CreateView, ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)):
         columns_of = partial(view_columns, session)
         planning = replace(planning, user=definer_of(session, statement.definer), select_columns=columns_of)

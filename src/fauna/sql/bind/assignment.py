@@ -6,8 +6,9 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from fauna.answer import BLOBS, BYTES, FLOATS, INTEGERS, NUMERIC, TEMPORAL, TEXTS, Kind, SqlType, Stored, integer_range, to_wide
+from fauna.answer import BLOBS, BYTES, FLOATS, INTEGERS, NUMERIC, TEXTS, Kind, SqlType, Stored, integer_range
 from fauna.catalog.schema import Column, Table
+from fauna.catalog.values import has_own_text, implicit_default
 from fauna.errors import SqlError, error
 from fauna.plan.context import current
 from fauna.shard.operations import SAME, Converted, Native, NeverNull, Ours
@@ -70,7 +71,7 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
 
 def is_stored_as_shown(source: SqlType, target: SqlType) -> bool:
     """Of a column or a variable: a FLOAT is 61.3 in a TEXT, and 61.29999923706055 in a VARCHAR."""
-    return source.kind in FLOATS and (target.kind in TEXTS or target.kind in BLOBS)
+    return (has_own_text(source) or source.kind is Kind.BIT) and (target.kind in TEXTS or target.kind in BLOBS)
 
 
 def _unchanged(given: SqlType, column: Column, steps: int) -> Unchanged | None:
@@ -155,27 +156,6 @@ def _not_null(column: Column) -> Any:
         return fallback
 
     return check
-
-
-def implicit_default(column: Column) -> Stored:
-    """What a NOT NULL column without a default gets outside strict mode."""
-    sql_type = column.sql_type
-    kind = sql_type.kind
-    if kind in INTEGERS or kind in (Kind.BIT, Kind.YEAR, Kind.SET, Kind.TIME):
-        return 0
-    if kind is Kind.ENUM:
-        return 1
-    if kind is Kind.DECIMAL:
-        return to_wide(0) if sql_type.wide else 0
-    if kind in FLOATS:
-        return 0.0
-    if kind is Kind.DATE:
-        return "0000-00-00"
-    if kind in TEMPORAL:
-        return "0000-00-00 00:00:00" + ("." + "0" * sql_type.scale if sql_type.scale else "")
-    if kind in BYTES:
-        return b"\0" * sql_type.length if kind is Kind.BINARY else b""
-    return ""
 
 
 def holds_numbers(column: Column) -> bool:

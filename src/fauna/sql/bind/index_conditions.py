@@ -14,6 +14,7 @@ from typing import Final
 
 from fauna.answer import BIGINT_TYPE, BLOBS, BOOL_TYPE, BYTES, CHARS, INTEGERS, TEXTS, Kind, Stored, varchar
 from fauna.catalog.charsets import find_collation
+from fauna.catalog.values import implicit_default
 from fauna.errors import error
 from fauna.plan.parameters import ConstantRefused
 from fauna.shard.operations import (
@@ -48,7 +49,6 @@ from fauna.shard.typed import (
     runtime_scale,
 )
 from fauna.sql import ast
-from fauna.sql.bind.assignment import implicit_default
 from fauna.sql.bind.barrier import is_silent
 from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.coerce import is_utf8, mapped

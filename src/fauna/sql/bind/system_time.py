@@ -247,7 +247,7 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
 def _before_it_was(column: Column) -> Const:
     """What rows have in a column that ALTER TABLE added later."""
     known = column.has_default and not column.default_expr or column.nullable
-    return Const(column.sql_type, column.nullable, column.default if known else implicit_default(column.sql_type))
+    return Const(column.sql_type, column.nullable, column.default if known else implicit_default(column))
 
 
 def _as_now(node: ColumnRef, column: Column) -> Typed:

@@ -6,6 +6,7 @@ from dataclasses import replace
 from itertools import combinations
 
 from fauna.catalog.schema import Column
+from fauna.catalog.values import implicit_default
 from fauna.errors import error
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.plan import Plan
@@ -30,7 +31,7 @@ from fauna.shard.typed import (
 from fauna.sql import ast
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.asked_last import asked_last
-from fauna.sql.bind.assignment import assigned, implicit_default, with_on_update
+from fauna.sql.bind.assignment import assigned, with_on_update
 from fauna.sql.bind.barrier import fenced, is_silent
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute

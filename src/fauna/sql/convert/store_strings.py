@@ -226,7 +226,7 @@ def fitting_double(value: float, width: int) -> tuple[str, bool]:
         if len(text) <= width:
             kept = len(text.replace(".", "").lstrip("-0"))
             text = text.rstrip("0").rstrip(".") if "." in text else text
-            if kept >= best_digits:
+            if kept >= best_digits or best_digits and float(text) == float(best):
                 best, mangled = ("0" if text == "-0" else text), False
             break
     return best, mangled

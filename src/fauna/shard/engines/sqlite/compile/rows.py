@@ -9,16 +9,22 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite_schema import column_collation
 from fauna.catalog.sqlite_secrets import assignments, decrypted, held, looked_for, referred
 from fauna.shard import row_statements as r
+from fauna.shard.typed import Typed
 
 _THOSE = "_rowid_ IN (SELECT value FROM json_each(?1))"
+
+
+def deciding(sets: Sequence[tuple[Column, Typed]]) -> list[tuple[int, Column, Typed]]:
+    """Return the assignments that decide whether a row changes, with their positions: the last explicit one of each column."""
+    last = {column.number: (i, column, value) for i, (column, value) in enumerate(sets) if not r.is_on_update(value)}
+    return list(last.values())
 
 
 def update_row(statement: r.UpdateRow) -> str:
     table, sets = statement.table, statement.sets
     tests = " OR ".join(
         f"{decrypted(table, column)} IS NOT ?{i + 2}" + (" COLLATE BINARY" if column.sql_type.kind in CHARS else "")
-        for i, (column, value) in enumerate(sets)
-        if not r.is_on_update(value)
+        for i, column, _ in deciding(sets)
     )
     settings = assignments(table, {column.physical: f"?{i + 2}" for i, (column, _) in enumerate(sets)})
     return f"UPDATE {table.physical} SET {settings} WHERE _rowid_ = ?1 AND um({tests or '0'})"

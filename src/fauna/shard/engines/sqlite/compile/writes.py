@@ -11,8 +11,8 @@ from fauna.catalog.sqlite_secrets import assignments, decrypted, encrypted
 from fauna.errors import unsupported
 from fauna.shard import statements as s
 from fauna.shard.engines.sqlite.compile.queries import Emitter
-from fauna.shard.engines.sqlite.compile.rows import if_long
-from fauna.shard.row_statements import Insert, ReadReturned, is_on_update
+from fauna.shard.engines.sqlite.compile.rows import deciding, if_long
+from fauna.shard.row_statements import Insert, ReadReturned
 from fauna.shard.typed import Op, Typed
 
 
@@ -73,10 +73,9 @@ def changed_row(emitter: Emitter, statement: s.ChangedRow) -> str:
 def _changes(emitter: Emitter, table: Table, alias: str, sets: s.Sets) -> str:
     """True when an assignment would change the row."""
     tests = []
-    for column, value in sets:
-        if not is_on_update(value):
-            collate = " COLLATE BINARY" if column.sql_type.kind in CHARS else ""
-            tests.append(f"{decrypted(table, column, f'{alias}.')} IS NOT {emitter.value(value)}{collate}")
+    for _, column, value in deciding(sets):
+        collate = " COLLATE BINARY" if column.sql_type.kind in CHARS else ""
+        tests.append(f"{decrypted(table, column, f'{alias}.')} IS NOT {emitter.value(value)}{collate}")
     return " OR ".join(tests) or "0"
 
 
