@@ -19,6 +19,7 @@ from fauna.execute.row_numbering import RowNumbering
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
 from fauna.execute.rows_kept import RowsKept
 from fauna.execute.run import Args, Counts, Run, assignments, replaced, row_if_there, whole_row
+from fauna.execute.source_rows import guards_target, selected_rows
 from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_in_the_way
 from fauna.execute.writing import delete_row, is_ignorable, rowid_after, update_row
@@ -57,27 +58,12 @@ def _rows(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Itera
 def _evaluated(run: Run, plan: InsertPlan, program: RowProgram, args: Args) -> Row:
     assert program.evaluate is not None
     reads = [TableAccess(plan.table.physical)] if program.reads_target else []
-    return list(run.read(program.evaluate, program.distribution, args, reads, _guards_target(run, plan, reads)))[0]
-
-
-def _guards_target(run: Run, plan: InsertPlan, reads: Sequence[TableAccess]) -> bool:
-    """Tell whether others must not add rows until the transaction ends, because the new row depends on the rows that are there.
-
-    InnoDB's gap locks make `MAX(n) + 1` and `WHERE NOT EXISTS (…)` safe at REPEATABLE READ."""
-    return run.is_repeatable_read and any(each.table == plan.table.physical and not each.is_one_row for each in reads)
+    return list(run.read(program.evaluate, program.distribution, args, reads, guards_target(run, plan, reads)))[0]
 
 
 def _queried(run: Run, plan: InsertPlan, args: Args) -> Iterator[Row]:
-    selected = plan.selected
-    assert selected is not None
-    run.context.row = 0  # tick() counts
-    reads = selected.reads(args, run.supply)
-    # With conflict checks on, a transaction that has read from its snapshot copies from it too.
-    locks = _guards_target(run, plan, reads) and not run.transaction.writer(SINGLE_SHARD).branch.snapshot.is_binding
-    rows = run.read(selected.statement, selected.distribution, args, reads, locks)
-    first = selected.reads_target or plan.place or plan.upsert or plan.replacement or plan.ignore or plan.triggered
-    source: Iterable[Row] = RowsKept(rows.fetch) if first else rows
-    for row in source:
+    assert plan.selected is not None
+    for row in selected_rows(run, plan, plan.selected, args):
         yield row[1:]
 
 

@@ -57,13 +57,15 @@ class PointWrite:
 class SelectedRows:
     """The rows of INSERT … SELECT: what is written, behind a column that counts them.
 
-    reads_target  the query reads the table that is written
+    reads_target   the query reads the table that is written
+    is_repeatable  it does, and running it twice gives the same rows and has no other effect
     """
 
     statement: ShardStatement
     reads: Callable[[Sequence[Stored], Supply], list[TableAccess]]
     reads_target: bool
     distribution: Distribution | None
+    is_repeatable: bool
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from enum import IntEnum
-from typing import Any, Final, NamedTuple, Protocol, TypeVar
+from typing import Any, Final, NamedTuple, NoReturn, Protocol, TypeVar
 
 from fauna.answer import MustWait, Row, Stored, Ticket
 from fauna.answer.packets import PacketForm, PacketQuery, Packets, PacketSource
@@ -392,6 +392,14 @@ class Snapshot(Protocol):
     @property
     def is_binding(self) -> bool:
         """Whether a plain read has fixed it, and writes are checked against it."""
+        ...
+
+    def is_outdated(self, tables: Iterable[str]) -> bool:
+        """Tell whether others have changed one of the tables since it was opened."""
+        ...
+
+    def conflict(self) -> NoReturn:
+        """Roll the transaction back with error 1213, because it depends on rows that others have changed."""
         ...
 
     def confirm(self) -> None:

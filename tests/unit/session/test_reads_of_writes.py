@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from fauna.errors import SqlError
 from tests.unit.session.test_shards import ask, connect, opened
 
 NEXT = "(SELECT COALESCE(MAX(n), 0) + 1 FROM t x)"
@@ -43,6 +44,30 @@ def test_numbers_are_not_given_twice(sessions, definition, insert):
     with ThreadPoolExecutor(len(sessions)) as threads:
         list(threads.map(work, sessions))
     assert ask(sessions[0], "SELECT n FROM t ORDER BY n") == [(n,) for n in range(1, 31)]
+
+
+def test_insert_select_refuses_an_outdated_number(sessions):
+    first, second, _ = sessions
+    insert = "INSERT INTO t (n) SELECT COALESCE(MAX(n), 0) + 1 FROM t"
+    for text in ("BEGIN", "SELECT * FROM t"):
+        ask(first, text)
+    ask(second, insert)
+    with pytest.raises(SqlError, match="1213.*innodb_snapshot_isolation"):
+        ask(first, insert)
+    for text in ("BEGIN", "SELECT * FROM t", insert, "COMMIT"):
+        ask(first, text)
+    assert ask(second, "SELECT n FROM t ORDER BY n") == [(1,), (2,)]
+
+
+def test_insert_select_ignores_changes_that_do_not_affect_it(sessions):
+    first, second, _ = sessions
+    for text in ("BEGIN", "SELECT * FROM t"):
+        ask(first, text)
+    ask(second, "INSERT INTO t (n) VALUES (7)")
+    ask(first, "INSERT INTO t (n) SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM t WHERE n = 1)")
+    assert ask(first, "SELECT n FROM t") == [(1,)]
+    ask(first, "COMMIT")
+    assert ask(second, "SELECT n FROM t ORDER BY n") == [(1,), (7,)]
 
 
 def test_a_function_in_a_write_sees_the_latest_rows(sessions):

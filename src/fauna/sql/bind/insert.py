@@ -7,6 +7,7 @@ from typing import Any
 
 from fauna.answer import CHARS, NULL_TYPE, Kind, ResultColumn
 from fauna.catalog.schema import Column, Index, Table
+from fauna.catalog.values import implicit_default
 from fauna.errors import SqlError, error
 from fauna.plan.parameters import ShardStatement, parameters
 from fauna.plan.placement import SpreadKey
@@ -29,12 +30,13 @@ from fauna.shard.typed import (
     TableSource,
     Typed,
     has_query,
+    is_volatile_call,
 )
 from fauna.sql import ast
 from fauna.sql.ast.triggers import RowEvent
 from fauna.sql.bind.access import access_rules
-from fauna.sql.bind.assignment import assigned, holds_numbers, implicit_default, stored, with_on_update
-from fauna.sql.bind.bound_trees import rewritten
+from fauna.sql.bind.assignment import assigned, holds_numbers, stored, with_on_update
+from fauna.sql.bind.bound_trees import everything, rewritten
 from fauna.sql.bind.coerce import hex_to_store, is_hex
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
@@ -332,7 +334,8 @@ class InsertBinder:
         rules = access_rules(query)
         reads_target = any(rule.table == self.table.physical for rule in rules)
         distribution = distribute(self.context, outer)
-        return SelectedRows(self.context.compiler.statement(outer), accesses(rules), reads_target, distribution)
+        is_repeatable = reads_target and not any(map(is_volatile_call, everything(outer)))
+        return SelectedRows(self.context.compiler.statement(outer), accesses(rules), reads_target, distribution, is_repeatable)
 
     def _with_extras(self, query: ast.Query) -> tuple[ast.Query, list[tuple[str, ...]]]:
         """`query` giving also the columns of its own tables that ON DUPLICATE KEY UPDATE names."""

@@ -206,6 +206,9 @@ class Snapshot:
             self._deadlock()
         return self._changed
 
+    def is_outdated(self, tables: Iterable[str]) -> bool:
+        return self.reader is not None and not self.changed_by_others().keys().isdisjoint(tables)
+
     def has_changed_row(self, table: str, rowid: int) -> bool:
         """Tell whether others are known to have changed this very row since the snapshot."""
         rowids = self._changed.get(table) if self.reader is not None and self._catch_up() else None
@@ -247,7 +250,10 @@ class Snapshot:
     def must_move(self) -> None:
         """Error 1213 when it cannot."""
         if not self._moved():
-            self._deadlock("SNAPSHOT_CONFLICT")
+            self.conflict()
+
+    def conflict(self) -> NoReturn:
+        self._deadlock("SNAPSHOT_CONFLICT")
 
     def _deadlock(self, condition: str = "LOCK_DEADLOCK") -> NoReturn:
         self._abort(condition)

@@ -1,0 +1,57 @@
+"""Reading the rows from which an INSERT takes its values, where they may depend on the table that it writes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from hashlib import blake2b
+
+from fauna.answer import Row
+from fauna.catalog.placement import SINGLE_SHARD
+from fauna.execute.rows_kept import RowsKept
+from fauna.execute.run import Args, Run
+from fauna.plan.writing import InsertPlan, SelectedRows
+from fauna.shard.shard import Rows, TableAccess
+
+
+def guards_target(run: Run, plan: InsertPlan, reads: Sequence[TableAccess]) -> bool:
+    """Tell whether others must not add rows until the transaction ends, because the new row depends on the rows that are there.
+
+    InnoDB's gap locks make `MAX(n) + 1` and `WHERE NOT EXISTS (…)` safe at REPEATABLE READ."""
+    return run.is_repeatable_read and any(each.table == plan.table.physical and not each.is_one_row for each in reads)
+
+
+def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args) -> Iterable[Row]:
+    """Return the rows of INSERT … SELECT, all read beforehand if writing them could disturb the query.
+
+    A transaction with a fixed snapshot and conflict checks copies from that snapshot.  If the query reads the target, the
+    latest rows must give the same result; otherwise the transaction ends with error 1213."""
+    reads = selected.reads(args, run.supply)
+
+    def read(lock: bool) -> Rows:
+        run.context.row = 0  # tick() counts
+        return run.read(selected.statement, selected.distribution, args, reads, lock)
+
+    guards = guards_target(run, plan, reads)
+    if guards and run.transaction.writer(SINGLE_SHARD).branch.snapshot.is_binding:
+        if not selected.is_repeatable:
+            return RowsKept(read(False).fetch)
+        latest = RowsKept(read(True).fetch)
+        snapshots = [run.transaction.writer(shard).branch.snapshot for shard in range(run.shards)]
+        outdated = next((each for each in snapshots if each.is_outdated([access.table for access in reads])), None)
+        if outdated is not None:
+            muted, run.context.muted = run.context.muted, True
+            try:
+                same = _digest(read(False)) == _digest(latest)
+            finally:
+                run.context.muted = muted
+            if not same:
+                outdated.conflict()
+        return latest
+    rows = read(guards)
+    first = selected.reads_target or plan.place or plan.upsert or plan.replacement or plan.ignore or plan.triggered
+    return RowsKept(rows.fetch) if first else rows
+
+
+def _digest(rows: Iterable[Row]) -> int:
+    """Return a sum of hashes, which does not depend on the order of the rows."""
+    return sum(int.from_bytes(blake2b(ascii(tuple(row[1:])).encode(), digest_size=16).digest()) for row in rows)
