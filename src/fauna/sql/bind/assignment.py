@@ -12,7 +12,7 @@ from fauna.catalog.values import has_own_text, implicit_default
 from fauna.errors import SqlError, error
 from fauna.plan.context import current
 from fauna.shard.operations import SAME, Converted, Native, NeverNull, Ours
-from fauna.shard.typed import ColumnRef, Const, Op, SessionValue, Slot, Typed, Unchanged
+from fauna.shard.typed import ColumnRef, Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
 from fauna.sql.bind.coerce import hex_to_store, is_hex, mapped, retyped, to_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import in_bytes
@@ -39,6 +39,7 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
         node = hex_to_store(node)
     if is_stored_as_shown(node.type, target) and (isinstance(node, ColumnRef) or isinstance(node, Slot) and node.declared):
         node = to_text(node, context.scope.collation)
+    node = as_selected(node, node)
     if target.kind in BYTES:
         node = in_bytes(node)
     if column.declared in TEXTUAL and node.type.kind in BYTES:
@@ -67,6 +68,12 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     if isinstance(given, Slot) and isinstance(node, Slot) and not given.convert:
         return replace(node, unchanged=_unchanged(given.type, column, len(node.convert)))
     return node
+
+
+def as_selected(value: Typed, origin: Typed) -> Typed:
+    """Return an ENUM or SET as its text if `origin` is a subquery: only a column gives a number column its index."""
+    is_text = isinstance(origin, QueryOp) and value.type.kind in (Kind.ENUM, Kind.SET)
+    return to_text(value, value.type.collation) if is_text else value
 
 
 def is_stored_as_shown(source: SqlType, target: SqlType) -> bool:

@@ -35,7 +35,7 @@ from fauna.shard.typed import (
 from fauna.sql import ast
 from fauna.sql.ast.triggers import RowEvent
 from fauna.sql.bind.access import access_rules
-from fauna.sql.bind.assignment import assigned, holds_numbers, stored, with_on_update
+from fauna.sql.bind.assignment import as_selected, assigned, holds_numbers, stored, with_on_update
 from fauna.sql.bind.bound_trees import everything, rewritten
 from fauna.sql.bind.coerce import hex_to_store, is_hex
 from fauna.sql.bind.context import BindContext
@@ -320,7 +320,8 @@ class InsertBinder:
                 output.expr.type, output.expr.nullable, alias, output.alias, output.name, form=output_form(output)
             )
             given = as_given(self.table, column, "INSERT")
-            values[column.name] = stored(self.context, loaded(self.context, ref), self.table, given, insert=True)
+            value = as_selected(loaded(self.context, ref), output.expr)
+            values[column.name] = stored(self.context, value, self.table, given, insert=True)
         nodes = [values[c.name] if c.name in values else self._default(c) for c in written]
         for parts, output in zip(extra_names, query.outputs[len(named) :], strict=True):
             nodes.append(ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name))
