@@ -592,7 +592,7 @@ def _round_decimal(binder: Binder, value: Typed, args: list[Typed], digits: obje
         scale = min(max(digits, 0), DECIMAL_SCALE_MAX)
         if value.type.wide and isinstance(value, (Const, Slot)):
             scale = min(scale, max(65 - whole, value.type.scale))
-        if scale > value.type.scale:  # more places than there are: zeros
+        if scale > value.type.scale and (name == "round" or scale >= at):  # a quotient has more digits than it shows
             length = min(whole + scale, 65)
             return rescaled(value, scale, decimal_type(length, scale, wide=value.type.wide or length > NARROW_DIGITS))
         grow = 0 if name == "truncate" or digits >= value.type.scale else 1
