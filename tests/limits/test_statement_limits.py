@@ -13,6 +13,7 @@ from typing import Any
 import pymysql
 import pytest
 
+from fauna import native
 from tests.limits import sweep
 from tests.limits.capped import CAP_BYTES, capped_server, peak_bytes
 from tests.servers import Server
@@ -22,6 +23,8 @@ ENDLESS = {
     "regular expression": "SELECT REPEAT('a', 1000000) REGEXP 'a*a*[bc]'",
     "regular expressions of many rows": "SELECT COUNT(*) FROM n a, n b, n c WHERE REPEAT('a', 30 + c.i % 2) REGEXP '^(a+)+[bc]'",
     "one long call": "SELECT FIND_IN_SET(REPEAT('a', 1000000), REPEAT('b,', 1000000))",
+    "JSON_TABLE": "SELECT COUNT(*) FROM JSON_TABLE(CONCAT('[', REPEAT('\"\\\\n\",', 3000000), '1]'), '$[*]' COLUMNS (a JSON PATH '$')) t",
+    "LIKE": "SELECT REPEAT('a', 2000000) LIKE CONCAT('%', REPEAT('a_', 5000), 'b%')",
     "many medium calls": "SELECT COUNT(*) FROM n a, n b WHERE SOUNDEX(REPEAT('bc', 30000 + a.i + b.i)) = ''",
 }
 
@@ -103,9 +106,15 @@ def test_results_are_bounded_by_max_allowed_packet() -> None:
 
 
 def test_an_aggregate_that_needs_too_much_is_stopped(cursor: Any) -> None:
-    assert answer(
-        cursor, "SELECT JSON_ARRAYAGG(DISTINCT CAST(CONCAT(a.i, REPEAT('x', 1000000)) AS BINARY) LIMIT 1) FROM n a"
-    ) == (1041, [])
+    text = "SELECT GROUP_CONCAT(REPEAT('x', 1000000 + i)) OVER () FROM n WHERE i < 70"
+    assert answer(cursor, text) == (1041, [])
+
+
+@pytest.mark.skipif(native.compiled() is None, reason="only the progress handler in C looks at the clock")
+@pytest.mark.parametrize("start", ["SELECT COUNT(*) FROM n", "UPDATE n SET i = -i", "INSERT INTO n SELECT -i FROM n"])
+def test_few_steps_on_large_values_are_stopped(cursor: Any, start: str) -> None:
+    cursor.execute("SET @large = REPEAT('a', 1000000), max_statement_time = 0.05")
+    assert answer(cursor, f"{start} WHERE @large LIKE CONCAT('%aa', i)") == (1969, [])
 
 
 def test_a_statement_that_frees_its_memory_is_not_stopped(cursor: Any) -> None:
@@ -180,3 +189,14 @@ def test_every_function_with_extreme_arguments(size: int) -> None:
         assert peak_bytes(server) < CAP_BYTES
     print(sweep.summary(found))
     assert [each for each in found if not each.is_clear or each.seconds > limit_s + 1 or each.peak_bytes > CAP_BYTES] == []
+
+
+def test_group_concat_keeps_only_its_result(cursor: Any) -> None:
+    """Its input is four times the memory limit."""
+    assert answer(cursor, "SELECT LENGTH(GROUP_CONCAT(REPEAT('x', 700000 + i))) FROM n") == (1 << 20, [1260])
+
+
+def test_large_rows_are_streamed(server: Server) -> None:
+    with server.connect(database="d", cursorclass=pymysql.cursors.SSCursor) as connection, connection.cursor() as cursor:
+        cursor.execute("SELECT REPEAT('x', 4000000 + i) FROM n WHERE i < 20")
+        assert sum(len(row[0]) >= 4_000_000 for row in cursor) == 20

@@ -2,6 +2,7 @@
 #include "collation.h"
 
 enum { ANY_CHARACTER = 0xfffffffe, ANY_TEXT = 0xffffffff }; /* beyond all weights */
+enum { PATTERN_BYTES_MAX = 1 << 20 };
 
 /* escape: a code point and 1; 0: there is none */
 typedef struct {
@@ -38,11 +39,13 @@ static Pattern *compiled(const Collation *folding, const unsigned char *at, size
   return pattern;
 }
 
-/* The leftmost place for what follows a % is as good as any: only the last % is gone back to. */
+/* The leftmost place for what follows a % is as good as any: only the last % is gone back to.
+ * -1: it takes many times as many steps as the text has bytes, and is left to Python, which can be stopped. */
 static int matches(const Pattern *pattern, const unsigned char *at, size_t size) {
   const unsigned char *end = at + size, *from = NULL;
   const uint32_t *item = pattern->items, *last = item + pattern->size, *behind = NULL;
-  while (at < end) {
+  for (size_t steps_left = 8 * size + 4096; at < end; steps_left--) {
+    if (steps_left == 0) return -1;
     if (item < last && *item == ANY_TEXT) {
       behind = ++item;
       from = at;
@@ -82,10 +85,11 @@ void like(sqlite3_context *context, int count, sqlite3_value **arguments) {
   Pattern *pattern = escape < 0 ? NULL : sqlite3_get_auxdata(context, 2), *made = NULL;
   if (escape >= 0 && (pattern == NULL || pattern->escape != escape)) {
     const unsigned char *words = text_of(arguments[2], &words_size);
-    const Collation *folding = words == NULL ? NULL : collation_named(self, arguments[0]);
+    const Collation *folding = words == NULL || words_size > PATTERN_BYTES_MAX ? NULL : collation_named(self, arguments[0]);
     pattern = made = folding == NULL ? NULL : compiled(folding, words, words_size, (uint32_t)escape);
   }
-  if (pattern == NULL) answer_in_python(context, self->python, count, arguments);
-  else sqlite3_result_int64(context, matches(pattern, text, size));
+  int found = pattern == NULL ? -1 : matches(pattern, text, size);
+  if (found < 0) answer_in_python(context, self->python, count, arguments);
+  else sqlite3_result_int64(context, found);
   if (made != NULL) sqlite3_set_auxdata(context, 2, made, free); /* SQLite keeps it while the pattern is the same */
 }

@@ -59,6 +59,7 @@ static int (*const parts[])(PyObject *) = {
     add_log_writes,
     add_noting,
     add_plain_replies,
+    add_progress,
     add_queries,
     add_read_transactions,
     add_reader_threads,

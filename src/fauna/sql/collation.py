@@ -26,7 +26,6 @@ combining breve.  big5_chinese_ci sorts as it compares, by code; MariaDB's ORDER
 
 from __future__ import annotations
 
-import re
 import zlib
 from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
@@ -35,6 +34,7 @@ from typing import Any, Final
 
 from fauna.catalog.charsets import CHARSETS, charset_of, find_collation
 from fauna.errors import error, unsupported
+from fauna.sql.like_patterns import like_parts, like_test
 from fauna.sql.parse.raw_text import raw
 
 Compare = Callable[[str, str], int]
@@ -43,6 +43,7 @@ Fold = Callable[[str], str]
 _BY_RULE: Final = 255
 _PAGE: Final = 256
 _LIKE_PATTERNS_MAX: Final = 1024
+LIKE_CACHED_MAX: Final = 4096  # characters of a pattern that a cache may keep
 _CONTROL: Final = b"\xff"
 _LESS, _END, _GREATER = "\x01", "\x02", "\x03"  # after the weight of a space in a sort key: what follows its run
 _SPACE_WITHIN, _SPACE_AT_END = (" " + _GREATER).encode(), (" " + _END).encode()
@@ -629,37 +630,16 @@ def folds_of_pages(collation: str) -> Callable[[int], list[str]] | None:
     return None if fold is _same else lambda page: [fold(chr(point)) for point in range(page * _PAGE, (page + 1) * _PAGE)]
 
 
-def _like_parts(pattern: str, escape: str) -> list[str | None]:
-    """Literal runs as str, '_' as '' and '%' as None."""
-    parts: list[str | None] = []
-    pos = 0
-    while pos < len(pattern):
-        char = pattern[pos]
-        pos += 1
-        if char == escape and pos < len(pattern):
-            char = pattern[pos]
-            pos += 1
-        elif char == "%":
-            if not parts or parts[-1] is not None:
-                parts.append(None)
-            continue
-        elif char == "_":
-            parts.append("")
-            continue
-        last = parts[-1] if parts else None
-        if last:
-            parts[-1] = last + char
-        else:
-            parts.append(char)
-    return parts
+def like(collation: str, pattern: str, escape: str = "\\") -> Callable[[str], bool]:
+    """Whether a text matches the LIKE pattern, character by character under the collation; spaces count."""
+    return (_like if len(pattern) <= LIKE_CACHED_MAX else _like.__wrapped__)(collation, pattern, escape)
 
 
 @lru_cache(maxsize=_LIKE_PATTERNS_MAX)
-def like(collation: str, pattern: str, escape: str = "\\") -> Callable[[str], bool]:
-    """Whether a text matches the LIKE pattern, character by character under the collation; spaces count."""
+def _like(collation: str, pattern: str, escape: str) -> Callable[[str], bool]:
     fold = _fold(_character_table(collation))
-    parts = [fold(part) if part else part for part in _like_parts(pattern, escape)]
-    test = _simple_test(parts)
+    parts = [fold(part) if part else part for part in like_parts(pattern, escape)]
+    test = like_test(parts)
     if fold is _same:
         return test
     return lambda text: test(fold(text))
@@ -667,48 +647,13 @@ def like(collation: str, pattern: str, escape: str = "\\") -> Callable[[str], bo
 
 def without_wildcards(pattern: str, escape: str = "\\") -> str | None:
     """The one text that the LIKE pattern is; None when it has wildcards."""
-    match _like_parts(pattern, escape):
+    match like_parts(pattern, escape):
         case [str(word)] if word:
             return word
     return None
 
 
-def _simple_test(parts: list[str | None]) -> Callable[[str], bool]:
-    """'abc', 'abc%', '%abc' and '%abc%' need no regular expression."""
-    match parts:
-        case []:
-            return lambda text: not text
-        case [str(word)] if word:
-            return lambda text: text == word
-        case [str(word), None] if word:
-            return lambda text: text.startswith(word)
-        case [None, str(word)] if word:
-            return lambda text: text.endswith(word)
-        case [None, str(word), None] if word:
-            return lambda text: word in text
-    fullmatch = re.compile(_expression(parts), re.DOTALL).fullmatch
-    return lambda text: fullmatch(text) is not None
-
-
-def _expression(parts: list[str | None]) -> str:
-    """A regular expression that never goes back over a '%': the leftmost place for what follows one is as good as any.
-
-    Without the atomic groups, '%a%a%a%b' would take time beyond all bounds on a long text of a's.
-    """
-    runs: list[str] = [""]
-    for part in parts:
-        if part is None:
-            runs.append("")
-        else:
-            runs[-1] += re.escape(part) if part else "."
-    first, *others = runs
-    if not others:
-        return first
-    return first + "".join(f"(?>.*?{run})" for run in others[:-1]) + ".*" + others[-1]
-
-
-@lru_cache(maxsize=_LIKE_PATTERNS_MAX)
 def ilike(pattern: bytes, escape: bytes = b"\\") -> Callable[[bytes], bool]:
     """LIKE over byte strings: byte by byte."""
-    test = _simple_test(list(_like_parts(pattern.decode("latin-1"), escape.decode("latin-1"))))
+    test = like_test(list(like_parts(pattern.decode("latin-1"), escape.decode("latin-1"))))
     return lambda data: test(data.decode("latin-1"))

@@ -8,14 +8,16 @@ is_new(0, value, …)                     0: the row was there before, and DISTI
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import lru_cache
-from typing import Any, Final
+from functools import lru_cache, partial
+from typing import Any
 
 import apsw
 
 from fauna import native
 from fauna.errors import error
-from fauna.sql.collation import compare, ilike, like, sort_key
+from fauna.shard.pace import SLICE_BYTES, Pace, pace_of
+from fauna.shard.supervisor import supervised
+from fauna.sql.collation import LIKE_CACHED_MAX, compare, ilike, like, sort_key
 from fauna.sql.collation_in_c import collation_in_c, folding_in_c
 
 
@@ -37,7 +39,11 @@ def register_collations(connection: apsw.Connection) -> None:
     """The collations, and the functions that go with them."""
     offer_collations(connection)
     library = native.library(connection)
-    for name, function, arguments, collation_of in _FUNCTIONS:
+    functions: tuple[tuple[str, Callable[..., Any], int, Callable[[str], Any]], ...] = (
+        ("sk", _sk, 2, collation_in_c),
+        ("lk", partial(_lk, pace_of(connection)), -1, folding_in_c),
+    )
+    for name, function, arguments, collation_of in functions:
         if library is None:
             connection.create_scalar_function(name, function, arguments, deterministic=True)
         else:
@@ -62,7 +68,7 @@ def _matcher(collation: str, pattern: Any, escape: str) -> Any:
     return like(collation, pattern, escape)
 
 
-def _lk(collation: str, value: Any, pattern: Any, escape: str | bytes | None = "\\") -> Any:
+def _lk(pace: Pace, collation: str, value: Any, pattern: Any, escape: str | bytes | None = "\\") -> Any:
     if value is None or pattern is None:
         return None
     if isinstance(escape, bytes):
@@ -73,10 +79,11 @@ def _lk(collation: str, value: Any, pattern: Any, escape: str | bytes | None = "
         raise error("WRONG_ARGUMENTS", "ESCAPE")
     if isinstance(value, bytes) is not isinstance(pattern, bytes):
         value, pattern = [each if isinstance(each, bytes) else each.encode() for each in (value, pattern)]
-    return _matcher(collation, pattern, escape)(value)
-
-
-_FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int, Callable[[str], Any]], ...]] = (
-    ("sk", _sk, 2, collation_in_c),
-    ("lk", _lk, -1, folding_in_c),
-)
+    steps = len(value) * len(pattern)
+    if steps <= SLICE_BYTES and len(pattern) <= LIKE_CACHED_MAX:
+        return _matcher(collation, pattern, escape)(value)
+    pace.spend(min(steps // 16, len(value) + SLICE_BYTES) + len(pattern))
+    make = _matcher if len(pattern) <= LIKE_CACHED_MAX else _matcher.__wrapped__
+    if pace.watch is None or steps + len(pattern) < 16 * SLICE_BYTES:
+        return make(collation, pattern, escape)(value)
+    return supervised(pace.watch, lambda: make(collation, pattern, escape)(value), ())

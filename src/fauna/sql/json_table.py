@@ -17,11 +17,12 @@ import apsw
 from fauna.answer import Stored
 from fauna.errors import SqlError, error
 from fauna.plan.context import StatementContext, current, using
+from fauna.shard.supervisor import paced
 from fauna.sql.convert import StoreLabel
 from fauna.sql.convert.specs import conversion_of
 from fauna.sql.declared import TEXTUAL, checked
 from fauna.sql.functions import json_text
-from fauna.sql.functions.json_text import JsonError, Step
+from fauna.sql.functions.json_text import JSON_COST, JsonError, Step
 from fauna.sql.packed_rows import pack
 
 
@@ -59,7 +60,7 @@ def checked_path(path: str) -> tuple[Step, ...]:
 
 
 def _as_error(problem: JsonError, argument: int) -> SqlError:
-    depth = (json_text.DEPTH_MAX,) if problem.condition == "JSON_DEPTH" else ()
+    depth = (json_text.DEPTH_MAX,) if problem.condition in ("JSON_DEPTH", "JSON_PATH_DEPTH") else ()
     return error(problem.condition, *depth, argument, "JSON_TABLE", problem.position)
 
 
@@ -181,4 +182,4 @@ def _json_table(*arguments: Any) -> bytes | None:
 
 def register_json_table(connection: apsw.Connection) -> None:
     """Make `json_table_` known to the connection."""
-    connection.create_scalar_function("json_table_", _json_table, 2)
+    connection.create_scalar_function("json_table_", paced(connection, _json_table, JSON_COST), 2)

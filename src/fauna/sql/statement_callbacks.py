@@ -39,6 +39,7 @@ from fauna.catalog.charsets import find_charset, must_charset
 from fauna.errors import CONDITIONS, error, unsupported
 from fauna.plan.context import IGNORING, LEFT, READ, SequenceValues, current
 from fauna.shard.pace import Pace, pace_of
+from fauna.shard.supervisor import paced
 from fauna.sql import index_bounds
 from fauna.sql.arithmetic import rounded
 from fauna.sql.convert import Mode, StoreLabel, conversion, timestamp_from_utc
@@ -471,10 +472,14 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
 )
 
 
+_OF_LONG_TEXTS: Final = frozenset({"json_", "recode_"})
+
+
 def register_statement_callbacks(connection: apsw.Connection) -> None:
     """Make the functions above known to `connection`."""
     for name, function, arguments, deterministic in _FUNCTIONS:
-        connection.create_scalar_function(name, function, arguments, deterministic=deterministic)
+        call = paced(connection, function) if name in _OF_LONG_TEXTS else function
+        connection.create_scalar_function(name, call, arguments, deterministic=deterministic)
     for name, function in index_bounds.FUNCTIONS.items():
         connection.create_scalar_function(name, function, deterministic=True)
     countdown: Callable[..., int] = itertools.count(0, -1).__next__

@@ -22,11 +22,13 @@ import apsw
 
 from fauna.answer import from_unsigned
 from fauna.catalog.values import single
+from fauna.shard.supervisor import paced
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.rounding import round_datetime, round_time
 from fauna.sql.convert.store_numbers import round_double
 from fauna.sql.convert.temporal import ZERO_DATE, with_digits
 from fauna.sql.declared import order_key
+from fauna.sql.functions.json_text import JSON_COST
 from fauna.sql.functions.json_values import json_cast, json_key, json_value_as
 
 _SEPARATORS: Final = re.compile(r"(?<=\d)[-: ]")
@@ -86,4 +88,5 @@ _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
 def register_value_callbacks(connection: apsw.Connection) -> None:
     """Make the functions above known to `connection`."""
     for name, function, arguments in _FUNCTIONS:
-        connection.create_scalar_function(name, function, arguments, deterministic=True)
+        call = paced(connection, function, JSON_COST) if name.startswith("json_") else function
+        connection.create_scalar_function(name, call, arguments, deterministic=True)

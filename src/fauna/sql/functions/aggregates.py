@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import sys
+from array import array
 from collections import deque
 from collections.abc import Sequence
 from typing import Any, Final
@@ -180,31 +181,41 @@ class SampleDeviation(Variance):
 
 
 class _JsonItems:
-    """Items of a JSON aggregate, up to max_allowed_packet; those beyond it are left out, with a warning."""
+    """Items of a JSON aggregate, up to max_allowed_packet; those beyond it are left out, with a warning.
+
+    They are kept as the bytes of the result, each with its separator, and their sizes, by which they leave a window."""
 
     name = ""
+    separator = ","
 
     def __init__(self) -> None:
-        self._items: deque[str | None] = deque()
-        self._size = 0
+        self._text = bytearray()
+        self._sizes = array("I")
+        self._gone = 0
         self._cut = False
 
+    def _is_full(self) -> bool:
+        if len(self._text) <= current().limits.max_allowed_packet:
+            return False
+        if not self._cut:
+            current().warn("CUT_VALUE_GROUP_CONCAT", len(self._sizes) + 1, f"{self.name}()")
+        self._cut = True
+        return True
+
     def _add(self, item: str | None) -> None:
-        if self._size > current().limits.max_allowed_packet:
-            if not self._cut:
-                current().warn("CUT_VALUE_GROUP_CONCAT", len(self._items) + 1, f"{self.name}()")
-            self._cut = True
-            return
-        self._items.append(item)
-        self._size += len(item) + 2 if item is not None else 0
+        if not self._is_full():
+            data = b"" if item is None else (item + self.separator).encode("utf-8", "surrogatepass")
+            self._text += data
+            self._sizes.append(len(data))
 
     def inverse(self, *_values: Any) -> None:
-        if self._items:
-            gone = self._items.popleft()
-            self._size -= len(gone) + 2 if gone is not None else 0
+        if self._gone < len(self._sizes):
+            del self._text[: self._sizes[self._gone]]
+            self._gone += 1
 
-    def _found(self) -> list[str]:
-        return [item for item in self._items if item is not None]
+    def _between(self, opening: str, closing: str) -> str:
+        with memoryview(self._text) as view:
+            return f"{opening}{str(view[: -len(self.separator)], 'utf-8', 'surrogatepass')}{closing}"
 
 
 class JsonArrayAgg(_JsonItems):
@@ -233,7 +244,7 @@ class JsonArrayAgg(_JsonItems):
         if zone and value is not None:
             value = timestamp_from_utc(value, zone, digits)
         self._rows += 1
-        if offset < self._rows and (count < 0 or self._rows <= offset + count):
+        if offset < self._rows and (count < 0 or self._rows <= offset + count) and not self._is_full():
             self._add(dump(from_sql(value, letters[0], verbatim=True)))
 
     def inverse(self, *values: Any) -> None:
@@ -241,7 +252,7 @@ class JsonArrayAgg(_JsonItems):
         super().inverse(*values)
 
     def value(self) -> str | None:
-        return "[" + ",".join(self._found()) + "]" if self._rows else None
+        return self._between("[", "]") if self._rows else None
 
     final = value
 
@@ -277,13 +288,13 @@ class JsonObjectAgg(_JsonItems):
     """A row whose key is NULL is left out."""
 
     name = "JSON_OBJECTAGG"
+    separator = ", "
 
     def step(self, key: str | None, value: Any, letters: str) -> None:
         self._add(None if key is None else f'"{escape(key)}":{dump(from_sql(value, letters[1], verbatim=True))}')
 
     def value(self) -> str | None:
-        found = self._found()
-        return "{" + ", ".join(found) + "}" if found else None
+        return self._between("{", "}") if self._text else None
 
     final = value
 

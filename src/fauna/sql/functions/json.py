@@ -14,6 +14,7 @@ from fauna.sql.collation import like
 from fauna.sql.functions import json_text
 from fauna.sql.functions.collate import fold
 from fauna.sql.functions.json_text import (
+    JSON_COST,
     NOTHING,
     Arr,
     Hit,
@@ -149,7 +150,8 @@ def _register(
     **flags: Any,
 ) -> None:
     guarded = bounded(name.lower(), _null_when_bad(call)) if name in _GROWING else _null_when_bad(call)
-    register(Function(name, args, min_args, max_args, rule, guarded, cost=1 if name == "JSON_VALID" else 4, **flags), *synonyms)
+    cost = 1 if name == "JSON_VALID" else JSON_COST
+    register(Function(name, args, min_args, max_args, rule, guarded, cost=cost, **flags), *synonyms)
 
 
 # --- looking ----------------------------------------------------------------------------------------------------

@@ -16,6 +16,7 @@ from fauna.plan.context import current
 from fauna.sql.functions.json_shape import is_plainly_json, nests_below
 
 DEPTH_MAX: Final = 32
+JSON_COST: Final = 4  # work for each byte of a document, relative to other functions: see `shard.pace`
 
 
 class Num(str):

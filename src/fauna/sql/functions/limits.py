@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final, TypeVar
 
 from fauna.plan.context import current
+from fauna.shard.supervisor import supervised
 from fauna.shard.watch import Watch
 from fauna.sql.convert.modes import report
-from fauna.sql.functions.supervisor import supervised
 
 Result = TypeVar("Result")
 _STEPS_MAX: Final = 1 << 22

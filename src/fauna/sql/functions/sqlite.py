@@ -21,9 +21,9 @@ import apsw
 from fauna.answer import INT64_MAX, scaled_of
 from fauna.catalog.values import format_scaled
 from fauna.shard.pace import SLICE_BYTES, SMALL_BYTES, Pace, pace_of
+from fauna.shard.supervisor import supervised
 from fauna.sql.functions.limits import Deferred
 from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS, Aggregate, Arg, Function
-from fauna.sql.functions.supervisor import supervised
 
 Call = Callable[..., Any]
 Values = tuple[Any, ...]

@@ -40,6 +40,8 @@ _BUSY_TIMEOUT_MS: Final = 10_000
 # Looks at the clock that an inline statement survives.  Two, because SQLite's count goes on from one run of a
 # cached statement to the next: the first look may come after a single step.
 _INLINE_LOOKS: Final = 2
+# Likewise of the looks that come every 20 ms, however few steps were made: the first may come at once.
+_INLINE_TIMED_LOOKS: Final = 4
 
 
 class Mode(IntEnum):
@@ -61,7 +63,8 @@ class Guard:
     """
 
     __slots__ = (
-        "_limit", "_pending", "_ticked", "_value_bytes", "inline", "looks_left", "mode", "overran", "pace", "replaying", "watch",
+        "_limit", "_pending", "_ticked", "_timed_looks", "_value_bytes", "inline", "looks_left", "mode", "overran", "pace",
+        "replaying", "timed", "watch",
     )  # fmt: skip
 
     def __init__(self, connection: apsw.Connection | None = None) -> None:
@@ -74,13 +77,16 @@ class Guard:
         self.looks_left = 0
         self.mode = Mode.READ
         self.overran = False
+        self.timed = False  # the looks by the clock count; they also come in the engine's own short statements
         self.replaying = False  # changes that have happened once are made again
         self._ticked = False
+        self._timed_looks = 0
         self._pending: Exception | None = None
 
     def start(self, watch: Watch | None, *, inline: bool, mode: Mode = Mode.READ) -> None:
         self.watch = self.pace.watch = watch
         self.pace.spent = 0
+        self.timed = watch is not None
         self.looks_left = _INLINE_LOOKS if inline else 0
         if inline is not self.inline:
             self.inline = self.pace.inline = inline
@@ -88,25 +94,43 @@ class Guard:
                 self._limit(apsw.SQLITE_LIMIT_LENGTH, _INLINE_VALUE_BYTES if inline else self._value_bytes)
         self.mode = mode
         self._ticked = False
+        self._timed_looks = 0
         self._pending = None
 
-    def look(self) -> bool:
+    def install(self, connection: apsw.Connection, steps: int) -> None:
+        """Be the connection's progress handler; where C is compiled, it is also called by the clock."""
+        look = self.look
+        connection.set_progress_handler(look, steps)
+        library = native.library(connection)
+        if library is not None:
+            library.watch_progress(connection, look, steps)
+
+    def look(self, by_clock: bool = False) -> bool:
         """SQLite's progress handler: raising stops the statement."""
         watch = self.watch
         reason: Exception | None = watch.stop_reason() if watch is not None else None
-        if reason is None and self.looks_left:
-            self.looks_left -= 1
-            if not self.looks_left:
-                if self._ticked or self.mode is not Mode.LATER_WRITE:
-                    reason = MustMove()
-                else:
-                    self.overran = True  # let it finish; whoever asks can keep it off the loop next time
+        if by_clock and not self.timed:
+            return False
+        if reason is None and self.looks_left and self._uses_up_budget(by_clock):
+            if self._ticked or self.mode is not Mode.LATER_WRITE:
+                reason = MustMove()
+            else:
+                self.overran = True  # let it finish; whoever asks can keep it off the loop next time
         if reason is None:
             return False
         if self._ticked and self.mode is not Mode.READ:
             self._pending = reason
             return False
         raise reason
+
+    def _uses_up_budget(self, by_clock: bool) -> bool:
+        if by_clock:
+            self._timed_looks += 1
+            if self._timed_looks >= _INLINE_TIMED_LOOKS:
+                self.looks_left = 0
+        else:
+            self.looks_left -= 1
+        return not self.looks_left
 
     def worked(self, effort: Effort) -> None:
         if self.watch is not None:
@@ -236,7 +260,7 @@ def open_connection(
         configure(connection)
         if writer:
             connection.create_scalar_function("fauna_replaying", guard.is_replaying, 0)
-        connection.set_progress_handler(guard.look, settings.inline_steps)
+        guard.install(connection, settings.inline_steps)
         if not writer:
             connection.execute("PRAGMA query_only = ON")
         tell_efforts(connection, guard.worked)

@@ -39,7 +39,7 @@ class SqliteScratch:
         guard = Guard(connection)
         FreeRows(connection)
         configure(connection)
-        connection.set_progress_handler(guard.look, _STEPS)
+        guard.install(connection, _STEPS)
         tell_efforts(connection, lambda effort: guard.worked(effort._replace(rows_scanned=0)))  # those are the shards' rows
         self._handle = Handle(connection, guard)
         self._lock = threading.Lock()

@@ -36,7 +36,7 @@ class WithoutTables:
         guard = Guard(connection)
         connection.create_scalar_function("fauna_tick", guard.tick, 0)
         self._configure(connection)
-        connection.set_progress_handler(guard.look, self._settings.inline_steps)
+        guard.install(connection, self._settings.inline_steps)
         return Handle(connection, guard)
 
     def query(self, sql: str, params: Params, *, inline: bool, watch: Watch | None) -> AnyRows:

@@ -113,6 +113,7 @@ class Writer:
         if not self._connection.in_transaction:
             self._run_often("BEGIN IMMEDIATE")
         self.handle.guard.start(watch, inline=inline)
+        self.handle.guard.timed = False
         if self._rows is not None:
             try:
                 rows: list[Row] | None = self._rows.read(sql, params)
@@ -347,6 +348,7 @@ class Writer:
             else:
                 rows = self._change_many(sql, params, images_max)
         except BaseException as failed:
+            handle.guard.timed = False
             noted.undo_statement(mark)
             if self.sealer is not None:
                 self.sealer.captured.cut_back(sealed)
@@ -357,6 +359,7 @@ class Writer:
                     return self.write(sql, params, watch, inline=inline, mode=mode, images_max=images_max)
                 raise translate(failed) from None
             raise
+        handle.guard.timed = False
         if noted.ran_untracked:
             noted.changes.append((STATEMENT, noted.ran_untracked, 0, 0, sql, params))
             noted.ran_untracked = ""

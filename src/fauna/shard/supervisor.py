@@ -14,9 +14,11 @@ import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from operator import length_hint
 from typing import Any, Final
 
 from fauna.errors import SqlError
+from fauna.shard.pace import SLICE_BYTES, SMALL_BYTES, pace_of
 from fauna.shard.process_memory import used_bytes
 from fauna.shard.watch import Watch
 
@@ -118,3 +120,18 @@ os.register_at_fork(after_in_child=_SUPERVISOR.forget)
 def supervised(watch: Watch, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
     """Call a pure function, and raise the error of `watch` within milliseconds when its statement is to stop."""
     return _SUPERVISOR.run(watch, function, arguments)
+
+
+def paced(connection: object, function: Callable[..., Any], cost: int = 1) -> Callable[..., Any]:
+    """Wrap a pure callback whose first argument may be a large string.  cost: its work for each byte, relative to the usual."""
+    pace = pace_of(connection)
+
+    def run(value: Any, *others: Any) -> Any:
+        work = length_hint(value) * cost
+        if work > SMALL_BYTES:
+            pace.spend(work)
+            if work >= SLICE_BYTES and pace.watch is not None:
+                return supervised(pace.watch, function, (value, *others))
+        return function(value, *others)
+
+    return run

@@ -1,0 +1,15 @@
+"""Long texts are matched in steps, and short ones by a regular expression: both give the same answers."""
+
+from __future__ import annotations
+
+import random
+
+from fauna.sql.like_patterns import _matches_in_steps, like_parts, like_test
+
+
+def test_both_ways_agree() -> None:
+    chance = random.Random(1)
+    for _ in range(3000):
+        parts = like_parts("".join(chance.choices("aab%%_\\", k=chance.randrange(7))), "\\")
+        text = "".join(chance.choices("aab%", k=chance.randrange(7)))
+        assert _matches_in_steps(parts, text) == like_test(parts)(text), (parts, text)
