@@ -162,6 +162,8 @@ class Transactions:
         )
         if consistent_snapshot and isolation >= Isolation.REPEATABLE_READ:
             transaction.open_snapshot()
+            if isolation is Isolation.REPEATABLE_READ:
+                transaction.keep_snapshot()
         return transaction
 
     def overwrites(self) -> bool:

@@ -61,8 +61,11 @@ class ReadSet:
                 if len(ranges) > RANGES_MAX:
                     self._tables[table] = _merged(ranges)
         if len(self._tables) > TABLES_MAX:
-            self._everything = True
-            self._tables.clear()
+            self.add_everything()
+
+    def add_everything(self) -> None:
+        self._everything = True
+        self._tables.clear()
 
     def touched_by(self, changed: Changed) -> bool:
         """Whether a change may lie in what was read."""

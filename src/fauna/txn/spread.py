@@ -112,6 +112,10 @@ class SpreadTransaction:
             self.slots = self._parts.slots()
         self._has_snapshot = True
 
+    def keep_snapshot(self) -> None:
+        for branch in self._branches.values():
+            branch.keep_snapshot()
+
     def moved(self) -> bool:
         branches = self._branches.values()
         # With the gate in hand: a commit that one shard shows and another does not yet would be moved to, but not asked about.

@@ -70,6 +70,20 @@ def test_insert_select_ignores_changes_that_do_not_affect_it(sessions):
     assert ask(second, "SELECT n FROM t ORDER BY n") == [(1,), (7,)]
 
 
+@pytest.mark.parametrize("switch", ["ON", "OFF"])
+def test_a_consistent_snapshot_outlasts_a_write(sessions, switch):
+    first, second, _ = sessions
+    ask(first, "INSERT INTO t SELECT seq, 0 FROM seq_1_to_8")
+    for text in (f"SET innodb_snapshot_isolation = {switch}", "START TRANSACTION WITH CONSISTENT SNAPSHOT"):
+        ask(first, text)
+    ask(second, "UPDATE t SET n = 100 WHERE id > 1")
+    ask(first, "UPDATE t SET n = 5 WHERE id = 1")
+    ask(first, "INSERT INTO t VALUES (9, 1)")
+    assert ask(first, "SELECT SUM(n) = 6 FROM t") == [(1,)]
+    ask(first, "COMMIT")
+    assert ask(first, "SELECT SUM(n) = 706 FROM t") == [(1,)]
+
+
 def test_a_function_in_a_write_sees_the_latest_rows(sessions):
     first, second, _ = sessions
     ask(first, "CREATE TABLE total (id INT PRIMARY KEY, n INT)")

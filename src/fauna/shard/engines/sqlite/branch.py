@@ -155,6 +155,9 @@ class SqliteBranch:
         if not self.reads_latest:
             self.snapshot.open()
 
+    def keep_snapshot(self) -> None:
+        self.snapshot.remember_everything()
+
     def go_on(self, ticket: LockTicket | RowTicket) -> None:
         """Return when it is granted; raises MustWait, or what it failed with.  A deadlock ends the transaction."""
         try:

@@ -192,6 +192,10 @@ class Snapshot:
         for access in reads:
             self._reads.add(access)
 
+    def remember_everything(self) -> None:
+        self._reads = ReadSet()
+        self._reads.add_everything()
+
     def remember_later(self, query: PacketQuery, packet: bytes) -> None:
         """What a transaction has read is asked only if it writes."""
         self._read_later.append((query, packet))
