@@ -25,6 +25,7 @@ from typing import Final, Literal
 
 from fauna.answer import CHARS
 from fauna.catalog import difference
+from fauna.catalog.cascaded_values import fit_of
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Column, ForeignKey, ScriptLine, Table
 from fauna.catalog.sqlite_secrets import assignments, held, referred
@@ -241,6 +242,8 @@ def _parent_triggers(
     also = f" OR {own}" if self_reference else ""
     deleting = _parent_action(table, key.on_delete, nothing, matching, label, "", also)
     updating = _parent_action(table, on_update, nothing, matching, label, following, also)
+    if on_update == "CASCADE" and (misfits := _misfits(parent, pairs)):
+        updating = f"{_parent_action(table, 'RESTRICT', '', f'{matching} AND ({misfits})', label, '', '')}; {updating}"
     return [
         ("pd", f"AFTER DELETE ON {parent.physical} WHEN {present} AND {_GUARD} BEGIN {deleting}; END"),
         (
@@ -251,12 +254,20 @@ def _parent_triggers(
     ]
 
 
+def _misfits(parent: Table, pairs: Sequence[tuple[Column, Column]]) -> str:
+    """Return the condition that the parent's new key does not fit the child's columns; "" if every key does."""
+    fits = [(fit_of(column.sql_type, mine.sql_type), held((parent, column), f"NEW.{column.physical}")) for mine, column in pairs]
+    return " OR ".join([fit.refuses_sql(fit.stored_sql(new)) for fit, new in fits if fit is not None])
+
+
 def _followed(parent: Table, column: Column, mine: Column, width: int) -> str:
     """Return the value that a cascade gives the child's column.  A part of the key that has not changed keeps its spelling."""
     new = held((parent, column), f"NEW.{column.physical}")
+    fit = fit_of(column.sql_type, mine.sql_type)
+    stored = new if fit is None else fit.stored_sql(new)
     if width == 1 or column.sql_type.kind not in CHARS or column.secret or mine.secret:
-        return new
-    return f"iif(OLD.{column.physical} IS {new} COLLATE BINARY, {mine.physical}, {new})"
+        return stored
+    return f"iif(OLD.{column.physical} IS {new} COLLATE BINARY, {mine.physical}, {stored})"
 
 
 def _parent_action(table: Table, action: str, nothing: str, matching: str, label: str, following: str, also: str) -> str:

@@ -69,7 +69,9 @@ def parents_changed(run: Run, children: Sequence[ChildAction], old: Values, new:
         before, after = [old[name] for name in child.ref_columns], [new[name] for name in child.ref_columns]
         if None in before or before == after:
             continue
-        if child.on_update in ("CASCADE", "SET NULL"):
+        after = [value if fit is None else fit.stored(value) for fit, value in zip(child.fits, after, strict=True)]
+        fits = all(fit is None or fit.allows(value) for fit, value in zip(child.fits, after, strict=True))
+        if child.on_update == "SET NULL" or child.on_update == "CASCADE" and fits:
             values = after if child.on_update == "CASCADE" else [None] * len(after)
             for shard, rowid in _children(run, child, before, depth):
                 _change(run, child, shard, rowid, values, depth, before if child.on_update == "CASCADE" else ())

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from fauna.answer import Stored
+from fauna.catalog.cascaded_values import Fit
 from fauna.catalog.schema import Table
 from fauna.plan.placement import RowMove, Spread, SpreadKey
 
@@ -41,6 +42,7 @@ class ChildAction:
     keys, parents          the child's unique keys over shards, and its other foreign keys, that an update concerns
     is_own                 the key refers to its own table
     children               what refers to the child in turn
+    fits                   of each column, where it does not hold all of the parent's values
     """
 
     table: Table
@@ -59,3 +61,4 @@ class ChildAction:
     parents: tuple[ParentCheck, ...]
     is_own: bool
     children: Callable[[], tuple[ChildAction, ...]]
+    fits: tuple[Fit | None, ...]

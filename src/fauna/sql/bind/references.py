@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from fauna.answer import Stored
+from fauna.catalog.cascaded_values import fit_of
 from fauna.catalog.foreign_keys import at_query_node, in_checking_order, is_self_reference
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Table
@@ -75,6 +76,10 @@ def _child_action(compiler: Compiler, catalog: Catalog, parent: Table, child: Ta
         ]),
         parent.id == child.id,
         lambda: children_of(compiler, catalog, child),
+        tuple([
+            None if source.secret else fit_of(source.sql_type, own.sql_type)
+            for (_, source), own in zip(sources, columns, strict=True)
+        ]),
     )  # fmt: skip
 
 
