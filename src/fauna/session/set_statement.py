@@ -16,7 +16,7 @@ from fauna.session.evaluation import argument_value, evaluate
 from fauna.session.rights import must_hold
 from fauna.session.state import State
 from fauna.session.variable_needs import needs_to_set
-from fauna.session.variables import must_variable
+from fauna.session.variables import checked, must_variable
 from fauna.sql import ast
 from fauna.sql.user_variables import kept
 
@@ -92,8 +92,10 @@ def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
         session.node.variables.set(given, value)
         return None
-    if name in ("transaction_isolation", "transaction_read_only") and item.scope is None and session.transactions.explicit:
-        raise error("CANT_CHANGE_TX_CHARACTERISTICS")
+    if item.for_next_transaction:
+        value = checked(variable, value, given)
+        session.transactions.set_next(*((value, None) if isinstance(value, str) else (None, bool(value))))
+        return None
     was_auto = variables.values["autocommit"]
     variables.set(given, value)
     if name == "autocommit" and variables.values["autocommit"] and not was_auto:

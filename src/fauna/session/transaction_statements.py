@@ -8,6 +8,7 @@ from fauna.answer import MustMove, MustWait, Ticket
 from fauna.answer.result import Result
 from fauna.session.state import State
 from fauna.session.table_locks import EVERYTHING
+from fauna.shard.shard import Isolation
 from fauna.sql import ast
 
 
@@ -40,11 +41,16 @@ def _release_table_locks(session: State, committed: Ticket | None) -> None:
         locks.release(number)
 
 
-def _complete(session: State, statement: ast.Commit | ast.Rollback) -> Result:
-    """Apply AND CHAIN and RELEASE, or completion_type where the statement is silent."""
+def _complete(session: State, statement: ast.Commit | ast.Rollback, ended: tuple[Isolation | None, bool | None]) -> Result:
+    """Apply AND CHAIN and RELEASE, or completion_type where the statement is silent.
+
+    ended  the level and the access mode of the transaction that has ended"""
+    transactions = session.transactions
+    transactions.stood_alone()
     default = session.variables.values["completion_type"]
     if statement.chain or statement.chain is None and default == "CHAIN":
-        session.transactions.begin()
+        transactions.next.isolation, read_only = ended
+        transactions.begin(read_only=read_only)
     if statement.release or statement.release is None and default == "RELEASE":
         session.client.disconnect()
     return session.done()
@@ -52,8 +58,9 @@ def _complete(session: State, statement: ast.Commit | ast.Rollback) -> Result:
 
 def commit(session: State, statement: ast.Commit) -> Result:
     _may_be_here(session)
+    ended = session.transactions.characteristics()
     ticket = session.transactions.commit()
-    result = _complete(session, statement)
+    result = _complete(session, statement, ended)
     result.durable = ticket
     return result
 
@@ -63,8 +70,9 @@ def rollback(session: State, statement: ast.Rollback) -> Result:
     if statement.savepoint is not None:
         session.transactions.rollback_to(statement.savepoint)
         return session.done()
+    ended = session.transactions.characteristics()
     session.transactions.rollback()
-    return _complete(session, statement)
+    return _complete(session, statement, ended)
 
 
 def savepoint(session: State, statement: ast.Savepoint) -> Result:

@@ -144,8 +144,17 @@ class Transactions:
         """START TRANSACTION; the caller has committed what was open."""
         self.explicit = True
         self.read_only = read_only if read_only is not None else self.next.take_read_only()
+        isolation = self.next.take_isolation()
         if consistent_snapshot:
-            self.current = self._open(self.next.take_isolation(), consistent_snapshot=True)
+            self.current = self._open(isolation, consistent_snapshot=True)
+        else:
+            self.next.isolation = isolation  # its first statement opens it, whatever the session's level is by then
+
+    def characteristics(self) -> tuple[Isolation | None, bool | None]:
+        """Return the level and the access mode that AND CHAIN passes on; None: the session's."""
+        if not self.explicit:
+            return self.next.isolation, self.next.read_only
+        return self.opened.isolation if self.current is not None else self.next.isolation, self.read_only
 
     def _open(self, isolation: Isolation, *, consistent_snapshot: bool = False, alone: bool = False) -> Transaction:
         self.opened = Opened(next(_numbers), time.time(), isolation)
@@ -183,7 +192,7 @@ class Transactions:
         """The transaction a query runs in; None: the latest state, outside any transaction.  tables: it reads some."""
         if self.current is not None and not self.current.is_open:
             self._forget()
-        if not self.explicit and self._variables.values["autocommit"]:
+        if not self.explicit and (not tables or self._variables.values["autocommit"]):
             return self.current if self.within else None
         return self._begun()
 
@@ -327,6 +336,8 @@ class Transactions:
         return self
 
     def _forget(self) -> None:
+        if self.explicit:
+            self.next.isolation = None
         self.current = None
         self.explicit = False
         self.read_only = False

@@ -1133,11 +1133,14 @@ class SetUserVariable:
 
 @dataclass(frozen=True, slots=True)
 class SetSystemVariable:
-    """value None: DEFAULT.  A bare word (SET x = on, SET sql_mode = ANSI) arrives as a Name of one part."""
+    """value None: DEFAULT.  A bare word (SET x = on, SET sql_mode = ANSI) arrives as a Name of one part.
+
+    for_next_transaction: `SET @@tx_isolation` or `@@tx_read_only` without a scope, which acts as SET TRANSACTION does."""
 
     name: str
     value: Expr | None
     scope: OneOf["GLOBAL", "SESSION"] | None = None
+    for_next_transaction: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -29,6 +29,7 @@ from fauna.sql.parse.names import any_word, identifier, identifier_after_dot
 from fauna.sql.parse.types import accept_charset_keyword, charset_name
 
 Scope = OneOf["GLOBAL", "SESSION"] | None
+_OF_TRANSACTIONS: Final = ("tx_isolation", "transaction_isolation", "tx_read_only", "transaction_read_only")
 _SCOPES: Final = frozenset({"GLOBAL", "SESSION", "LOCAL"})
 
 
@@ -118,7 +119,8 @@ def _item(p: Stream, scope: Scope) -> SetUserVariable | SetSystemVariable | SetN
         return _names(p)
     if p.token.key in ("CHARACTER", "CHARSET", "CHAR") and p.peek().key not in ("=", ":=") and accept_charset_keyword(p):
         return SetNames(None if p.accept("DEFAULT") else charset_name(p), None, True)
-    if p.accept("@@"):
+    has_sigil = bool(p.accept("@@"))
+    if has_sigil:
         scope = None
         if p.token.key in _SCOPES and p.peek().key == ".":
             scope = "GLOBAL" if p.advance().key == "GLOBAL" else "SESSION"
@@ -127,7 +129,7 @@ def _item(p: Stream, scope: Scope) -> SetUserVariable | SetSystemVariable | SetN
     while p.accept("."):
         name += "." + identifier_after_dot(p)
     _equals(p)
-    return SetSystemVariable(name, _value(p), scope)
+    return SetSystemVariable(name, _value(p), scope, has_sigil and scope is None and name.lower() in _OF_TRANSACTIONS)
 
 
 def _equals(p: Stream) -> None:

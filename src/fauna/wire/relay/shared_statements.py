@@ -77,7 +77,12 @@ class SharedStatements:
     async def _set(self, statement: ast.SetStatement, text: str) -> bytes | Forward | None:
         """Both sessions have it, or neither."""
         session, remembered = self._session, self._server.remembered
+        for_next = [isinstance(item, ast.SetSystemVariable) and item.for_next_transaction for item in statement.items]
         changes = assigned(statement)
+        if any(for_next):
+            if not all(for_next) or not changes.known_here:
+                raise unsupported("SET @@tx_isolation or @@tx_read_only with other settings or from a table, on a cluster")
+            return await self._set_next_transaction(text)
         if session.security.rights is not None and _reads_only_system_tables(statement):
             changes = changes._replace(known_here=True)  # the session here knows what the account may see
         if not changes.known_here:
@@ -167,6 +172,15 @@ class SharedStatements:
         there = assignments(self._session, [*changes.settings, *changes.once])
         there |= variable_assignments(self._session, changes.variables)
         return f"SET {', '.join(filter(None, there.values()))}" if there else ""
+
+    async def _set_next_transaction(self, text: str) -> bytes:
+        """Compute the characteristics here, and give them to the server, which has the transactions."""
+        self._session.execute(text, inline=False)
+        chosen = self._session.transactions.next
+        parts = [] if chosen.isolation is None else [f"ISOLATION LEVEL {chosen.isolation.name.replace('_', ' ')}"]
+        parts += [] if chosen.read_only is None else ["READ ONLY" if chosen.read_only else "READ WRITE"]
+        self._session.transactions.stood_alone()
+        return await self._server.whole(_COM_QUERY + f"SET TRANSACTION {', '.join(parts)}".encode(), READ)
 
     async def _set_transaction(self, statement: ast.SetTransaction, text: str) -> bytes | Forward:
         if statement.scope == "GLOBAL":
