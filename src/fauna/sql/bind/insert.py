@@ -427,6 +427,8 @@ class InsertBinder:
         # One statement computes a new value twice: to count the row as changed, and to store it.
         self._triggered = self._triggered or calls_have_effects(self.context)
         by_row = by_row or self.target.written.is_checked or self._triggered or self._reads_shards(sets)
+        # The engine tries its newest index first; MariaDB tries the keys in the order of the definition.
+        by_row = by_row or sum(index.unique and bool(index.physical) for index in table.indexes) > 1
         # The engine's RETURNING leaves out a row that does not change.
         by_row = by_row or any_volatile([value for _, value in sets]) or bool(self.statement.returning)
         return Upsert(written.sql, written.params, keys, parents, order, self._by_row(insert, sets) if by_row else None)
