@@ -150,6 +150,8 @@ def test_version_comments_in_the_binary_protocol(_cluster: Cluster, ann: pymysql
         (1142, ["SET STATEMENT max_statement_time = 9 FOR ALTER TABLE o DROP s"]),
         (1142, ["CHECKSUM TABLE o"]),
         (1143, ["ALTER TABLE usr ADD x TEXT DEFAULT (pw)"]),
+        (1143, ["RENAME TABLE usr TO own.usr"]),
+        (1235, ["CREATE TEMPORARY TABLE mine (a INT)", "SELECT * FROM mine", "SELECT * FROM o"]),
         (1235, ["BEGIN NOT ATOMIC SELECT COUNT(*) FROM mine; END"]),
         (1235, ["IF (SELECT COUNT(*) FROM mine) = 0 THEN SELECT 1; END IF"]),
         (1235, ["SELECT id FROM o WHERE MATCH (s) AGAINST ('BOB')"]),
@@ -241,6 +243,23 @@ def test_a_policy_calls_the_function_of_its_own_database(root: pymysql.Connectio
     run(root, "CREATE TABLE byf (id INT)", "INSERT INTO byf VALUES (1), (2)", "CREATE FUNCTION which() RETURNS INT RETURN 1")
     run(root, "CREATE POLICY t ON byf USING (id = which())", "ALTER TABLE byf ENABLE ROW LEVEL SECURITY")
     assert run(ann, "USE own", "CREATE FUNCTION which() RETURNS INT RETURN 2", "SELECT * FROM app.byf") == ((1,),)
+
+
+def test_a_trigger_cannot_move_a_row_past_its_policy(root: pymysql.Connection, ann: pymysql.Connection) -> None:
+    run(root, "CREATE TRIGGER k BEFORE UPDATE ON o FOR EACH ROW SET NEW.s = NEW.owner")
+    run(ann, "UPDATE o SET n = 1")
+    run(root, "CREATE OR REPLACE TRIGGER k BEFORE UPDATE ON o FOR EACH ROW SET NEW.owner = NEW.s")
+    assert errno(ann, "UPDATE o SET s = 'bob@%'") == 1235
+    run(root, "DROP TRIGGER k", "CREATE TRIGGER k BEFORE INSERT ON o FOR EACH ROW SET NEW.owner = NEW.s")
+    assert errno(ann, "INSERT INTO o VALUES (5, 'tenant@%', 'bob@%', 0)") == 1369
+    run(root, "DROP TRIGGER k")
+    run(ann, "UPDATE o SET n = 2")
+
+
+def test_grant_cannot_widen_what_is_held(root: pymysql.Connection, ann: pymysql.Connection) -> None:
+    run(root, "GRANT ALL ON `shop\\_%`.* TO tenant WITH GRANT OPTION")
+    assert errno(ann, "GRANT ALL ON `shop_%`.* TO tenant") == 1044
+    assert errno(ann, "GRANT SELECT ON `shop\\_a`.* TO root REQUIRE SUBJECT '/CN=nobody'") == 1044
 
 
 def test_a_partitioned_table_can_have_a_policy(root: pymysql.Connection, ann: pymysql.Connection) -> None:

@@ -13,6 +13,7 @@ from fauna.wire.relay.control import Control
 from fauna.wire.relay.door import CLIENT_DEPRECATE_EOF
 from fauna.wire.relay.pool import Pool
 from fauna.wire.relay.server_session import READ, ServerSession
+from fauna.wire.relay.text_rows import rows_of
 from tests.relay.cluster import Cluster
 
 
@@ -41,6 +42,20 @@ def test_after_a_timeout(group: Cluster) -> None:
         await give_up(session.whole(b"\x03SELECT SLEEP(1)", READ))
         assert session.ended and door is not None and not door.open
         control.close()
+        await pool.close()
+
+    asyncio.run(check())
+
+
+def test_a_connection_is_not_handed_on_before_it_is_reset(group: Cluster) -> None:
+    async def check() -> None:
+        pool = Pool(FixedPrimary(group), "test", None, 4, 10)
+        first, second = ServerSession(pool, CLIENT_DEPRECATE_EOF), ServerSession(pool, CLIENT_DEPRECATE_EOF)
+        await first.whole(b"\x03DO 0", READ)
+        asking = asyncio.create_task(second.whole(b"\x03SELECT 'mine'", READ))
+        await asyncio.sleep(0)  # it has asked the pool, which has not yet looked
+        first.end()
+        assert rows_of(await asyncio.wait_for(asking, 20), True) == [("mine",)]
         await pool.close()
 
     asyncio.run(check())

@@ -41,8 +41,6 @@ def lock_tables(session: State, statement: ast.LockTables) -> Result:
 
 def lock_for_flush(session: State, statement: ast.Flush) -> None:
     """Take the read locks of FLUSH TABLES … WITH READ LOCK or FOR EXPORT: on the named tables, or else on everything."""
-    if session.table_locks.relays:
-        return  # a read lock on the primary would also stop the cluster's own writes
     held = session.table_locks.held_by(session.client.connection_id)
     if held is not None and (EVERYTHING not in held or statement.tables):
         raise error("LOCK_OR_ACTIVE_TRANSACTION")

@@ -49,12 +49,10 @@ class TableLocks:
     """Sessions are identified by connection id.  Thread-safe.
 
     active  a lock exists, so statements must be checked against it
-    relays  this is a query node: the data nodes have the tables, and UNLOCK TABLES goes there
     """
 
     def __init__(self, clock: Clock) -> None:
         self.active = False
-        self.relays = False
         self._mutex = threading.Lock()
         self._locks: dict[int, Lock] = {}
         self._waits: dict[int, TimedWait] = {}

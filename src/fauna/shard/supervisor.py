@@ -8,6 +8,7 @@ changes nothing outside of its own values, so no other code may be supervised.
 from __future__ import annotations
 
 import ctypes
+import gc
 import os
 import sys
 import threading
@@ -60,6 +61,8 @@ class _Supervisor:
             if not self._is_started:
                 self._start()
             self._calls[thread] = call
+        collects = gc.isenabled()
+        gc.disable()  # a collection among millions of new values would hold the interpreter lock for seconds
         try:
             try:
                 call.running = True
@@ -73,6 +76,8 @@ class _Supervisor:
             raise call.reason from None
         finally:
             del self._calls[thread]
+            if collects:
+                gc.enable()
 
     @staticmethod
     def _await_exception() -> None:

@@ -43,6 +43,7 @@ Fold = Callable[[str], str]
 _BY_RULE: Final = 255
 _PAGE: Final = 256
 _LIKE_PATTERNS_MAX: Final = 1024
+_PIECE_CHARACTERS: Final = 65_536
 LIKE_CACHED_MAX: Final = 4096  # characters of a pattern that a cache may keep
 _CONTROL: Final = b"\xff"
 _LESS, _END, _GREATER = "\x01", "\x02", "\x03"  # after the weight of a space in a sort key: what follows its run
@@ -50,6 +51,13 @@ _SPACE_WITHIN, _SPACE_AT_END = (" " + _GREATER).encode(), (" " + _END).encode()
 
 
 # ── weight tables ──────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def translated(text: str, table: Mapping[int, str]) -> str:
+    """`str.translate`, for a long text in pieces: other threads run between them."""
+    if len(text) <= _PIECE_CHARACTERS:
+        return text.translate(table)
+    return "".join([text[at : at + _PIECE_CHARACTERS].translate(table) for at in range(0, len(text), _PIECE_CHARACTERS)])
 
 
 def _identity_rule(code_point: int) -> str:
@@ -261,7 +269,7 @@ def _levels_key(collation: str) -> Fold:
 
     def level(text: str, table: str) -> str:
         weights = _table(table)
-        return _padded_key(text.translate(weights).rstrip(weights[32]), weights[32]) if pads else text.translate(weights)
+        return _padded_key(translated(text, weights).rstrip(weights[32]), weights[32]) if pads else translated(text, weights)
 
     return lambda text: "\0".join([level(text, table) for table in levels])
 
@@ -271,7 +279,7 @@ def weight_string(collation: str, text: str) -> bytes:
     table, charset = _must_table(collation), charset_of(collation)
     if table == "":
         return b"".join(ord(char).to_bytes(3 if charset.holds_all else min(charset.maxlen, 2), "big") for char in text)
-    weights = "".join(text.translate(_table(each)) for each in levels_of(collation) or (table,))
+    weights = "".join(translated(text, _table(each)) for each in levels_of(collation) or (table,))
     size = 2 if charset.name in _UNICODE_CHARSETS and charset.maxlen > 1 else 1
     return b"".join((ord(weight) & 256**size - 1).to_bytes(size, "big") for weight in weights)
 
@@ -311,7 +319,7 @@ def _compare_latin1_bin(pads: bool) -> Compare:
     def compare_bytes(a: str, b: str) -> int:
         if not (a.isascii() and b.isascii()):
             weights = _table("latin1_bin")
-            a, b = a.translate(weights), b.translate(weights)
+            a, b = translated(a, weights), translated(b, weights)
         return by_code_point(a, b)
 
     return compare_bytes
@@ -335,7 +343,7 @@ def _compare_upper(table: str, pads: bool) -> Compare:
             a, b = a.upper(), b.upper()
         else:
             weights = _table(table)
-            a, b = a.translate(weights), b.translate(weights)
+            a, b = translated(a, weights), translated(b, weights)
         if len(a) != len(b):
             return _padded(a, b, " ")
         return -1 if a < b else a > b
@@ -347,7 +355,7 @@ def _compare_upper(table: str, pads: bool) -> Compare:
             a, b = a.upper(), b.upper()
         else:
             weights = _table(table)
-            a, b = a.translate(weights), b.translate(weights)
+            a, b = translated(a, weights), translated(b, weights)
         return -1 if a < b else a > b
 
     return compare_padded if pads else compare_unpadded
@@ -389,7 +397,7 @@ def _compare_weights(table: str, pads: bool) -> Compare:
                 left, right = left.ljust(size, rank_space), right.ljust(size, rank_space)
             return -1 if left < right else left > right
         weights = _table(table)
-        a, b = a.translate(weights), b.translate(weights)
+        a, b = translated(a, weights), translated(b, weights)
         if pads and len(a) != len(b):
             return _padded(a, b, weight_space)
         return -1 if a < b else a > b
@@ -413,10 +421,10 @@ def _key(table: str) -> Fold:
     upper_is_enough = table in _UPPER_TABLES
 
     def key(text: str) -> str:
-        return text.upper() if upper_is_enough and text.isascii() else text.translate(_table(table))
+        return text.upper() if upper_is_enough and text.isascii() else translated(text, _table(table))
 
     if table == "latin1_bin":
-        return lambda text: text if text.isascii() else text.translate(_table(table))
+        return lambda text: text if text.isascii() else translated(text, _table(table))
     return key
 
 
@@ -604,10 +612,10 @@ def _fold(table: str) -> Fold:
     if table in _PLAIN_TABLES:
         return _key(table)
     if not _is_ascii_ci(table):
-        return lambda text: text.translate(_representatives(table))
+        return lambda text: translated(text, _representatives(table))
 
     def fold(text: str) -> str:
-        return text.upper() if text.isascii() else text.translate(_representatives(table))
+        return text.upper() if text.isascii() else translated(text, _representatives(table))
 
     return fold
 

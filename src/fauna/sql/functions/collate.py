@@ -11,7 +11,7 @@ import unicodedata
 from functools import cache
 from typing import Final
 
-from fauna.sql.collation import language_fold
+from fauna.sql.collation import language_fold, translated
 
 _SPECIAL: Final = {"ß": "S", "ſ": "S", "ı": "I", "ẞ": "S"}
 
@@ -59,7 +59,7 @@ def fold(text: str, collation: str) -> str:
         return by_language(text)
     if text.isascii():
         return text.upper()
-    return text.translate(_CI_AS if "_as_" in collation else _CI)
+    return translated(text, _CI_AS if "_as_" in collation else _CI)
 
 
 def pads(collation: str) -> bool:

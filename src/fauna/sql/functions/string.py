@@ -19,7 +19,7 @@ from fauna.catalog.charsets import CHARSETS, Charset, find_charset
 from fauna.catalog.values import format_time
 from fauna.plan.context import current
 from fauna.shard.operations import Joined, Native
-from fauna.sql.collation import compare, is_supported, weight_string
+from fauna.sql.collation import compare, is_supported, translated, weight_string
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.collate import compare_key, fold
 from fauna.sql.functions.intervals import integer_of
@@ -499,7 +499,7 @@ def _quote(text: Text | None) -> Text:
         return "NULL"
     if isinstance(text, bytes):
         return as_bytes(_quote(text.decode("latin-1"))) if text.isascii() else _quote_bytes(text)
-    return "'" + text.translate(_QUOTED) + "'"
+    return "'" + translated(text, _QUOTED) + "'"
 
 
 def _quote_rule(args: Sequence[ArgInfo]) -> SqlType:
@@ -702,7 +702,7 @@ def _to_base64(text: Text) -> str | None:
 def _from_base64(text: Text) -> bytes | None:
     data = as_bytes(text)
     try:
-        encoded = re.sub(rb"\s+", b"", data)
+        encoded = data.translate(None, b" \t\n\r\f\v")
         if len(encoded) % 4:
             raise ValueError(len(encoded))
         return base64.b64decode(encoded, validate=True)

@@ -35,6 +35,7 @@ _TESTS: Final[dict[str, Callable[[Any, Any], bool]]] = {
     "=": operator.eq, "!=": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge,
 }  # fmt: skip
 _NESTING_MAX: Final = 32
+_PATH_MAX: Final = 65_535
 
 
 @dataclass(slots=True, eq=False)
@@ -198,6 +199,8 @@ class _PathParser:
 
 @lru_cache(maxsize=128)
 def _compiled(path: str, collation: str) -> tuple[_Select, bool]:
+    if len(path) > _PATH_MAX:
+        raise unsupported(f"an XPath expression of more than {_PATH_MAX} characters")
     return _PathParser(path, collation).whole()
 
 

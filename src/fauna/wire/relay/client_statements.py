@@ -96,7 +96,6 @@ class ClientStatements:
 
     def __init__(self, session: Session, server: ServerSession, shared: Shared) -> None:
         self.session = session
-        session.table_locks.relays = True
         self.server = server
         self.permission = Permission(session, shared.definitions.hashed_tables)
         self.settings = shared.settings
@@ -311,6 +310,8 @@ class ClientStatements:
 
     async def _with_policies(self, text: str, matches: Matches | None) -> str:
         found, written = on_one_catalog(self.session, lambda: self._secured_text(text, matches))
+        for table, columns in found.checked:
+            await self._row_views.must_have_no_trigger(table, columns, self.definitions.number)
         for view in found.views:
             await self._row_views.have(view)
         if FORBIDDEN in written:
@@ -321,7 +322,10 @@ class ClientStatements:
         if matches is not None and self.session.storage.catalog is not self.permission.catalog:
             self.permission.must_be_given(text, self.session.scope.flags)
         found = SecuredText(self.session, text, matches)
-        return found, found.written()
+        written = found.written()
+        if written is not text:
+            restrictions.must_hide_nothing(self.session)
+        return found, written
 
     def _telling(self, reply: bytes, errno: int) -> bytes:
         """A reply that ends with this error, without the names that the client may not know."""

@@ -212,7 +212,10 @@ class Door(asyncio.Protocol):
         self.tell(payload)
 
     def expect(self, reader: Reader, kind: int) -> None:
-        """The reply to a command."""
+        """The reply to a command.  If the last one is still unread the connection ends: nobody could tell them apart."""
+        if self.reader is not None:
+            self.abandon()
+            asyncio.get_running_loop().call_soon(self.reader.door_closed)
         self.reader = reader
         self.end.begin(kind)
 

@@ -65,6 +65,7 @@ class Pool:
         self._loop = asyncio.get_running_loop()
         self._doors: dict[Door, ServerSession | None] = {}
         self._made: set[Door] = set()  # those outside of the pool, too
+        self._cleaning: set[Door] = set()  # given back, and not yet reset
         self._opening = 0
         self.waiting: deque[asyncio.Future[None]] = deque()
         self._tasks: set[asyncio.Task[None]] = set()
@@ -98,6 +99,7 @@ class Pool:
         if not door.open:
             return
         self._doors[door] = None
+        self._cleaning.add(door)
         self._start(self._clean(door))
 
     async def _clean(self, door: Door) -> None:
@@ -106,6 +108,8 @@ class Pool:
             await self._reset(door)
         except (DoorClosed, SqlError):
             self._drop(door)
+        finally:
+            self._cleaning.discard(door)
         self.wake()
 
     async def _find(self, session: ServerSession) -> None:
@@ -168,7 +172,7 @@ class Pool:
 
     def _free(self, session: ServerSession) -> Door | None:
         """One that nobody has, or, when there are enough, that somebody can do without.  One that does not fit makes room."""
-        free = [door for door, owner in self._doors.items() if owner is None and door.reader is None]
+        free = [door for door, owner in self._doors.items() if owner is None and door not in self._cleaning]
         fitting = next((door for door in free if _fits(door, session)), None)
         if fitting is not None:
             return self._given(fitting, session)
@@ -268,7 +272,7 @@ class Pool:
                 if len(self._made) <= self.shared_max:
                     break
                 if owner is None:
-                    if door.reader is None:
+                    if door not in self._cleaning:
                         self._drop(door)
                 elif owner.recent:
                     owner.recent = False

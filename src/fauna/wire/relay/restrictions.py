@@ -36,10 +36,10 @@ def check(session: Session, statement: ast.Statement, *, hashed: bool, in_routin
     """Check a statement whose declared privileges are held.  hashed: some table has a HASHED column."""
     guarded = hashed or session.catalog.is_secured
     if isinstance(statement, ast.CreateTable) and statement.temporary:
-        _must_not_hide(session, _key(session, statement.table), guarded=guarded)
+        _must_not_hide(session, _key(session, statement.table), untracked=in_routine and guarded)
     elif not isinstance(statement, ast.DropTable):
         for key in session.temporaries.by_name:
-            _must_not_hide(session, key, guarded=guarded)
+            _must_not_hide(session, key, untracked=False)
     if isinstance(statement, (ast.AlterTable, ast.RenameTable)):
         _check_alteration(session, statement, may_be_temporary=in_routine and guarded)
     elif isinstance(statement, DropTrigger):  # the local catalog has no triggers, so the table is not known
@@ -50,7 +50,9 @@ def check(session: Session, statement: ast.Statement, *, hashed: bool, in_routin
         must_hold(session, [Need("LOCK TABLES", _key(session, name)[0]) for name in statement.tables])
         must_hold(session, [Need("SELECT", *_key(session, name), ()) for name in statement.tables])
     elif isinstance(statement, ast.AdminTables) and statement.action == "CHECKSUM":
-        must_see_all(session, _tables(session, statement.tables), "CHECKSUM TABLE")
+        tables = _tables(session, statement.tables)
+        must_see_all(session, tables, "CHECKSUM TABLE")
+        must_hold(session, [Need("SELECT", each.schema, each.name, tuple([c.name for c in each.columns])) for each in tables])
     elif isinstance(statement, ast.Explain):
         _must_not_count_hidden_rows(session, statement)
     elif isinstance(statement, ast.CreateProcedure) and statement.kind == "FUNCTION":
@@ -89,12 +91,27 @@ def _tables(session: Session, names: Sequence[ast.TableName]) -> list[Table]:
     return [each for each in found if isinstance(each, Table)]
 
 
-def _must_not_hide(session: Session, key: tuple[str, str], *, guarded: bool) -> None:
-    """Refuse a temporary table with the name of a real one, unless nothing is gained when either is taken for the other."""
-    if session.storage.catalog.relation(*key) is None:
+def must_hide_nothing(session: Session) -> None:
+    """Check a statement into which policies were written: the server would take a temporary table for one that they read."""
+    for key in session.temporaries.by_name:
+        if session.storage.catalog.relation(*key) is not None:
+            raise unsupported(f"row policies while a temporary table has the name of the table {key[1]}, on a cluster")
+
+
+def _must_not_hide(session: Session, key: tuple[str, str], *, untracked: bool) -> None:
+    """Refuse a temporary table with the name of a real one, unless nothing is gained when either is taken for the other.
+
+    untracked: a routine makes it, so `must_hide_nothing` would not know of it."""
+    real = session.storage.catalog.relation(*key)
+    if real is None:
         return
-    if guarded or any(lacks(session, Need(privilege, *key)) for privilege in _OF_A_WHOLE_TABLE):
+    is_guarded = untracked or RowConditions(session, matches={}).hold_on(real) or _has_hashes(real)
+    if is_guarded or any(lacks(session, Need(privilege, *key)) for privilege in _OF_A_WHOLE_TABLE):
         raise unsupported(f"a temporary table with the name of the table {key[1]}, for this account, on a cluster")
+
+
+def _has_hashes(relation: object) -> bool:
+    return isinstance(relation, Table) and any(column.is_hashed for column in relation.columns)
 
 
 def _renames(statement: ast.Statement) -> list[ast.TableName]:
@@ -119,13 +136,14 @@ def _check_alteration(session: Session, statement: ast.AlterTable | ast.RenameTa
         for table in _tables(session, [statement.table, *moved]):
             if table.row_security.enabled:
                 must_hold(session, [Need(privilege, table.schema, table.name) for privilege in GOVERNING])
-            if any(column.is_hashed for column in table.columns):
-                _must_not_reveal_hashes(session, table, statement, moves=bool(moved))
+            _must_not_reveal_hashes(session, table, statement.actions, moves=bool(moved))
+    for table in _tables(session, _renames(statement)):  # the account may hold DECRYPT on the new name
+        _must_not_reveal_hashes(session, table, (), moves=True)
 
 
-def _must_not_reveal_hashes(session: Session, table: Table, statement: ast.AlterTable, *, moves: bool) -> None:
+def _must_not_reveal_hashes(session: Session, table: Table, actions: tuple[object, ...], *, moves: bool) -> None:
     """A default, a check, a unique key or a new type would copy or quote the hashes."""
-    named = {str(each).lower() for node in walk(statement.actions) for each in _column_names(node)}
+    named = {str(each).lower() for node in walk(actions) for each in _column_names(node)}
     for column in table.columns:
         if column.is_hashed and (moves or column.name.lower() in named):
             must_hold(session, [Need("DECRYPT", table.schema, table.name, (column.name,))])

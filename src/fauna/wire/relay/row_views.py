@@ -7,8 +7,10 @@ import hashlib
 from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Table
-from fauna.errors import error
-from fauna.sql.parse.deparse import quote_name
+from fauna.errors import error, unsupported
+from fauna.sql.parse import parse_flags_of
+from fauna.sql.parse.deparse import quote_name, quote_string
+from fauna.sql.parse.lexer import tokenize
 from fauna.wire.relay.control import Control
 from fauna.wire.relay.key_errors import with_last
 from fauna.wire.relay.local_catalog import SHARED
@@ -19,6 +21,20 @@ _FUNCTION: Final = (
     f"CREATE FUNCTION IF NOT EXISTS {FORBIDDEN} (told TEXT) RETURNS BIGINT NOT DETERMINISTIC NO SQL "
     f"BEGIN SIGNAL SQLSTATE '44000' SET MYSQL_ERRNO = {REFUSED}, MESSAGE_TEXT = told; RETURN NULL; END"
 )
+_TRIGGERS: Final = (
+    "SELECT ACTION_STATEMENT, SQL_MODE FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = {} "
+    "AND EVENT_OBJECT_TABLE = {} AND EVENT_MANIPULATION = 'UPDATE' AND ACTION_TIMING = 'BEFORE'"
+)
+
+
+def _set_by(body: str, flags: int) -> set[str]:
+    """Return the columns of NEW that a trigger may set: by an assignment, or as an argument of CALL."""
+    tokens = tokenize(body, flags)
+    calls = any(token.key == "CALL" for token in tokens)
+    return {
+        str(column.value).lower() for row, dot, column, after in zip(tokens, tokens[1:], tokens[2:], tokens[3:], strict=False)
+        if str(row.value).upper() == "NEW" and dot.key == "." and (calls or after.key in ("=", ":="))
+    }  # fmt: skip
 
 
 class RowView(NamedTuple):
@@ -41,6 +57,8 @@ class RowViews:
     def __init__(self, control: Control) -> None:
         self._control = control
         self._made: dict[str, str] = {}
+        self._harmless: set[tuple[str, str, frozenset[str]]] = set()  # tables whose triggers leave these columns alone
+        self._definitions = -1  # the number of the last definition when that was found
 
     async def have(self, view: RowView) -> None:
         if view.name not in self._made:
@@ -50,6 +68,20 @@ class RowViews:
                 "WITH CHECK OPTION"
             )
             self._made[view.name] = f"{view.table.schema}.{view.table.name}"
+
+    async def must_have_no_trigger(self, table: Table, columns: set[str], definitions: int) -> None:
+        """Refuse an UPDATE whose BEFORE trigger may set a column of a policy: the new row is checked before the trigger runs."""
+        if definitions != self._definitions:
+            self._harmless, self._definitions = set(), definitions
+        key, harmless = (table.schema, table.name, frozenset(columns)), self._harmless
+        if key in harmless:
+            return
+        if any(each.generated and each.name.lower() in columns for each in table.columns):
+            columns = {each.name.lower() for each in table.columns}
+        for body, mode in await self._control.ask(_TRIGGERS.format(quote_string(table.schema), quote_string(table.name))):
+            if not columns.isdisjoint(_set_by(body or "", parse_flags_of(mode or ""))):
+                raise unsupported("UPDATE under a row policy with a BEFORE UPDATE trigger on the policy's columns, on a cluster")
+        harmless.add(key)
 
     async def have_function(self) -> None:
         if FORBIDDEN not in self._made:

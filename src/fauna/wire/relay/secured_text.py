@@ -49,10 +49,12 @@ class _Found(NamedTuple):
 
 
 class SecuredText:
-    """views  that the text needs"""
+    """views  that the text needs
+    checked   tables that it updates, with the columns that decide whether a new row is allowed"""
 
     def __init__(self, session: Session, text: str, matches: Matches | None) -> None:
         self.views: list[RowView] = []
+        self.checked: list[tuple[Table, set[str]]] = []
         self._session = session
         self._flags = session.scope.flags
         self._text = text
@@ -212,6 +214,8 @@ class SecuredText:
     def _check(self, statement: ast.Update, table: Table, alias: str | None, place: int) -> None:
         """Raise for a new row that is not allowed: the last assignment sees it as it will be."""
         condition = self._rows.on_new_rows(table, "UPDATE", seen=reads_rows(statement))
+        if condition is not None:
+            self.checked.append((table, _columns_in(condition)))
         if condition is None or not self._may_differ(statement, table, condition):
             return
         last = statement.assignments[-1].column.parts[-1]
@@ -245,6 +249,8 @@ class SecuredText:
                 raise unsupported("UPDATE and DELETE by a view of a table with row policies, on a cluster")
             if isinstance(statement, ast.Update):
                 asked = self._rows.on_new_rows(table, "UPDATE", seen=True)
+                if asked is not None:
+                    self.checked.append((table, _columns_in(asked)))
                 if asked is not None and self._may_differ(statement, table, asked):
                     raise unsupported("UPDATE of several tables that sets what a row policy asks, on a cluster")
             command: Command = "UPDATE" if isinstance(statement, ast.Update) else "DELETE"
