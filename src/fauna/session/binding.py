@@ -12,7 +12,8 @@ from fauna.errors import SqlError
 from fauna.execute.engine import COMPILER
 from fauna.plan.needs import Needs
 from fauna.plan.plan import Plan
-from fauna.session import system_time
+from fauna.plan.query import QueryPlan
+from fauna.session import reading, system_time
 from fauna.session.rights import must_hold_all, refusal_of_failed
 from fauna.session.system_tables import SYSTEM_TABLES
 from fauna.session.table_readers import estimated_rows
@@ -74,7 +75,17 @@ def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None
         policies=RowPolicies(session.security.reader()),
         row_count=partial(estimated_rows, session),
         program=session.node.functions.by_name,
+        evaluate=partial(_constant_value, session),
     )
+
+
+def _constant_value(session: State, expr: ast.Expr) -> Stored:
+    """Compute an expression that reads no table and has no markers."""
+    query = ast.Select((ast.SelectItem(expr, "v", ""),), limit=ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1)))
+    plan = bind(session, ast.QueryStatement(query, is_value=True))
+    assert isinstance(plan, QueryPlan)
+    rows = list(reading.read(session, None, plan.statement, plan.distribution, (), plan.reads((), session.supply)))
+    return rows[0][0]
 
 
 def _parse_query(text: str) -> ast.Query:

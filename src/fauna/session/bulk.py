@@ -26,6 +26,7 @@ from fauna.session.arguments import Absent, BulkRow
 from fauna.session.rights import must_hold_all
 from fauna.session.tally import change_of
 from fauna.sql import ast
+from fauna.sql.ast.routines import NoArgument
 from fauna.sql.parse.trees import replaced
 
 if TYPE_CHECKING:
@@ -65,8 +66,6 @@ def _planned(session: State, statement: PreparedStatement, rows: Sequence[BulkRo
         plan = plans.get((types, absent))
         if plan is None or statement.past_plans or statement.deciding:  # it may depend on the arguments
             variant = without_absent(statement, dict(absent)) if absent else statement
-            if variant is None:
-                continue
             plan = plans[types, absent] = session.plan_prepared(variant, types, args)
         found.append((plan, args))
     return found
@@ -89,8 +88,8 @@ def _grouped(planned: list[tuple[Plan, Args]]) -> list[tuple[InsertPlan, list[Ar
 # ── absent values ──
 
 
-def without_absent(statement: PreparedStatement, absent: dict[int, Absent]) -> PreparedStatement | None:
-    """The statement with DEFAULT, or nothing, where a value is absent.  None: an UPDATE that is left nothing to set."""
+def without_absent(statement: PreparedStatement, absent: dict[int, Absent]) -> PreparedStatement:
+    """Return the statement with DEFAULT or IGNORE where a value is absent."""
     key = frozenset(absent.items())
     if key not in statement.variants:
         if len(statement.variants) >= VARIANTS_MAX:
@@ -98,18 +97,18 @@ def without_absent(statement: PreparedStatement, absent: dict[int, Absent]) -> P
         tree = _without(statement.statement, absent)
         if any(True for marker in _markers(tree) if marker.index in absent):
             raise error("INVALID_DEFAULT_PARAM")
-        statement.variants[key] = None if isinstance(tree, ast.Update) and not tree.assignments else statement.like(tree)
+        statement.variants[key] = statement.like(tree)
     return statement.variants[key]
 
 
 def _without(tree: ast.Statement, absent: dict[int, Absent]) -> ast.Statement:
     def value(node: ast.Expr) -> ast.Expr:
-        return ast.DefaultValue() if isinstance(node, ast.Marker) and node.index in absent else node
+        if not isinstance(node, ast.Marker) or node.index not in absent:
+            return node
+        return NoArgument(True) if absent[node.index] is Absent.IGNORE and isinstance(tree, ast.Update) else ast.DefaultValue()
 
     def assigned(assignments: tuple[ast.Assignment, ...]) -> tuple[ast.Assignment, ...]:
-        kept = [each for each in assignments
-                if not isinstance(each.value, ast.Marker) or absent.get(each.value.index) is not Absent.IGNORE]
-        return tuple([replace(each, value=value(each.value)) for each in kept])
+        return tuple([replace(each, value=value(each.value)) for each in assignments])
 
     if isinstance(tree, ast.Insert):
         rows = tuple([tuple([value(item) for item in row]) for row in tree.rows])

@@ -46,10 +46,7 @@ def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmedia
             for place, each in enumerate(statement.using) if isinstance(each, NoArgument)
         }  # fmt: skip
         if absent:
-            variant = bulk.without_absent(prepared, absent)
-            if variant is None:
-                return session.done()
-            prepared = variant
+            prepared = bulk.without_absent(prepared, absent)
     session.calls.using = statement.using
     try:
         return session.run_named(prepared, arguments)

@@ -94,7 +94,7 @@ class PreparedStatement:
         self.written_with = b""
         self.last_types: tuple[SqlType, ...] = ()
         self.past_plans: dict[tuple[int, tuple[SqlType, ...]], list[CachedPlan]] = {}  # when it names times
-        self.variants: dict[frozenset[tuple[int, Absent]], PreparedStatement | None] = {}  # for a bulk, by what is absent
+        self.variants: dict[frozenset[tuple[int, Absent]], PreparedStatement] = {}  # for a bulk, by what is absent
 
     def like(self, statement: ast.Statement) -> PreparedStatement:
         """One with the same parameters."""

@@ -43,7 +43,7 @@ class Slot(Typed):
     """Argument number `index` of the statement (a lifted literal or a marker), passed through `convert` in order.
     conditional: it is part of an expression that may not be wanted, see `ConstantRefused`.
     declared: it is a routine's variable, whose collation counts as a column's does.
-    user_variable: it is a user variable in a routine's body."""
+    implicit: it is a string from a user variable, CAST or CONVERT: see `bind.merge.coercibility`.  Other nodes have it too."""
 
     index: int
     convert: tuple[Convert, ...] = ()
@@ -51,7 +51,7 @@ class Slot(Typed):
     conditional: bool = False
     unchanged: Unchanged | None = None
     declared: bool = False
-    user_variable: bool = False
+    implicit: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +60,7 @@ class Const(Typed):
 
     value: Stored
     boolean: bool = False
+    implicit: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +82,7 @@ class SessionValue(Typed):
 
     name: str
     convert: tuple[Convert, ...] = ()
+    implicit: bool = False
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -124,6 +126,8 @@ class ColumnRef(Typed):
     unmasked: bool = False
     unwritten: bool = False
     coercible: bool = False  # a derived column of literals, whose collation gives way to that of a table's column
+    implicit: bool = False
+    boolean: bool = False  # a derived column that JSON takes for true or false
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,6 +139,7 @@ class Op(Typed):
     operation: Operation
     extra_scale: int = 0
     deterministic: bool = True
+    implicit: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -289,6 +294,7 @@ class OutputColumn:
     expr: Typed
     form: str = ""
     coercible: bool = False  # as of a ColumnRef, where `expr` does not tell
+    implicit: bool = False  # likewise
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from fauna.answer import BYTES, FLOATS, INTEGERS, Kind, SqlType, Stored
 from fauna.catalog.values import text_of
 from fauna.sql import ast
 from fauna.sql.convert.timestamp import as_local_time
-from fauna.sql.parse.trees import replaced
+from fauna.sql.parse.trees import replaced, walk
 
 _Tree = TypeVar("_Tree")
 _ROUNDING: Final = ("ROUND", "TRUNCATE")
@@ -77,7 +77,7 @@ def deciding(tree: object) -> frozenset[int]:
         elif isinstance(node, ast.Call) and node.name == "STR_TO_DATE":
             found.update(arg.index for arg in node.args[1:] if isinstance(arg, ast.Variable))
         elif isinstance(node, ast.Call) and node.name.upper() in _ROUNDING:
-            found.update(index for arg in node.args[1:] for index in _alone(arg))
+            found.update(index for arg in node.args[1:] for index in _of_constant(arg))
         elif isinstance(node, (ast.Insert, ast.Delete)) and node.returning:
             found.update(_below(node.returning))
 
@@ -87,6 +87,11 @@ def deciding(tree: object) -> frozenset[int]:
 
 def _alone(node: ast.Expr) -> list[int]:
     return [node.index] if isinstance(node, ast.Marker) else []
+
+
+def _of_constant(node: ast.Expr) -> list[int]:
+    """Return the markers of an expression that names no column."""
+    return [] if any(isinstance(part, ast.Name) for part in walk(node)) else _below(node)
 
 
 def _below(tree: object) -> list[int]:

@@ -60,6 +60,7 @@ from fauna.shard.typed import Const, Convert, Op, RawText, SessionValue, Slot, T
 from fauna.sql.bind.extracted import has_json_number, is_json_typed, read_as_number, unquoted
 from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.bind.merge import LITERAL, coercibility, display_length, precision_of, value_type
+from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
 from fauna.sql.convert import Mode, conversion, spec
 from fauna.sql.convert.operand import read_text
 from fauna.sql.narrow import NarrowOverflow, narrow
@@ -123,6 +124,8 @@ def _converted_now(value: Stored, convert: Convert) -> Stored:
 
 def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed:
     """`node` as a value of `target`, by MySQL's conversion rules; the node itself when nothing changes."""
+    if target.kind in STRINGS and has_varying_fraction(node):
+        node = without_zero_fraction(node, SqlType(Kind.VARCHAR, display_length(node.type), collation="utf8mb4_bin"))
     if is_hex(node) and target.kind in NUMERIC:
         node = hex_number(node)
     elif target.kind in NUMERIC and has_json_number(node):
@@ -383,9 +386,12 @@ def coercible_as_text(nodes: Sequence[Typed]) -> list[Typed]:
         return given
     strengths = [coercibility(node) for node in given]
     strong = [(s, node) for s, node in zip(strengths, given, strict=True) if s < LITERAL and node.type.kind in STRINGS]
-    if not strong or any(node.type.kind in BYTES for _, node in strong):
+    if not strong:
         return given
-    collation = min(strong, key=lambda each: each[0])[1].type.collation
+    least, strongest = min(strong, key=lambda each: each[0])
+    if any(strength == least and node.type.kind in BYTES for strength, node in strong):
+        return given
+    collation = strongest.type.collation
     return [read_as(node, collation) if node.type.kind in BYTES else node for node in given]
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from fauna.access.readers import Reader
-from fauna.answer import DEFAULT_COLLATION, ResultColumn, SqlType
+from fauna.answer import DEFAULT_COLLATION, ResultColumn, SqlType, Stored
 from fauna.catalog.schema import Catalog, Table
 from fauna.plan.compiler import Compiler
 from fauna.plan.program_functions import ProgramFunction
@@ -124,6 +124,7 @@ class BindContext:
     needed           filled while binding: what a run needs of who runs it
     policies         see RowPolicies
     program          functions of the program that embeds the database, by upper-case name
+    evaluate         computes an expression of literals and variables; None without a session
     guards           filled while binding: how many conditions of row policies there are
     deferred_checks  filled while binding: see DeferredCheck
     locking          filled while binding: see LockingParts
@@ -155,6 +156,7 @@ class BindContext:
     locking: LockingParts = field(default_factory=LockingParts)
     measured: bool = False
     program: Mapping[str, ProgramFunction] = field(default_factory=dict)
+    evaluate: Callable[[ast.Expr], Stored] | None = None
     searched: SearchedColumns = field(default_factory=SearchedColumns)
     row_count: Callable[[Table], int] = lambda table: 0  # an estimate, for max_join_size
 

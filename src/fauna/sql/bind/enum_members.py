@@ -10,9 +10,9 @@ from functools import lru_cache, partial
 
 from fauna.answer import BIGINT_TYPE, CHARS, DEFAULT_COLLATION, Kind, SqlType, Stored
 from fauna.shard.operations import SAME
-from fauna.shard.typed import Const, Slot, Typed
+from fauna.shard.typed import ColumnRef, Const, Slot, Typed
 from fauna.sql.bind.coerce import mapped
-from fauna.sql.bind.merge import LITERAL, coercibility
+from fauna.sql.bind.merge import LITERAL, aggregate_collation, coercibility
 from fauna.sql.collation import sort_key
 
 _Positions = dict[bytes, list[int]]
@@ -38,7 +38,10 @@ def is_member_text(node: Typed, enum: SqlType) -> bool:
     """Tell whether `node` is a constant text that is compared in the ENUM's collation."""
     if not isinstance(node, (Slot, Const)) or node.type.kind not in CHARS:
         return False
-    return coercibility(node) >= LITERAL or not node.type.collation.endswith("_bin") or node.type.collation == enum.collation
+    if coercibility(node) >= LITERAL:
+        return True
+    column = ColumnRef(enum, True, "", "", "")
+    return aggregate_collation([column, node], "=", DEFAULT_COLLATION) == (enum.collation or DEFAULT_COLLATION)
 
 
 def member_positions(text: Typed, enum: SqlType) -> list[Typed]:

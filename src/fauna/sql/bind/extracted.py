@@ -5,7 +5,6 @@ from __future__ import annotations
 from fauna.answer import BIGINT_TYPE, CHARS, DOUBLE_TYPE, FLOATS, INTEGERS, SqlType
 from fauna.shard.operations import SAME, Ours
 from fauna.shard.typed import BoundSelect, ColumnRef, Op, OutputColumn, Typed
-from fauna.sql import ast
 from fauna.sql.bind.forms import EXTRACTED, JSON_TYPED, exact_form, output_form
 from fauna.sql.convert import Mode
 
@@ -35,9 +34,9 @@ def has_json_number(node: Typed) -> bool:
 
 
 def merged_form(output: OutputColumn, query: object) -> str:
-    """Return the form of a column of `query`, bound or not, in FROM.  MariaDB merges a plain SELECT into the query around it."""
+    """Return the form of a column of `query` in FROM.  MariaDB merges a plain SELECT into the query around it."""
     form = output_form(output)
-    is_merged = isinstance(query, (BoundSelect, ast.Select)) and not (query.group_by or query.distinct or query.limit)
+    is_merged = isinstance(query, BoundSelect) and not (query.group_by or query.distinct or query.limit)
     return EXTRACTED if form == "json" and is_merged and has_json_number(output.expr) else form
 
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from decimal import Decimal
 from typing import Final
 
 from fauna.answer import (
@@ -88,21 +87,24 @@ from fauna.sql.bind.instants import all_instants, in_session_zone
 from fauna.sql.bind.merge import (
     AS_BINARY,
     EXPLICIT,
-    IMPLICIT,
     NOT_FIXED,
     OWN_LETTERS,
     aggregate_collation,
     coercibility,
+    decimals_of,
     display_length,
     operand_length,
     precision_of,
     value_type,
+    with_implicit_collation,
 )
 from fauna.sql.bind.names import as_stored
 from fauna.sql.bind.operators import arithmetic, bitwise, comparable, compare, integer_of
+from fauna.sql.bind.rounding_digits import constant_digits
 from fauna.sql.bind.security import session_value_name
 from fauna.sql.bind.stored_functions import bind_stored
 from fauna.sql.bind.unify import chosen_type, unified, unified_unrounded
+from fauna.sql.bind.varying_fraction import with_varying_fraction
 from fauna.sql.bind.zero_dates import without_zero_dates
 from fauna.sql.collation_clause import resolve
 from fauna.sql.convert import Mode, spec
@@ -279,7 +281,9 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
     bound = [
         argument(context, a, form, collation, entry.bytes_too) for a, form in zip(args, _forms(entry, len(args)), strict=True)
     ]
-    return _library_op(context, entry, bound, result, collation, letters)
+    call = _library_op(context, entry, bound, result, collation, letters)
+    is_varying = name == "FROM_UNIXTIME" and result.kind is Kind.DATETIME and decimals_of(args[0].type) >= NOT_FIXED
+    return with_varying_fraction(call) if is_varying else call
 
 
 _STRING_FORMS = (Arg.STRING, Arg.ANY)
@@ -538,9 +542,7 @@ def _round(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     """ROUND and TRUNCATE."""
     truncate = node.name == "TRUNCATE"
     name = "truncate" if truncate else "round"
-    digits = binder.constant(node.args[1]) if len(node.args) > 1 else 0
-    if isinstance(digits, float):
-        digits = round(digits)
+    digits = constant_digits(binder, node.args[1], args[1]) if len(args) > 1 else 0
     places = to_integer(args[1]) if len(args) > 1 else Const(BIGINT_TYPE, False, 0)
     if args[0].type.kind in ROUNDED_KINDS:
         return _round_temporal(args[0], places, min(max(digits, 0), 6) if isinstance(digits, int) else None, node.name)
@@ -549,7 +551,7 @@ def _round(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     value = numeric_operand(args[0])
     nullable = value.nullable or places.nullable
     if value.type.kind in FLOATS:
-        scale = min(max(int(digits), 0), NOT_FIXED) if isinstance(digits, (int, float)) else value.type.scale
+        scale = min(max(digits, 0), NOT_FIXED) if digits is not None else value.type.scale
         length = 17 + scale if scale < NOT_FIXED else 23
         return Op(SqlType(Kind.DOUBLE, length, scale), nullable, node.name, (value, places), Ours(f"r_{name}"))
     if value.type.kind is Kind.DECIMAL:
@@ -582,13 +584,10 @@ def _round_temporal(value: Typed, places: Typed, scale: int | None, how: str) ->
     return Op(result, nullable, how, (value, places), Ours("round_temporal", (how, scale)))
 
 
-def _round_decimal(binder: Binder, value: Typed, args: list[Typed], digits: object, name: str, node: ast.Call) -> Typed:
+def _round_decimal(binder: Binder, value: Typed, args: list[Typed], digits: int | None, name: str, node: ast.Call) -> Typed:
     at = runtime_scale(value)
     whole = value.type.length - value.type.scale
-    if isinstance(digits, Decimal):
-        digits = int(digits)
-    if isinstance(digits, (int, float)) and not isinstance(digits, bool):
-        digits = int(digits)
+    if digits is not None:
         scale = min(max(digits, 0), DECIMAL_SCALE_MAX)
         if value.type.wide and isinstance(value, (Const, Slot)):
             scale = min(scale, max(65 - whole, value.type.scale))
@@ -661,9 +660,7 @@ def _charset(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 
 
 def _coercibility(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    """A user variable is reported as implicit, as in MySQL, although it gives way to a column in comparisons."""
-    is_variable = isinstance(node.args[0], (ast.UserVariable, ast.AssignVariable)) and args[0].type.kind in STRINGS
-    return Const(SqlType(Kind.INT, 10), False, IMPLICIT if is_variable else coercibility(args[0]))
+    return Const(SqlType(Kind.INT, 10), False, coercibility(args[0]))
 
 
 _CONDITIONAL: Final = frozenset({"IF", "IFNULL", "NVL", "NVL2", "COALESCE"})
@@ -805,8 +802,8 @@ def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
     is_strict = not context.scope.sql_mode.isdisjoint(("STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"))
     nullable = operand.nullable or target.kind in TEMPORAL or target.kind in FLOATS or target.kind in CHARS and is_strict
     if isinstance(result, (Slot, Const, SessionValue)):
-        return replace(result, nullable=nullable)
-    return Op(target, nullable, "CAST", (result,), SAME)
+        return with_implicit_collation(replace(result, nullable=nullable))
+    return with_implicit_collation(Op(target, nullable, "CAST", (result,), SAME))
 
 
 def as_binary(node: Typed) -> Typed:
@@ -816,6 +813,10 @@ def as_binary(node: Typed) -> Typed:
 
 def convert_using(context: BindContext, operand: Typed, charset: str) -> Typed:
     """CONVERT(operand USING charset)."""
+    return with_implicit_collation(_in_charset(context, operand, charset))
+
+
+def _in_charset(context: BindContext, operand: Typed, charset: str) -> Typed:
     target = charset_named(charset)
     if target.name == "binary":
         return to_bytes(shown(operand))

@@ -229,17 +229,24 @@ def _aggregated(context: BindContext, node: Typed) -> Typed:
     return node if instant is None else in_session_zone(context, instant)
 
 
-def _set_operation(context: BindContext, query: BoundSetOperation) -> BoundQuery:
-    """Combine the members' instants, and convert the combined rows."""
+def instant_places(context: BindContext, query: BoundSetOperation) -> set[int]:
+    """Return the places of the outputs in which a set operation combines instants."""
+    if context.scope.time_zone == "UTC":
+        return set()
     members = _members(query)
-    places = {
+    if not all(isinstance(member, BoundSelect) for member in members):
+        return set()
+    return {
         place
         for place in range(len(query.outputs))
         if all_instants(context, [member.outputs[place].expr for member in members]) is not None
     }
-    if not places or not all(isinstance(member, BoundSelect) for member in members):
-        return query
-    return _converted_last(context, query, places)
+
+
+def _set_operation(context: BindContext, query: BoundSetOperation) -> BoundQuery:
+    """Combine the members' instants, and convert the combined rows."""
+    places = instant_places(context, query)
+    return _converted_last(context, query, places) if places else query
 
 
 def _converted_last(context: BindContext, query: BoundSelect | BoundSetOperation, places: set[int]) -> BoundSelect:
@@ -250,18 +257,19 @@ def _converted_last(context: BindContext, query: BoundSelect | BoundSetOperation
         replace(output, expr=in_session_zone(context, column) if place in places else column)
         for place, (output, column) in enumerate(zip(query.outputs, columns, strict=True))
     ]
-    named = {output.alias: output.expr for output in outputs}
+    named = {column.physical: column for column in columns}
 
-    def shown(part: object) -> Typed | None:
-        """An expression of ORDER BY names the outputs without a row source, and expects local times."""
+    def qualified(part: object) -> Typed | None:
+        """An expression of ORDER BY names the outputs without a row source."""
         if not isinstance(part, ColumnRef) or part.source:
             return None
         return with_outer(named[part.physical], (alias,), part.outer) if part.physical in named else None
 
     order = tuple([
-        replace(key, expr=columns[key.position - 1] if key.position else rewritten(key.expr, shown), position=0)
+        replace(key, expr=columns[key.position - 1] if key.position else rewritten(key.expr, qualified), position=0)
         for key in query.order_by
     ])  # fmt: skip
+    order = instant_keys(context, order)
     rows = replace(_of_instants(context, query, places), order_by=(), limit=None, offset=None)
     return BoundSelect(tuple(outputs), DerivedSource(rows, alias), order_by=order, limit=query.limit, offset=query.offset)
 

@@ -14,6 +14,7 @@ from fauna.answer import (
     DOUBLE_TYPE,
     INT64_MAX,
     NULL_TYPE,
+    STRINGS,
     UBIGINT_TYPE,
     UINT64_MAX,
     Kind,
@@ -119,7 +120,8 @@ def marker(binder: Binder, node: ast.Marker) -> Typed:
     is_local = variable is not None and isinstance(variable.target, int)
     slot = Slot(
         sql_type, True, node.index, (), False, binder.context.conditionals > 0,
-        declared=is_local and variable is not None and variable.name != "", user_variable=variable is not None and not is_local,
+        declared=is_local and variable is not None and variable.name != "",
+        implicit=variable is not None and not is_local and sql_type.kind in STRINGS,
     )  # fmt: skip
     value = in_session_zone(binder.context, slot) if is_local else slot
     return Op(sql_type, True, "VALUE", (value,), SAME) if slot.conditional and binder.context.anew.constants_by_row else value

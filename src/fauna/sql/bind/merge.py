@@ -6,6 +6,7 @@ Source: MariaDB Knowledge Base, "UNION: Result Set Column Types" and "Coercibili
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Final
 
 from fauna.answer import (
@@ -237,12 +238,23 @@ OWN_LETTERS = frozenset({"HEX", "MD5", "SHA", "SHA1", "SHA2", "TO_BASE64", "CONV
 _COERCIBILITY_NAMES = {0: "EXPLICIT", 1: "NONE", 2: "IMPLICIT", 3: "SYSCONST", 4: "COERCIBLE", 5: "NUMERIC", 6: "IGNORABLE"}
 
 
-def coercibility(node: Typed) -> int:
-    """How strongly the expression's collation counts: lower is stronger."""
+def with_implicit_collation(node: Typed) -> Typed:
+    """Mark the value of a user variable, CAST or CONVERT, if it is a string."""
+    if node.type.kind in STRINGS and isinstance(node, (Slot, Const, SessionValue, Op, ColumnRef)):
+        return replace(node, implicit=True)
+    return node
+
+
+def coercibility(node: Typed, *, lenient: bool = False) -> int:
+    """How strongly the expression's collation counts: lower is stronger.
+
+    User variables, CAST and CONVERT count as columns do.  lenient: they count as literals, or as their operands."""
     if node.type.kind is Kind.NULL:
         return IGNORABLE
     if node.type.kind not in STRINGS:
         return NUMERIC_
+    if not lenient and isinstance(node, (Slot, Const, SessionValue, Op, ColumnRef)) and node.implicit:
+        return IMPLICIT
     if isinstance(node, ColumnRef):
         return LITERAL if node.coercible else IMPLICIT
     if isinstance(node, Slot) and node.declared:
@@ -262,15 +274,16 @@ def coercibility(node: Typed) -> int:
             return IMPLICIT
         if node.name in _MAKE_BYTES and node.type.kind in BYTES:
             return LITERAL
-        strings = [coercibility(a) for a in node.args if a.type.kind in STRINGS]
+        strings = [coercibility(a, lenient=lenient) for a in node.args if a.type.kind in STRINGS]
         return min(strings) if strings else LITERAL
     if isinstance(node, WindowOp):
-        return coercibility(node.function)
+        return coercibility(node.function, lenient=lenient)
     if isinstance(node, AggregateOp):
-        strings = [coercibility(a) for a in node.args if a.type.kind in STRINGS]
+        strings = [coercibility(a, lenient=lenient) for a in node.args if a.type.kind in STRINGS]
         return min(strings) if strings else IMPLICIT
     if isinstance(node, QueryOp):
-        return LITERAL if is_coercible(node.query.outputs[0]) else IMPLICIT
+        output = node.query.outputs[0]
+        return LITERAL if is_coercible(output) and (lenient or not is_implicit(output)) else IMPLICIT
     return LITERAL
 
 
@@ -278,26 +291,44 @@ def is_coercible(output: OutputColumn) -> bool:
     """Whether a query's column keeps the weak collation of a literal."""
     if isinstance(output.expr, Op) and isinstance(output.expr.operation, Named):  # of a set operation
         return output.coercible
-    return coercibility(output.expr) >= LITERAL
+    return coercibility(output.expr, lenient=True) >= LITERAL
+
+
+def is_implicit(output: OutputColumn) -> bool:
+    """Tell whether a query's column is coercible only by the lenient rule."""
+    if isinstance(output.expr, Op) and isinstance(output.expr.operation, Named):
+        return output.implicit
+    return is_coercible(output) and coercibility(output.expr) <= IMPLICIT
 
 
 def aggregate_collation(nodes: Sequence[Typed], operation: str, default: str) -> str:
-    """The one collation under which `nodes` are compared or concatenated; error 1267 when there is none."""
+    """The one collation under which `nodes` are compared or concatenated; error 1267 when there is none.
+
+    Where MariaDB's rules find none, user variables and converted constants give way to columns."""
+    try:
+        return _aggregated(nodes, operation, default, lenient=False)
+    except SqlError as refusal:
+        try:
+            return _aggregated(nodes, operation, default, lenient=True)
+        except SqlError:
+            raise refusal from None
+
+
+def _aggregated(nodes: Sequence[Typed], operation: str, default: str, *, lenient: bool) -> str:
     best: tuple[int, str] | None = None
     for node in sorted(nodes, key=lambda each: coercibility(each) != EXPLICIT) if len(nodes) > 2 else nodes:
         if node.type.kind not in STRINGS:
             continue
-        strength, collation = coercibility(node), node.type.collation or default
+        own = coercibility(node, lenient=lenient), node.type.collation or default
         if best is None:
-            best = (strength, collation)
+            best = own
             continue
-        pair = best, (strength, collation)
-        stronger = _stronger(best, (strength, collation))
-        is_tie = best[0] == strength and best[1] != collation and _charset(best[1]) == _charset(collation)
-        if stronger is None or is_tie:
-            stronger = _of_variable(nodes, pair) or stronger
+        stronger = _stronger(best, own)
+        is_tie = best[0] == own[0] and best[1] != own[1] and _charset(best[1]) == _charset(own[1])
+        if lenient and (stronger is None or is_tie):
+            stronger = _of_variable(nodes, (best, own)) or stronger
         if stronger is None:
-            raise _illegal_mix(nodes if operation != "UNION" else (), (best, (strength, collation)), operation, default)
+            raise _illegal_mix(nodes if operation != "UNION" else (), (best, own), operation, default)
         best = stronger
     return best[1] if best else default
 
@@ -314,7 +345,7 @@ def _is_from_variable(node: Typed) -> bool:
     if isinstance(node, (SessionValue, Op)) and node.name.startswith("@"):
         return True
     if isinstance(node, Slot):
-        return node.user_variable
+        return node.implicit and not node.literal
     if isinstance(node, QueryOp):
         return node.name == "SUBQUERY" and _is_from_variable(node.query.outputs[0].expr)
     return isinstance(node, Op) and any(arg.type.collation == node.type.collation and _is_from_variable(arg) for arg in node.args)
@@ -362,6 +393,8 @@ def _stronger(a: tuple[int, str], b: tuple[int, str]) -> tuple[int, str] | None:
             return a
         elif _charset(b[1]).startswith("utf8"):
             return b
+        elif "ascii" in (_charset(a[1]), _charset(b[1])):
+            return b if _charset(a[1]) == "ascii" else a
     return None
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
@@ -52,12 +52,12 @@ from fauna.sql.bind.grouping import check_grouping, with_shared_literals
 from fauna.sql.bind.hashed import kept, must_not_have
 from fauna.sql.bind.index_conditions import with_index_conditions
 from fauna.sql.bind.info_lookups import info_source, with_lookups
-from fauna.sql.bind.instants import column_in_session_zone, ordered_by_instants, with_instants
+from fauna.sql.bind.instants import INSTANT, column_in_session_zone, instant_places, ordered_by_instants, with_instants
 from fauna.sql.bind.joins import expand_star, merge_columns
 from fauna.sql.bind.json_comparison import grouped_by_json_value
 from fauna.sql.bind.json_table import bind_json_table
 from fauna.sql.bind.lateral import by_position, check_reach, is_lateral, lateral_scope, lateral_source, packed_rows
-from fauna.sql.bind.merge import aggregate_collation, is_coercible
+from fauna.sql.bind.merge import aggregate_collation, is_coercible, is_implicit
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.number_rows import number_rows
 from fauna.sql.bind.operators import all_of, compare
@@ -81,6 +81,7 @@ from fauna.sql.bind.union_types import as_member, union_type
 from fauna.sql.bind.volatile import has_random_column
 from fauna.sql.bind.windows import named_windows
 from fauna.sql.declared import DECLARED, TEXTUAL
+from fauna.sql.functions.letters import is_merged_boolean
 from fauna.sql.information_schema.performance_schema import no_rows
 
 VIEW_DEPTH_MAX: Final = 32
@@ -95,6 +96,7 @@ class CteInSight:
     columns: tuple[OutputColumn, ...]
     cte: ast.Cte | None = None
     ctes: Mapping[str, CteInSight] = field(default_factory=dict)
+    body: BoundQuery | None = None
 
 
 @dataclass(slots=True)
@@ -148,7 +150,7 @@ class QueryBinder:
                 if self.context.guards > guards or has_random_column(body):
                     body = _finished(self.context, body)
                 outputs = _renamed(body.outputs, cte.columns)
-                in_sight = CteInSight(sql_name, outputs, cte, dict(inner.ctes))
+                in_sight = CteInSight(sql_name, outputs, cte, dict(inner.ctes), body)
                 body = self.context.searched.with_row_numbers(body)
                 outputs = body.outputs
             bound.append(BoundCte(sql_name, tuple(o.alias for o in outputs), body))
@@ -412,7 +414,7 @@ class QueryBinder:
             exprs = [output.expr for output in column]
             word = common_word(exprs, [output_form(output) for output in column], "UNION")
             forms.append(word or common_form(column))
-            coercible.append(all(map(is_coercible, column)))
+            coercible.append((all(map(is_coercible, column)), any(map(is_implicit, column))))
             if word:
                 types.append(DECLARED[word.upper()])
                 conversions.append(partial(as_declared, word=word, quiet=True))
@@ -432,16 +434,22 @@ class QueryBinder:
             )
             result = BoundSetOperation(operator, result, member, outputs)
         described = zip(result.outputs, forms, coercible, strict=True)
-        result = replace(result, outputs=tuple([replace(o, form=form, coercible=weak) for o, form, weak in described]))
+        outputs = tuple([replace(o, form=form, coercible=weak, implicit=own) for o, form, (weak, own) in described])
+        result = replace(result, outputs=outputs)
         assert isinstance(result, BoundSetOperation)
         scope = Scope(parent=parent, clause="ORDER")
         binder = ExpressionBinder(self.context, scope, self.subquery)
-        order_by = tuple(self._output_order(item, list(result.outputs), binder) for item in query.order_by)
+        instants = instant_places(self.context, result)
+        order_by = tuple(self._output_order(item, list(result.outputs), binder, instants) for item in query.order_by)
         limit, offset = self._limit(query.limit, scope)
         return replace(result, order_by=order_by, limit=limit, offset=offset)
 
-    def _output_order(self, item: ast.OrderItem, outputs: list[OutputColumn], binder: ExpressionBinder) -> OrderKey:
-        """ORDER BY of a set operation: only its output columns can be named; expressions over them are sorted outside."""
+    def _output_order(
+        self, item: ast.OrderItem, outputs: list[OutputColumn], binder: ExpressionBinder, instants: Container[int] = ()
+    ) -> OrderKey:
+        """ORDER BY of a set operation: only its output columns can be named; expressions over them are sorted outside.
+
+        instants: the places of the outputs that hold UTC when the rows are sorted."""
         position = 0
         if isinstance(item.expr, ast.Literal) and item.expr.kind is ast.LiteralKind.INTEGER:
             value = binder.constant(item.expr)
@@ -457,7 +465,8 @@ class QueryBinder:
             (position,) = positions
         else:
             columns: list[tuple[str, Typed]] = [
-                (o.name, ColumnRef(o.expr.type, o.expr.nullable, "", o.alias, o.name)) for o in outputs
+                (o.name, ColumnRef(o.expr.type, o.expr.nullable, "", o.alias, o.name, form=INSTANT if i in instants else ""))
+                for i, o in enumerate(outputs)
             ]
             scope = Scope([ScopeSource("", "", "", columns)], binder.scope.parent, clause="ORDER")
             expr = ExpressionBinder(self.context, scope, self.subquery).scalar(item.expr)
@@ -493,8 +502,7 @@ class QueryBinder:
             cte = self.ctes[name.lower()]
             if ref.system_time is not None:
                 return self._past_cte(cte, ref, scope)
-            read, query = partial(CteSource, cte.sql_name), cte.cte.query if cte.cte is not None else None
-            return self._add_columns(scope, ref.alias or name, "", cte.columns, read, query=query)
+            return self._add_columns(scope, ref.alias or name, "", cte.columns, partial(CteSource, cte.sql_name), query=cte.body)
         schema = ref.table.schema or self.context.scope.database
         if schema is None:
             raise error("NO_DB")
@@ -608,7 +616,7 @@ class QueryBinder:
             context.needed.sources[alias] = view
             return DerivedSource(query, alias, has_random_column(query), view=ref.alias or view.name)
 
-        return self._add_columns(scope, ref.alias or view.name, view.schema, outputs, read, keep_origin=True, query=query)
+        return self._add_columns(scope, ref.alias or view.name, view.schema, outputs, read, view=view, query=query)
 
     def _derived(self, ref: ast.DerivedTable, scope: Scope) -> Source:
         if ref.alias is None:
@@ -658,20 +666,21 @@ class QueryBinder:
         outputs: tuple[OutputColumn, ...],
         make: Callable[[str], Source],
         *,
-        keep_origin: bool = False,
-        query: BoundQuery | ast.Query | None = None,
+        view: View | None = None,
+        query: BoundQuery | None = None,
     ) -> Source:
         alias = self.context.new_alias()
         columns: list[tuple[str, Typed]] = []
         for output in outputs:
-            origin = output.expr if keep_origin and isinstance(output.expr, ColumnRef) else None
+            origin = output.expr if view is not None and isinstance(output.expr, ColumnRef) else None
             column = origin.column if origin else None
             columns.append(
                 (
                     output.name,
                     ColumnRef(
                         output.expr.type, output.expr.nullable, alias, output.alias, output.name, name, None, column,
-                        form=merged_form(output, query), coercible=is_coercible(output),
+                        form=merged_form(output, query), coercible=is_coercible(output), implicit=is_implicit(output),
+                        boolean=is_merged_boolean(output, query, view),
                     ),
                 )
             )

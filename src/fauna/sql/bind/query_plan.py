@@ -32,7 +32,26 @@ from fauna.sql.bind.measured import measured
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.short_sort import short_sort
+from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
 from fauna.sql.parse.query import counts_found_rows
+
+
+def _is_for_client(context: BindContext) -> bool:
+    statement = context.statement
+    return isinstance(statement, ast.QueryStatement) and not statement.is_value and not statement.in_utc
+
+
+def _displayed(query: BoundQuery) -> BoundQuery:
+    """Drop the zero fractions that a client is not shown.  MariaDB keeps them in groups and distinct rows."""
+    if not isinstance(query, BoundSelect) or query.distinct or query.group_by:
+        return query
+    if not any(has_varying_fraction(output.expr) for output in query.outputs):
+        return query
+    outputs = [
+        replace(each, expr=without_zero_fraction(each.expr, each.expr.type)) if has_varying_fraction(each.expr) else each
+        for each in query.outputs
+    ]
+    return replace(query, outputs=tuple(outputs))
 
 
 def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...] = ()) -> QueryPlan:
@@ -41,6 +60,8 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     bound = QueryBinder(context).bind(query)
     if _is_in_utc(context):
         bound = with_instants(context, bound, range(len(bound.outputs)) if _is_assigned(context) else ())
+    if not into and _is_for_client(context):
+        bound = _displayed(bound)
     if context.measured:
         bound = measured(bound)
     if context.scope.select_limit is not None and isinstance(bound, (BoundSelect, BoundSetOperation)) and bound.limit is None:

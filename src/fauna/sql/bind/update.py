@@ -29,6 +29,7 @@ from fauna.shard.typed import (
     has_window_call,
 )
 from fauna.sql import ast
+from fauna.sql.ast.routines import NoArgument
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.asked_last import asked_last
 from fauna.sql.bind.assignment import assigned, with_on_update
@@ -145,6 +146,10 @@ def _assignments(
             target.needs("UPDATE")
         target.needs("UPDATE", column)
         earlier = sets.setdefault(alias, [])
+        if isinstance(assignment.value, NoArgument):  # IGNORE: the column is named, so ON UPDATE does not set it either
+            if column.on_update_now and all(each is not column for each, _ in earlier):
+                earlier.append((column, _as_it_is(target.source, column)))
+            continue
         if not several:
             _note_reads(target, assignment.value, [each for each, _ in earlier])
         if column.generated:
@@ -164,7 +169,7 @@ def _assignments(
     for each, columns in zip(scope.sources, before, strict=True):
         each.columns[:] = columns
     for alias, chosen in sets.items():
-        if not chosen:  # only generated columns: the rows are matched, and stay as they are
+        if not chosen:  # only generated columns or IGNORE: the rows are matched, and stay as they are
             column = next(each for each in written[alias].source.table.columns if not each.generated)
             chosen.append((column, _as_it_is(written[alias].source, column)))
     return written, {alias: shared.saved(chosen) for alias, chosen in sets.items()}

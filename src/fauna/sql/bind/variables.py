@@ -15,6 +15,7 @@ from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.coerce import shown, to_text
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literals import marker
+from fauna.sql.bind.merge import with_implicit_collation
 from fauna.sql.user_variables import UNDEFINED, assignment_type, type_in_variable
 
 _GROWING_SCALE: Final = 20
@@ -31,15 +32,17 @@ def user_variable(binder: Binder, node: ast.UserVariable) -> Typed:
     context.volatile = True
     name = node.name.lower()
     if name not in users.are_set_by(context.statement) and "@" + name not in users.given_back and not users.may_change:
-        return SessionValue(users.type_now(name), True, "@" + name)
+        return with_implicit_collation(SessionValue(users.type_now(name), True, "@" + name))
     sql_type = _type_to_read(binder, name)
-    read = Op(sql_type, True, "@", (), Ours("uv_get", (name, type_key(sql_type))), deterministic=False)
+    read = with_implicit_collation(Op(sql_type, True, "@", (), Ours("uv_get", (name, type_key(sql_type))), deterministic=False))
     if binder.scope.clause != "WHERE":
         return read
     # Naming a column of `(SELECT @n := 0)` keeps the engine from testing the condition before that table has set the variable.
     columns = [node for source in binder.scope.sources for _, node in source.columns[:1] if isinstance(node, ColumnRef)]
     starters = [column for column in columns if column.source in users.starters]
-    return Op(sql_type, True, "@", (*starters, read), Ours("last_argument"), deterministic=False) if starters else read
+    if not starters:
+        return read
+    return with_implicit_collation(Op(sql_type, True, "@", (*starters, read), Ours("last_argument"), deterministic=False))
 
 
 def _type_to_read(binder: Binder, name: str) -> SqlType:
@@ -89,7 +92,7 @@ def assign_variable(binder: Binder, node: ast.AssignVariable) -> Typed:
     context.users.assigned[name] = type_in_variable(value.type)
     context.users.assignments += 1
     setting = Ours("uv_set", (type_key(value.type),), (name,))
-    return Op(assignment_type(value.type), value.nullable, ":=", (value,), setting, deterministic=False)
+    return with_implicit_collation(Op(assignment_type(value.type), value.nullable, ":=", (value,), setting, deterministic=False))
 
 
 def _has_more_digits(new: SqlType, old: SqlType) -> bool:

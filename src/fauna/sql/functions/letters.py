@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.answer import CHARS, Kind
-from fauna.shard.typed import AggregateOp, Const, Op, QueryOp, Typed
+from fauna.catalog.schema import View
+from fauna.shard.typed import AggregateOp, BoundSelect, ColumnRef, Const, Op, OutputColumn, QueryOp, Typed, has_window
 from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.selectors import value_places
 from fauna.sql.functions.results import type_letter
@@ -35,9 +36,19 @@ def _letter(node: Typed) -> str:
     return type_letter(node.type, name, boolean=_is_boolean(node))
 
 
+def is_merged_boolean(output: OutputColumn, query: object, view: View | None) -> bool:
+    """Tell whether a column of `query` in FROM stays a truth value: it does where MariaDB merges the query into the outer one."""
+    if not isinstance(query, BoundSelect) or not _is_boolean(output.expr):
+        return False
+    if view is not None and (view.algorithm == "TEMPTABLE" or isinstance(output.expr, Const)):  # a view stores TRUE as 1
+        return False
+    is_grouped = query.aggregate or query.group_by or query.distinct or query.having is not None
+    return query.source is not None and not is_grouped and query.limit is None and not has_window(query)
+
+
 def _is_boolean(node: Typed) -> bool:
     """Tell a truth value from a number of one digit, which has the same type."""
-    if isinstance(node, Const):
+    if isinstance(node, (Const, ColumnRef)):
         return node.boolean
     if isinstance(node, QueryOp) and node.name == "SUBQUERY":
         return _is_boolean(node.query.outputs[0].expr)

@@ -71,6 +71,7 @@ from fauna.sql.ast import (
     WindowSpec,
     With,
 )
+from fauna.sql.ast.routines import NoArgument
 from fauna.sql.parse.raw_text import is_text, raw
 
 # Levels, loosest first, as the printer needs them.
@@ -706,6 +707,10 @@ def _match(expr: Match) -> tuple[str, int]:
     return f"(match {','.join(_names(c.parts) for c in expr.columns)} against ({_print(expr.against, _BIT_OR)}{mode}))", _ATOM
 
 
+def _no_argument(expr: NoArgument) -> tuple[str, int]:
+    return ("ignore" if expr.ignore else "default"), _ATOM
+
+
 def _default_value(expr: DefaultValue) -> tuple[str, int]:
     return ("default" if expr.column is None else f"default({_names(expr.column.parts)})"), _ATOM
 
@@ -749,6 +754,7 @@ _PRINTERS: Final[dict[type[Expr], _Printer]] = dict(
         _entry(AssignVariable, _assign),
         _entry(SystemVariable, _system_variable),
         _entry(DefaultValue, _default_value),
+        _entry(NoArgument, _no_argument),
         _entry(InsertedValue, lambda expr: (f"value({_names(expr.column.parts)})", _ATOM)),
         _entry(NextValue, _next_value),
         _entry(SetValue, _set_value),

@@ -22,6 +22,7 @@ from fauna.sql.ast import (
     UserVariable,
     With,
 )
+from fauna.sql.ast.routines import NoArgument
 from fauna.sql.parse.clauses import order_by, row_limit
 from fauna.sql.parse.core import OR, Stream
 from fauna.sql.parse.expressions import operation
@@ -129,13 +130,15 @@ def _row_alias(p: Stream) -> tuple[str, tuple[str, ...]]:
     return identifier(p), identifiers(p) if p.at("(") else ()
 
 
-def assignment(p: Stream) -> Assignment:
-    """column = expr | DEFAULT"""
+def assignment(p: Stream, *, in_update: bool = False) -> Assignment:
+    """column = expr | DEFAULT | IGNORE; outside UPDATE, IGNORE means DEFAULT."""
     parts = [identifier(p)]
     while p.accept("."):
         parts.append(identifier_after_dot(p))
     if not p.accept(":="):
         p.expect("=")
+    if in_update and p.accept("IGNORE"):
+        return Assignment(Name(tuple(parts)), NoArgument(True))
     return Assignment(Name(tuple(parts)), _assigned_value(p))
 
 
@@ -162,7 +165,7 @@ def update(p: Stream, with_: With | None = None) -> Update:
     if p.at_words("FOR", "PORTION"):
         raise unsupported("FOR PORTION OF")
     p.expect("SET")
-    assignments = p.list_of(lambda: assignment(p))
+    assignments = p.list_of(lambda: assignment(p, in_update=True))
     where = operation(p, OR) if p.accept("WHERE") else None
     ordering = order_by(p)
     return Update(source, assignments, where, ordering, row_limit(p), ignore, with_)
