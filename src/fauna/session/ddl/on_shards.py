@@ -25,12 +25,15 @@ from fauna.shard.shard import Statements, Transaction
 from fauna.txn.storage import Storage
 
 
-def run_on_shards(storage: Storage, transaction: Transaction, plan: DdlPlan, shards: Sequence[int]) -> None:
-    """In the transaction, which has the locks of these shards."""
+def run_on_shards(
+    storage: Storage, transaction: Transaction, plan: DdlPlan, shards: Sequence[int], seen: Catalog | None = None
+) -> None:
+    """In the transaction, which has the locks of these shards.  seen: the catalog with the session's temporary tables."""
     before, after = storage.catalog, plan.catalog
+    named = (seen or before, after.with_temporaries(plan.temporaries)) if plan.temporaries else (before, after)  # for errors
     changed = {table.physical for table in difference.lost_tables(before, after)}
     if len(storage.shards) == 1 or not plan.commits:
-        _run_script(transaction.writer(SINGLE_SHARD), [*plan.script, *save_statements(before, after)], changed, before, after)
+        _run_script(transaction.writer(SINGLE_SHARD), [*plan.script, *save_statements(before, after)], changed, *named)
         return
     # A shard that has run its script keeps its write lock, which the holder of a row on another shard may need.
     for shard in shards:
@@ -43,7 +46,7 @@ def run_on_shards(storage: Storage, transaction: Transaction, plan: DdlPlan, sha
         _make_indexes([transaction.writer(shard) for shard in shards], plan.script, changed, before, after)
     else:
         for shard in shards:
-            _run_script(transaction.writer(shard), first if shard == SINGLE_SHARD else elsewhere, changed, before, after)
+            _run_script(transaction.writer(shard), first if shard == SINGLE_SHARD else elsewhere, changed, *named)
     moves = dict(changed_shard_key.moves(before, after, transaction, len(shards), gathered.copy if gathered is not None else 0))
     for shard in shards:
         if lines := corrections(before, after, transaction, shard):

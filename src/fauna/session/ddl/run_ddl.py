@@ -162,7 +162,7 @@ def _plan(session: State, transaction: Transaction, statement: ast.Statement, co
 def _run_script(session: State, transaction: Transaction, plan: DdlPlan, shards: Sequence[int]) -> None:
     try:
         with session.hashes.ahead() if plan.hashes and plan.commits else nullcontext():
-            run_on_shards(session.storage, transaction, plan, shards)
+            run_on_shards(session.storage, transaction, plan, shards, session.catalog)
         keys_over_shards.find_duplicates(session, transaction, plan.catalog)
         keys_over_shards.find_orphans(session, transaction, plan.catalog)
     except HashesWanted:

@@ -65,6 +65,15 @@ def test_warnings_and_errors_do_not_come_from_hidden_rows(story: Story) -> None:
     """)
 
 
+def test_errors_about_a_temporary_table_have_its_name(story: Story) -> None:
+    story.tell("""
+        ann: CREATE TEMPORARY TABLE t AS SELECT 5 AS n UNION ALL SELECT 5
+        ann: ALTER TABLE t ADD CHECK (n < 1) => 4025
+        ann: ALTER TABLE t ADD UNIQUE (n) => 1062
+        ann: SELECT n FROM t => [(5,), (5,)]
+    """)
+
+
 def test_a_cascade_into_a_unique_key(story: Story) -> None:
     story.tell("""
         CREATE TABLE par (id INT PRIMARY KEY, o INT, UNIQUE (id, o))
