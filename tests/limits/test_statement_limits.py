@@ -84,6 +84,10 @@ def test_a_neighbour_can_kill_it(server: Server, cursor: Any, kind: str) -> None
         ("JSON_SEARCH(JSON_ARRAY(REPEAT('a', 200)), 'one', '%a%a%a%a%a%a%a%a%a%a%b')", (None, [])),
         ("JSON_EXTRACT('[1]', CONCAT('$', REPEAT('[0]', 32)))", (None, [4043])),
         ("JSON_LENGTH(JSON_EXTRACT(CONCAT(REPEAT('[', 30), REPEAT(']', 30)), CONCAT('$', REPEAT('**[0]', 15))))", (15, [])),
+        ("SUBSTRING_INDEX(CONCAT(REPEAT('a,,', 40000), 'b,,c'), ',,', -2)", ("b,,c", [])),
+        ("SUBSTRING_INDEX(CONCAT('b,c,', REPEAT('a,', 40000)), ',', 2)", ("b,c", [])),
+        ("SUBSTRING_INDEX(BINARY CONCAT(REPEAT('a,', 40000), 'b,c'), ',', -2)", (b"b,c", [])),
+        ("FIND_IN_SET('b', CONCAT(REPEAT('aaaaaaaaa,', 9000), 'b'))", (9001, [])),
         ("TRIM(BOTH 'ab' FROM CONCAT(REPEAT('ab', 200000), 'c', REPEAT('ab', 200000)))", ("c", [])),
         ("JSON_LENGTH(CONCAT('[', REPEAT('1,', 5000000), '1]'))", (1041, [])),
         ("LENGTH(CONCAT_WS('', " + ", ".join(f"REPEAT('a', 900000{n})" for n in range(10)) + "))", (1041, [])),
@@ -101,6 +105,8 @@ def test_results_are_bounded_by_max_allowed_packet() -> None:
         assert answer(cursor, "SELECT HEX(REPEAT('x', 600000))") == (None, [1301])
         assert answer(cursor, "SELECT LENGTH(CAST('a' AS BINARY(4000000000)))") == (1 << 20, [1301])
         assert answer(cursor, "SELECT JSON_EXTRACT(JSON_QUOTE(REPEAT('x', 600000)), '$', '$')") == (None, [1301])
+        deep = "CONCAT(REPEAT('[', 30), REPEAT('1,', 10000), '1', REPEAT(']', 30))"
+        assert answer(cursor, f"SELECT JSON_DETAILED({deep})") == (None, [1301])
         doubling = "BEGIN NOT ATOMIC DECLARE s LONGTEXT DEFAULT 'x'; LOOP SET s = CONCAT(s, s); END LOOP; END"
         assert answer(cursor, doubling) == (1301, [])
 

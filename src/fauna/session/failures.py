@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import traceback
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
 UNKNOWN_ERROR: Final = 1105
 PARSE_ERROR: Final = 1064
 _DEADLOCK: Final = 1213
+_OF_LIMITS: Final = frozenset({1041, 1317, 1969})
 _NEAR: Final = re.compile(r"(?<= near ').*(?=' at line \d+\Z)", re.S)
 
 
@@ -33,7 +35,7 @@ def failed(
 ) -> BaseException:  # fmt: skip
     """What the client is told, after undoing the statement; args: of the statement, for errors that quote it.
     undoes: else it is a part of another one, which may go on."""
-    explicit = session.transactions.explicit
+    explicit, raised = session.transactions.explicit, problem
     if undoes:
         session.transactions.statement_failed(problem)
     session.hashes.forget()
@@ -47,6 +49,8 @@ def failed(
     elif isinstance(problem, UnicodeEncodeError):  # raw bytes that are no characters, where text is wanted
         unfit = with_shown_bytes(str(problem.object)[problem.start : problem.end])
         problem = error("INVALID_CHARACTER_STRING", session.variables.values["character_set_client"], unfit)
+    if isinstance(problem, SqlError) and problem.errno in _OF_LIMITS:
+        traceback.clear_frames(raised.__traceback__)  # they hold the large values, and are in a cycle with the error
     if means_full(problem):
         problem = _disk_full(problem, ended=explicit and not session.transactions.explicit)
     if isinstance(problem, SqlError):

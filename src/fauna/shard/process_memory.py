@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import ctypes
 import resource
 import sys
 from typing import Final
@@ -18,3 +20,9 @@ def used_bytes() -> int:
     except OSError:
         return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * _PEAK_UNIT
     return (int(fields[1]) - int(fields[2])) * _PAGE_BYTES
+
+
+def give_back() -> None:
+    """Return freed memory to the system; glibc keeps that of small blocks otherwise."""
+    with contextlib.suppress(OSError, AttributeError):  # another C library
+        ctypes.CDLL(None).malloc_trim(0)

@@ -20,10 +20,11 @@ from typing import Any, Final
 
 from fauna.errors import SqlError
 from fauna.shard.pace import SLICE_BYTES, SMALL_BYTES, pace_of
-from fauna.shard.process_memory import used_bytes
+from fauna.shard.process_memory import give_back, used_bytes
 from fauna.shard.watch import Watch
 
 _LOOK_S: Final = 0.02
+_GIVEN_BACK_BYTES: Final = 64 << 20
 _IDLE_LOOKS: Final = 50  # after which the thread ends
 
 
@@ -72,12 +73,15 @@ class _Supervisor:
                 if call.reason is not None:
                     self._await_exception()
         except _Stop:
-            assert call.reason is not None
-            raise call.reason from None
+            call.running = False  # its traceback, and with it all that the function has built, is freed here
         finally:
             del self._calls[thread]
             if collects:
                 gc.enable()
+            if call.grown > _GIVEN_BACK_BYTES:
+                give_back()
+        assert call.reason is not None
+        raise call.reason
 
     @staticmethod
     def _await_exception() -> None:

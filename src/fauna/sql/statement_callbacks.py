@@ -38,7 +38,7 @@ from fauna.answer import Kind, SqlType, scaled_of, to_unsigned
 from fauna.catalog.charsets import find_charset, must_charset
 from fauna.errors import CONDITIONS, error, unsupported
 from fauna.plan.context import IGNORING, LEFT, READ, SequenceValues, current
-from fauna.shard.pace import Pace, pace_of
+from fauna.shard.pace import SMALL_BYTES, Pace, pace_of
 from fauna.shard.supervisor import paced
 from fauna.sql import index_bounds
 from fauna.sql.arithmetic import rounded
@@ -376,13 +376,17 @@ class _GroupConcat:
             self._keys.add(key)
         self._separator = separator
         self._rows += 1
-        size = len(value) + len(separator) * bool(self._parts)
-        self._pace.spend(size + _KEPT_BYTES)
+        parts = self._parts
+        size = len(value) + len(separator) if parts else len(value)
+        if size > SMALL_BYTES or key is not None or self._is_window:
+            self._pace.spend(size + _KEPT_BYTES)
+        elif not self._rows & 255:  # short values are counted in bulk
+            self._pace.spend((size + _KEPT_BYTES) * 256)
         if self._is_window:
-            self._parts.append(value)
+            parts.append(value)
             self._chosen = (offset, None if limit is None else offset + limit)
         elif limit is None or offset < self._rows <= offset + limit:
-            self._parts.append(value)
+            parts.append(value)
             self._room -= size
         elif self._rows > offset:
             self._room = -1

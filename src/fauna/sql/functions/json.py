@@ -629,7 +629,7 @@ _register("JSON_MERGE_PATCH", _J, 2, None, _values_rule, _merge_patch, null_awar
 # --- layout -----------------------------------------------------------------------------------------------------
 
 
-def _detailed(text: str, *indent: int) -> str:
+def _detailed(text: str, *indent: int) -> str | None:
     return json_text.dump_detailed(_document(text, 1, "json_detailed"), min(max(indent[0], 0), 16) if indent else 4)
 
 

@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from fauna.plan.context import current
 from fauna.sql.functions.json_shape import is_plainly_json, nests_below
+from fauna.sql.functions.limits import fits
 
 DEPTH_MAX: Final = 32
 JSON_COST: Final = 4  # work for each byte of a document, relative to other functions: see `shard.pace`
@@ -98,15 +99,15 @@ def is_json(text: str) -> bool:
     return True
 
 
-def _is_mostly_strings(text: str) -> bool:
+def _has_many_strings(text: str) -> bool:
     """Tell whether so many strings or arrays may follow each other that the decoder would run long without a pause."""
-    return (text.count('"') // 2 + text.count("[")) > _VALUES_MAX + 64 * text.count("{")
+    return text.count('"') // 2 + text.count("[") > _VALUES_MAX
 
 
 def parse(text: str) -> Any:
     """The value that `text` is; JsonError when it is none."""
     is_huge = len(text) > _HUGE
-    if "\\" not in text and not (is_huge and _is_mostly_strings(text)):
+    if "\\" not in text and not (is_huge and _has_many_strings(text)):
         try:
             value = (_YIELDING if is_huge else _FAST).decode(text)
         except (ValueError, RecursionError):
@@ -327,11 +328,22 @@ def _write(value: Any, comma: str, colon: str, add: Callable[[str], None]) -> No
     add("]")
 
 
-def dump_detailed(value: Any, indent: int = 4) -> str:
-    """JSON_DETAILED: a member or an item a line."""
+def dump_detailed(value: Any, indent: int = 4) -> str | None:
+    """JSON_DETAILED: a member or an item a line.  None, with a warning, when that exceeds max_allowed_packet."""
+    if not fits(_indentation(value, indent, 0), "json_detailed"):
+        return None
     parts: list[str] = []
     _write_detailed(value, indent, 0, parts.append)
     return "".join(parts)
+
+
+def _indentation(value: Any, indent: int, depth: int) -> int:
+    """Return a lower bound for the spaces before the lines of a value."""
+    if not isinstance(value, list):
+        return 0
+    inner = [member for _, member in value] if isinstance(value, Obj) else value
+    own = len(value) * indent * (depth + 1) if len(value) > 1 else 0
+    return own + sum(_indentation(each, indent, depth + 1) for each in inner if isinstance(each, list))
 
 
 def _write_detailed(value: Any, indent: int, depth: int, add: Callable[[str], None]) -> None:

@@ -70,11 +70,13 @@ class Pattern:
 
     source   for PCRE2, with our options
     limited  the same with each limit of `_TIERS`
+    first    the first of these, compiled
     repeats  it has a quantifier, so one step may scan the whole subject
     """
 
     source: Text
     limited: tuple[Text, ...]
+    first: Any
     groups: int
     repeats: bool
 
@@ -97,7 +99,8 @@ def compile_pattern(pattern: Text, collation: str, match_type: str = "", flags: 
     texts = [text[:start] + limit + rest for limit in ("", *[f"(*LIMIT_MATCH={steps})" for _, steps in _TIERS])]
     source, *limited = texts if isinstance(pattern, str) else [each.encode("latin-1") for each in texts]
     try:
-        return Pattern(source, tuple(limited), compiled(source).groups, any(char in text for char in "*+{"))
+        groups = compiled(source).groups
+        return Pattern(source, tuple(limited), compiled(limited[0]), groups, any(char in text for char in "*+{"))
     except pcre2.PatternError as failure:
         offset = min(max(failure.pos - len(ours) - (failure.code in _REPORTED_BEHIND), 0), len(text))
         raise error("REGEXP", f"{failure.msg.partition('; ')[2]} at offset {offset}") from None
@@ -137,6 +140,11 @@ def regexp_like(text: Text, pattern: Text, *rest: str, regex_flags: str = "") ->
     """`text REGEXP pattern`: the collation is the last argument."""
     text, pattern = _pair(text, pattern)
     found = compile_pattern(pattern, rest[-1], rest[0] if len(rest) > 1 else "", regex_flags)
+    if len(text) <= _LENGTHS[0]:  # the usual case, without the detours of `_match`
+        try:
+            return int(found.first.search(text) is not None)
+        except Exception:  # noqa: BLE001, S110 (`_match` meets the same failure, and deals with it)
+            pass
     return _match(found, "search", (text,), bool)
 
 

@@ -27,6 +27,7 @@ from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS, Aggregate, Arg, 
 
 Call = Callable[..., Any]
 Values = tuple[Any, ...]
+_MANY: Final = 8  # arguments, from which on a function may be going through its first one for each of the others
 _KEPT_BYTES: Final = 64  # that an aggregate may keep for a row, besides its strings
 
 
@@ -71,7 +72,7 @@ def _paced(call: Call, function: Function, decode: Callable[[Values], Values] | 
     small, is_pure = SMALL_BYTES // cost, not function.blocking
 
     def large(pace: Pace, size: int, values: Values) -> Any:
-        work = size * cost * max(len(values) // 4, 1)  # a function of many arguments may go through the first for each
+        work = size * cost * (1 if len(values) < _MANY else len(values) // 4)
         pace.spend(work)
         watch = pace.watch
         return call(*values) if work < SLICE_BYTES or watch is None or not is_pure else supervised(watch, call, values)
@@ -90,7 +91,13 @@ def _paced(call: Call, function: Function, decode: Callable[[Values], Values] | 
         if has_bytes and decode is not None:
             values = decode(values)
         try:
-            result = call(*values) if size <= small else large(pace, size, values)
+            if size <= small:
+                result = call(*values)
+            elif len(values) < _MANY and (spent := pace.spent + size * cost) < SLICE_BYTES:
+                pace.spent = spent
+                result = call(*values)
+            else:
+                result = large(pace, size, values)
         except (TypeError, AttributeError):
             result = run(pace, *_as_text(values))
         except Deferred as deferred:

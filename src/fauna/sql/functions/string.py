@@ -321,6 +321,9 @@ def _substring_index(text: Text, delimiter: Text, count: int, single_byte: int =
     if not delimiter or not count or not text:
         return text[:0]
     whole: Any = text
+    if len(text) <= _PIECE:
+        parts = whole.rsplit(delimiter) if single_byte and count < 0 else whole.split(delimiter)
+        return text if abs(count) >= len(parts) else delimiter.join(parts[:count] if count > 0 else parts[count:])
     total = whole.count(delimiter)
     if abs(count) > total:
         return text
