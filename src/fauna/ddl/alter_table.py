@@ -50,6 +50,7 @@ class Alteration:
         self.renames: dict[str, str] = {}  # lower-case old name -> new name
         self.redefined: set[int] = set()  # numbers of columns whose expressions are in new names already
         self.auto_increment: int | None = None
+        self.added_names: set[str] = set()  # lower-case, of the columns that the statement adds
         self.dropped_keys: list[str] = []
         self.dropped_columns: list[Column] = []
         self.new_name: tuple[str, str] | None = None
@@ -93,6 +94,9 @@ def _drop_column(alteration: Alteration, action: ast.DropColumn) -> None:
     column = alteration.draft.columns.pop(at)
     name = column.name.lower()
     alteration.kept_checks = [check for check in alteration.kept_checks if check.column.lower() != name]
+    alteration.dropped_columns.append(column)
+    if name in alteration.added_names:  # keys name their columns, so they pass to the new one
+        return
     left = []
     for key in alteration.draft.keys:
         parts = tuple(part for part in key.parts if part.column.lower() != name)
@@ -101,7 +105,6 @@ def _drop_column(alteration: Alteration, action: ast.DropColumn) -> None:
         if parts:
             left.append(key if parts == key.parts else replace(key, parts=parts))
     alteration.draft.keys = left
-    alteration.dropped_columns.append(column)
 
 
 def _check_drop_allowed(alteration: Alteration, column: Column) -> None:
@@ -380,6 +383,7 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     if old.row_security.enabled:
         work.context.rights.must_govern(old)  # it works on all rows, and its errors show values of theirs
     alteration = Alteration(work, old)
+    alteration.added_names = {each.column.name.lower() for each in statement.actions if isinstance(each, ast.AddColumn)}
     for action in sorted(statement.actions, key=lambda each: _ORDER_SHARED.get(type(each), _ORDER[type(each)])):
         _ACTIONS[type(action)](alteration, action)
     if not alteration.draft.columns:

@@ -254,7 +254,7 @@ def _foreign_keys(draft: Draft, table: Table, catalog: Catalog, context: DdlCont
     new = [key for key in draft.foreign_keys if not key.number]
     if new and table.temporary:
         raise error("CANT_CREATE_TABLE", table.schema, table.name, *foreign_keys.MALFORMED)
-    named = foreign_keys.name_foreign_keys(new, table.name, existing)
+    named = foreign_keys.name_foreign_keys(new, table.name, [*draft.table.foreign_keys, *existing])
     own = {key.name.lower() for key in existing}
     checked = []
     for key in named:

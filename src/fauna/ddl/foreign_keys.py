@@ -39,7 +39,9 @@ def key_for(foreign_key: ForeignKey, name: str) -> Key:
 
 
 def name_foreign_keys(keys: Sequence[ForeignKey], table: str, existing: Iterable[ForeignKey] = ()) -> list[ForeignKey]:
-    """Names `<table>_ibfk_<n>` for those without one, and numbers."""
+    """Names `<table>_ibfk_<n>` for those without one, and numbers.
+
+    existing  the table's keys before the statement, dropped ones included: a new number marks a key whose rows need checking"""
     taken = list(existing)
     prefix = f"{table}_ibfk_"
     used = [int(key.name[len(prefix):]) for key in taken if key.name.startswith(prefix) and key.name[len(prefix):].isdigit()]

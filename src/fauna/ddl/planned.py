@@ -76,6 +76,7 @@ class DdlContext:
     evaluate            type and value of an expression that names no column
     character_set_client, collation_connection  which views and procedures keep
     time_zone           the session's
+    auto_increment      the session's auto_increment_increment and auto_increment_offset
     compile_instant     as compile_expression, for a TIMESTAMP column: a value of that type is in UTC
     compile_default     (table, default, for a TIMESTAMP column) -> text that fills existing rows; NOW() becomes a constant
     now_utc, now_local  'YYYY-MM-DD HH:MM:SS.ffffff'
@@ -98,6 +99,7 @@ class DdlContext:
     select_columns: Callable[[ast.Query], Sequence[SelectedColumn]]
     sql_mode: frozenset[str] = STRICT_MODES
     time_zone: str = field(default="UTC", kw_only=True)
+    auto_increment: tuple[int, int] = field(default=(1, 1), kw_only=True)
     compile_instant: Callable[[Table, ast.Expr], tuple[str, SqlType]] | None = field(default=None, kw_only=True)
     compile_default: Callable[[Table, ast.Expr, bool], tuple[str, SqlType]] | None = field(default=None, kw_only=True)
     now_utc: str = "1970-01-01 00:00:00.000000"

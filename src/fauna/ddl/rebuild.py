@@ -51,6 +51,7 @@ def apply(
     new = replace(with_new_id(new, work.new_id(temporary=new.temporary)), origin=old.origin or old.id)
     if counted:
         work.count_rows = f"SELECT count(*) FROM {new.physical}"
+    work.first_number = auto_increment or 1
     _copy(work, old, new, ignore=ignore)
     condition = "1" if skips else _to_be_numbered(work, old, new)
     if condition:
@@ -85,14 +86,23 @@ def _given_number(work: DdlWork, value: str) -> str:
     return value if "NO_AUTO_VALUE_ON_ZERO" in work.context.sql_mode else f"nullif({value}, 0)"
 
 
+def _series(work: DdlWork) -> tuple[int, int, int]:
+    """Return the step and the offset of the numbers that old rows get, and how many of them lie before the first one."""
+    step, offset = work.context.auto_increment
+    offset = offset if offset <= step else 1
+    return step, offset, max(-((offset - work.first_number) // step), 0)
+
+
 def _numbered(work: DdlWork, old: Table, value: str) -> str:
-    """Return `value`, or one more than the greatest before it.  SQLite does this by itself only for the rowid."""
+    """Return `value`, or the next number after the greatest before it."""
     given, order = _given_number(work, value), _order(old).strip()
+    step, offset, skipped = _series(work)
     counted = (
         f"SELECT rowid AS id, row_number() OVER ({order}) AS at, {given} AS given, sum({given} IS NULL) OVER ({order}) AS made "
         f"FROM {old.physical}"
     )
-    numbers = f"SELECT id, made + max(0, coalesce(max(given - made) OVER (ORDER BY at), 0)) AS number FROM ({counted})"
+    passed = f"max({skipped}, coalesce(max((given - {offset} + {step}) / {step} - made) OVER (ORDER BY at), 0))"
+    numbers = f"SELECT id, {offset} + {step} * (made - 1 + {passed}) AS number FROM ({counted})"
     return f"coalesce({given}, (SELECT number FROM ({numbers}) WHERE id = {old.physical}.rowid))"
 
 
@@ -341,7 +351,8 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
         place = ", ".join(str(sqlite_literal(part)) for part in (column.declared, new.schema, new.name, column.name))
         text = f"declared({text}, {place})"
     if column.auto_increment and not previous.auto_increment:
-        return _given_number(work, text) if column is new.rowid_column else _numbered(work, old, text)
+        by_engine = column is new.rowid_column and _series(work) == (1, 1, 0)  # SQLite numbers a NULL rowid in this way
+        return _given_number(work, text) if by_engine else _numbered(work, old, text)
     if previous.nullable and not column.nullable and column.sql_type.kind is Kind.TIMESTAMP:
         return f"coalesce({text}, {sqlite_literal(_now(work, column))})"
     if previous.nullable and not column.nullable and not work.context.strict:
@@ -373,7 +384,8 @@ def _read_for(work: DdlWork, old: Table, previous: Column, target: SqlType) -> t
 
 def _added_value(work: DdlWork, old: Table, new: Table, column: Column) -> str:
     if column.auto_increment:
-        return f"row_number() OVER ({_order(old).strip()})"
+        step, offset, skipped = _series(work)
+        return f"{offset} + {step} * (row_number() OVER ({_order(old).strip()}) - 1 + {skipped})"
     if column.default_expr and not _is_now(column):
         return _over_new_row(work, old, new, column.default_expr, column)
     return sqlite_literal(_value_for_old_rows(work, column))

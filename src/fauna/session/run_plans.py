@@ -365,7 +365,7 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
         counts = written(session, plan, run, lambda run: session.executor.insert(run, plans, tail))
     if counts.generated_id:
         session.diagnostics.last_insert_id = counts.generated_id
-    if context.insert_id is not None:
+    elif context.insert_id is not None:
         session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
     session.tally.inserted(plan, counts)
     session.variables.values["insert_id"] = 0

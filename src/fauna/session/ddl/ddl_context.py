@@ -47,6 +47,7 @@ def ddl_context(session: State) -> DdlContext:
         now_utc=session.now(utc=True),
         now_local=session.now(),
         time_zone=session.zone(),
+        auto_increment=(session.variables.values["auto_increment_increment"], session.variables.values["auto_increment_offset"]),
         compile_instant=lambda table, expr: compile_expression(session, table, expr, as_instant=True),
         compile_default=lambda table, expr, instant: compile_expression(session, table, expr, as_instant=instant, once=True),
         foreign_key_checks=bool(session.variables.values["foreign_key_checks"]),

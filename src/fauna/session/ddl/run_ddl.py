@@ -57,8 +57,9 @@ def run(session: State, statement: ast.Statement) -> Result:
     if session.statement.inline:
         raise MustMove
     temporary = _temporary(session, statement)
-    # Of the statements on temporary tables, only CREATE and DROP leave the transaction open.
-    ends_transaction = not temporary or isinstance(statement, (ast.AlterTable, ast.TruncateTable))
+    # Of the statements on temporary tables, only those that say TEMPORARY leave the transaction open.
+    is_plain_drop = isinstance(statement, ast.DropTable) and not statement.temporary and not session.transactions.within
+    ends_transaction = not temporary or is_plain_drop or isinstance(statement, (ast.AlterTable, ast.TruncateTable))
     if ends_transaction:
         _commit_open_transaction(session, temporary=temporary)
     if temporary:
