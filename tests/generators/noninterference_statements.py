@@ -122,7 +122,8 @@ GRAMMAR: dict[str, list[str]] = {
     "row": ["(<key>, <owner>, <small>, <text>)"],
     "revealing": [
         "CAST(s AS SIGNED)", "s + 0", "1 / (n - <small>)", "CAST(s AS DATE)", "n * 9223372036854775807", "EXP(n * 200)",
-        "(SELECT 1 UNION SELECT n)", "JSON_EXTRACT(s, '$')", "ni_own.note(s)", "ni_own.shout(s)", "(@seen := s)", "LENGTH(s)",
+        "(SELECT 1 UNION SELECT n)", "JSON_EXTRACT(s, '$')", "ni_own.note(s)", "ni_own.shout(s)", "LENGTH(s)",
+        "(@seen := @seen OR s LIKE '%u%')",
     ],
     "test": [
         "id = <probed>", "n = <small>", "n > <small>", "id > 50", "s LIKE '%u%'", "owner <> CURRENT_USER()", "TRUE",
@@ -239,7 +240,7 @@ GRAMMAR: dict[str, list[str]] = {
 }  # fmt: skip
 OPENING = (
     "SET time_zone = '+00:00'",
-    "SET @begin = CAST(NOW(6) AS CHAR), @then = NOW(6)",
+    "SET @begin = CAST(NOW(6) AS CHAR), @then = NOW(6), @seen = 0",
     "CREATE TABLE ni_own.notes (s VARCHAR(40))",
     "CREATE FUNCTION ni_own.note(s TEXT) RETURNS INT BEGIN INSERT INTO ni_own.notes VALUES (s); RETURN 1; END",
     "CREATE FUNCTION ni_own.shout(s TEXT) RETURNS INT BEGIN "

@@ -57,10 +57,11 @@ def grant(session: State, statement: Grant) -> Result:
 
 
 def _may_set_options(session: State, name: Name) -> None:
-    """REQUIRE and limits are for accounts, and take what ALTER USER takes: otherwise an account could lift its own."""
+    """Check a GRANT with REQUIRE or limits.  As in MariaDB, changing another existing account takes UPDATE on `mysql`."""
     if not name.host:
         raise error("PASSWORD_NO_MATCH")
-    if lacks(session, Need("CREATE USER")) and lacks(session, Need("UPDATE", "mysql")):
+    is_own_or_new = name == current_account(session) or name not in session.node.accounts.roster.accounts
+    if lacks(session, Need("UPDATE", "mysql")) and (not is_own_or_new or lacks(session, Need("CREATE USER"))):
         raise error("DBACCESS_DENIED", *current_account(session), "mysql")
 
 

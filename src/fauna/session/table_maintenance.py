@@ -109,7 +109,8 @@ def _admin_rows(session: State, action: str, label: str, verb: str, relation: ob
     elif action == "CHECK" and physical.startswith("t"):
         try:
             check = f"PRAGMA integrity_check({physical})"
-            found = [row for shard in session.storage.shards for row in shard.autocommit_query(check, (), inline=False)]
+            shards = session.storage.shards[: 1 if isinstance(relation, Table) and relation.temporary else None]
+            found = [row for shard in shards for row in shard.autocommit_query(check, (), inline=False)]
             found = [row for row in found if row != ("ok",)] or [("ok",)]
         except EngineError as problem:
             found = [(problem.text,)]

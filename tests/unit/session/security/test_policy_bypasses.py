@@ -71,6 +71,7 @@ def test_errors_about_a_temporary_table_have_its_name(story: Story) -> None:
         ann: ALTER TABLE t ADD CHECK (n < 1) => 4025
         ann: ALTER TABLE t ADD UNIQUE (n) => 1062
         ann: SELECT n FROM t => [(5,), (5,)]
+        ann: CHECK TABLE t => [('d.t', 'check', 'status', 'OK')]
     """)
 
 
