@@ -68,10 +68,11 @@ def find_orphans(session: State, transaction: Transaction, after: Catalog) -> No
     before = session.storage.catalog
     if not session.variables.values["foreign_key_checks"]:
         return
+    earlier = {table.origin or table.id: table for table in difference.lost_tables(before, after)}
     for table in _changed(before, after):
-        old = before.relation(table.schema, table.name)
-        known = {key.number for key in old.foreign_keys} if isinstance(old, Table) else set()
-        for key in table.foreign_keys if isinstance(old, Table) else ():
+        old = earlier.get(table.origin or table.id)  # the statement may have renamed or copied it
+        known = {key.number for key in old.foreign_keys} if old is not None else set()
+        for key in table.foreign_keys if old is not None else ():
             parent = table if is_self_reference(table, key) else after.relation(key.ref_schema, key.ref_table)
             if key.number not in known and isinstance(parent, Table) and at_query_node(after, table, key):
                 find_orphan(session, transaction, table, key, parent)

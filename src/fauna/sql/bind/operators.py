@@ -580,6 +580,7 @@ def _one_class(operand: Typed, items: list[Typed]) -> bool:
         _family(operand) in ("temporal", "number")
         and all(isinstance(i, Constant) for i in items)
         and operand.type.kind is not Kind.BIT
+        and not (_family(operand) == "number" and any(i.type.kind in TEMPORAL for i in items))
         and not (operand.type.kind is Kind.TIME and any(i.type.kind in NUMERIC for i in items))
     )
 

@@ -26,6 +26,7 @@ from fauna.sql.convert.temporal import (
     with_digits,
     zero_datetime,
 )
+from fauna.sql.functions.temporal_parse import month_days
 
 # ── temporal ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -65,7 +66,9 @@ def store_datetime(source: SqlType, target: SqlType, reporter: Reporter) -> Conv
 
 
 def _allowed(year: int, month: int, day: int, timestamp: bool) -> bool:
-    """Zero dates and zero parts, as sql_mode and TIMESTAMP have it."""
+    """Zero dates, zero parts and days beyond the month's end, as sql_mode and TIMESTAMP have it."""
+    if month and day > 28 and day > month_days(year, month):
+        return not timestamp and current().dates.allow_invalid_dates
     if month and day:
         return bool(year) or not timestamp
     if not (year or month or day):
@@ -82,7 +85,7 @@ def _checked_dates(source: SqlType, target: SqlType, reporter: Reporter) -> Conv
     timestamp = target.kind is Kind.TIMESTAMP
 
     def convert(value: str) -> str:
-        if "-00" in value or value.startswith("0000"):
+        if value[8:10] > "28" or "-00" in value or value.startswith("0000"):  # STR_TO_DATE gives the 30th of February
             if not _allowed(int(value[:4]), int(value[5:7]), int(value[8:10]), timestamp):
                 reporter.incorrect_temporal(what, value)
                 return zero

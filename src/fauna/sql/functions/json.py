@@ -9,8 +9,8 @@ from typing import Any, Final
 from fauna.answer import STRINGS, TEMPORAL, Kind, SqlType, from_unsigned
 from fauna.catalog.values import format_double, format_time
 from fauna.errors import error
-from fauna.plan.context import current
 from fauna.sql.collation import like
+from fauna.sql.convert.modes import report
 from fauna.sql.functions import json_text
 from fauna.sql.functions.collate import fold
 from fauna.sql.functions.json_text import (
@@ -124,7 +124,7 @@ def _path(text: Any, argument: int, function: str, *, wild: bool = True) -> tupl
         json_text.warn(err, argument, function)
         raise _Bad from None
     if not wild and is_wild(steps):
-        current().warn("JSON_PATH_NO_WILDCARD", argument, function)
+        report("JSON_PATH_NO_WILDCARD", argument, function)
         raise _Bad
     return steps
 
@@ -321,7 +321,7 @@ def _one_or_all(mode: str, function: str) -> bool:
     """True for 'all'."""
     lowered = mode.lower()
     if lowered not in ("one", "all"):
-        current().warn("JSON_ONE_OR_ALL", function)
+        report("JSON_ONE_OR_ALL", function)
         raise _Bad
     return lowered == "all"
 
@@ -542,7 +542,7 @@ def _remove(text: str, *paths: str) -> str | None:
     for index, path in enumerate(paths, 2):
         steps = _path(path, index, "json_remove", wild=False)
         if not steps:
-            current().warn("JSON_PATH_ROOT", path, index, "json_remove")
+            report("JSON_PATH_ROOT", path, index, "json_remove")
             return None
         parent = find_one(document, steps[:-1])
         kind, what = steps[-1]

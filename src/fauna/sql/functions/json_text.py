@@ -12,7 +12,7 @@ from decimal import Decimal, InvalidOperation
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
-from fauna.plan.context import current
+from fauna.sql.convert.modes import report
 from fauna.sql.functions.json_shape import is_plainly_json, nests_below
 from fauna.sql.functions.limits import fits
 
@@ -575,10 +575,10 @@ def children(at: Hit) -> list[Hit]:
 
 
 def warn(err: JsonError, argument: int, function: str) -> None:
-    """The warning for a bad document or path in argument number `argument` of `function`."""
+    """Report a bad document or path in argument number `argument` of `function`; a strict write fails."""
     if err.condition in ("JSON_DEPTH", "JSON_PATH_DEPTH"):
-        current().warn(err.condition, DEPTH_MAX, argument, function, err.position)
+        report(err.condition, DEPTH_MAX, argument, function, err.position)
     elif err.position:
-        current().warn(err.condition, argument, function, err.position)
+        report(err.condition, argument, function, err.position)
     else:
-        current().warn(err.condition, argument, function)
+        report(err.condition, argument, function)
