@@ -88,6 +88,7 @@ def test_a_neighbour_can_kill_it(server: Server, cursor: Any, kind: str) -> None
         ("SUBSTRING_INDEX(CONCAT('b,c,', REPEAT('a,', 40000)), ',', 2)", ("b,c", [])),
         ("SUBSTRING_INDEX(BINARY CONCAT(REPEAT('a,', 40000), 'b,c'), ',', -2)", (b"b,c", [])),
         ("FIND_IN_SET('b', CONCAT(REPEAT('aaaaaaaaa,', 9000), 'b'))", (9001, [])),
+        ("DAY(CONCAT(SPACE(20000), '2020-01-31 10:00:00', SPACE(20000), 'x'))", (31, [1292])),
         ("TRIM(BOTH 'ab' FROM CONCAT(REPEAT('ab', 200000), 'c', REPEAT('ab', 200000)))", ("c", [])),
         ("JSON_LENGTH(CONCAT('[', REPEAT('1,', 5000000), '1]'))", (1041, [])),
         ("LENGTH(CONCAT_WS('', " + ", ".join(f"REPEAT('a', 900000{n})" for n in range(10)) + "))", (1041, [])),

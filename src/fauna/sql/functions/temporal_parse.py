@@ -18,6 +18,7 @@ YEAR_PIVOT: Final = 70
 TIME_MAX_US: Final = 838 * 3_600_000_000 + 59 * 60_000_000 + 59_999_999
 TIMESTAMP_TEXT_MIN: Final = 12  # a string this long may be a full timestamp where a time is wanted
 _PUNCTUATION: Final = frozenset("!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~")
+_TEXT_MAX: Final = 16_384
 _SPACES: Final = " \t\n\v\f\r"
 _DIGITS: Final = frozenset("0123456789")
 # Both a date and a time: digits throughout, or a date with its punctuation and then T or a space.
@@ -185,12 +186,20 @@ def _delimited_format(reader: _Reader) -> tuple[bool, int]:
     return whole, year_length
 
 
+def _shortened(text: str) -> str:
+    """Cut a text that is far too long for a date or a time, keeping its last character: that tells of trailing garbage."""
+    if len(text) <= _TEXT_MAX:
+        return text
+    text = text.strip(_SPACES)
+    return text if len(text) <= _TEXT_MAX else text[: _TEXT_MAX - 1] + text[-1]
+
+
 def datetime_fields(text: str) -> Fields | None:
     """`text` as a datetime, or None.  Zero parts (2024-00-00) pass; days that the month lacks do not."""
     fast = _plain(text)
     if fast is not None:
         return fast
-    reader = _Reader(text)
+    reader = _Reader(_shortened(text))
     reader.spaces()
     start = reader.pos
     if start == reader.end or text[start] not in _DIGITS:
@@ -274,7 +283,7 @@ def time_fields(text: str, most: int = TIME_MAX_US) -> TimeFields | None:
     """`text` as a time: '[-][D ]HH:MM[:SS[.ffffff]]', 'HHMMSS', or a full datetime, of which the time part is taken.
 
     most  the largest time that is in range"""
-    stripped = text.strip(_SPACES)
+    stripped = _shortened(text).strip(_SPACES)
     negative = stripped.startswith("-")
     body = stripped[1:] if negative else stripped
     if len(body) >= TIMESTAMP_TEXT_MIN and not negative and _FULL.match(body):
