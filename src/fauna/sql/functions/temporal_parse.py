@@ -199,7 +199,8 @@ def datetime_fields(text: str) -> Fields | None:
     fast = _plain(text)
     if fast is not None:
         return fast
-    reader = _Reader(_shortened(text))
+    text = _shortened(text)
+    reader = _Reader(text)
     reader.spaces()
     start = reader.pos
     if start == reader.end or text[start] not in _DIGITS:
@@ -283,7 +284,8 @@ def time_fields(text: str, most: int = TIME_MAX_US) -> TimeFields | None:
     """`text` as a time: '[-][D ]HH:MM[:SS[.ffffff]]', 'HHMMSS', or a full datetime, of which the time part is taken.
 
     most  the largest time that is in range"""
-    stripped = _shortened(text).strip(_SPACES)
+    text = _shortened(text)
+    stripped = text.strip(_SPACES)
     negative = stripped.startswith("-")
     body = stripped[1:] if negative else stripped
     if len(body) >= TIMESTAMP_TEXT_MIN and not negative and _FULL.match(body):
