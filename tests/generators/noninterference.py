@@ -133,10 +133,17 @@ def run(port: int, seed: int, count: int, *, failures_max: int = 1, shrink_attem
         while report.statements < count and len(report.failures) < failures_max:
             steps = statements.steps_of(seed, min(STATEMENTS_PER_SEED, count))
             found = first_failure(subject, seed, steps, report)
-            if found is not None:
+            if found is not None and not _is_race(subject, seed, steps, found[1]):
                 report.failures.append(_shrunk(subject, seed, steps[: found[0]], found[1], shrink_attempts))
             seed += 1
     return report
+
+
+def _is_race(subject: Subject, seed: int, steps: list[Step], answers: str) -> bool:
+    """Tell whether two errors differ by chance: shards run in parallel, so that any of several visible rows may fail first."""
+    if answers.count("ERROR (") != 2 or MARKER in answers:
+        return False
+    return any(first_failure(subject, seed, steps, Report()) is None for _ in range(3))
 
 
 def _shrunk(subject: Subject, seed: int, steps: list[Step], answers: str, attempts: int) -> str:
