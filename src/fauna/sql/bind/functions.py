@@ -628,7 +628,8 @@ def _ceil(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 
 
 def _interval(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    value, *bounds = args
+    # A bound beside a YEAR is a number, not a two-digit year.
+    value, *bounds = [Op(BIGINT_TYPE, a.nullable, "VALUE", (a,), SAME) if a.type.kind is Kind.YEAR else a for a in args]
     tests = [compare(binder.context, "<", value, bound) for bound in bounds]
     return Op(SqlType(Kind.INT, 10), False, "INTERVAL", (value, *tests), Position())
 

@@ -304,9 +304,11 @@ class QueryBinder:
         if isinstance(statement, ast.Insert):
             rows = statement.query
             return isinstance(rows, ast.Select) and rows.items is items and not rows.group_by and not rows.distinct
-        if not isinstance(statement, ast.QueryStatement) or not (statement.is_value or statement.is_into):
+        if not isinstance(statement, ast.QueryStatement):
             return False
         query = statement.query
+        if not (statement.is_value or statement.is_into or isinstance(query, ast.Select) and query.into_variables):
+            return False
         if isinstance(query, ast.Select) and query.items is not items and isinstance(query.items[0].expr, ast.Subquery):
             query = query.items[0].expr.query
         return isinstance(query, ast.Select) and query.items is items

@@ -12,7 +12,7 @@ from fauna.shard.typed import ColumnRef, Const, Op, SessionValue, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
-from fauna.sql.bind.coerce import shown, to_text
+from fauna.sql.bind.coerce import shown, to_text, unrounded
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literals import marker
 from fauna.sql.bind.merge import with_implicit_collation
@@ -75,7 +75,7 @@ def body_variable(binder: Binder, node: ast.Variable) -> Typed:
 def assign_variable(binder: Binder, node: ast.AssignVariable) -> Typed:
     context = binder.context
     name = node.name.lower()
-    value = shown(binder.scalar(node.value))
+    value = shown(unrounded(binder.scalar(node.value)))
     users = context.users
     if name not in users.widened and contains(value, lambda part: _reads(part, name)):
         users.widened.add(name)
@@ -85,7 +85,7 @@ def assign_variable(binder: Binder, node: ast.AssignVariable) -> Typed:
                 is_float = value.type.kind in FLOATS
                 wider = decimal_type(DECIMAL_DIGITS_MAX, max(value.type.scale, least_scale))
                 users.assigned[name] = type_in_variable(value.type) if is_float else wider
-                value = shown(binder.scalar(node.value))
+                value = shown(unrounded(binder.scalar(node.value)))
     if value.type.kind in (Kind.ENUM, Kind.SET):
         value = to_text(value, value.type.collation)
     context.volatile = True
