@@ -203,11 +203,23 @@ def shown(node: Typed) -> Typed:
 
 
 _SHOWN: Final = "SHOWN"
+_STORED: Final = "STORED ITEM"
 
 
 def before_rounding(node: Typed) -> Typed | None:
     """Return the quotient that `shown` made `node` of; None if it did not."""
     return node.args[0] if isinstance(node, Op) and node.name == _SHOWN else None
+
+
+def as_stored_item(node: Typed) -> Typed:
+    """Return a select item that goes to a column or a variable, with all its digits."""
+    result = unrounded(node)
+    return replace(result, name=_STORED) if result is not node and isinstance(result, Op) else result
+
+
+def item_quotient(item: Typed) -> Typed | None:
+    """Return the quotient of which a select item was made; None if it is none."""
+    return item.args[0] if isinstance(item, Op) and item.name in (_SHOWN, _STORED) else None
 
 
 def unrounded(node: Typed) -> Typed:

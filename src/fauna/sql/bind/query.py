@@ -41,7 +41,7 @@ from fauna.sql import ast
 from fauna.sql.bind.asked_last import asked_last
 from fauna.sql.bind.barrier import after_grouping, allowed_or_none, among_allowed, behind, fenced, is_silent
 from fauna.sql.bind.bound_trees import sources_read
-from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer, unrounded
+from fauna.sql.bind.coerce import as_stored_item, coercible_as_text, shown, to_boolean, to_integer
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, common_word
 from fauna.sql.bind.expressions import ExpressionBinder
@@ -293,17 +293,19 @@ class QueryBinder:
             if item.alias is None and isinstance(item.expr, (ast.Literal, ast.Unary, ast.Binary, ast.Call, ast.Case, ast.Cast)):
                 pin_all(item.expr, binder)
             bound = binder.scalar(item.expr)
-            expr = unrounded(bound) if self._is_stored(items) else shown(bound)
+            expr = as_stored_item(bound) if self._is_stored(items, bound) else shown(bound)
             name = item.alias if item.alias is not None else _headed(scope, bound) or _column_name(item)
             outputs.append(OutputColumn(name, f"k{len(outputs) + 1}", expr))
         return outputs
 
-    def _is_stored(self, items: tuple[ast.SelectItem, ...]) -> bool:
-        """Whether these go straight to variables or to columns, which round a quotient to their own digits."""
+    def _is_stored(self, items: tuple[ast.SelectItem, ...], item: Typed) -> bool:
+        """Whether one of `items` goes straight to a variable or a column, which rounds a quotient to its own digits."""
         statement = self.context.statement
         if isinstance(statement, ast.Insert):
             rows = statement.query
-            return isinstance(rows, ast.Select) and rows.items is items and not rows.group_by and not rows.distinct
+            if not isinstance(rows, ast.Select) or rows.items is not items or rows.distinct:
+                return False
+            return not rows.group_by or has_aggregate(item)  # a group's key is rounded
         if not isinstance(statement, ast.QueryStatement):
             return False
         query = statement.query

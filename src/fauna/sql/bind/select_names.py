@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 
 from fauna.errors import error
-from fauna.shard.typed import ColumnRef, Op, OutputColumn, Typed
+from fauna.shard.typed import ColumnRef, Op, OutputColumn, Typed, has_aggregate
+from fauna.sql.bind.coerce import item_quotient
 from fauna.sql.bind.scope import clause_name
 
 
@@ -48,6 +49,8 @@ class HavingNames:
         self, columns: SelectNames, outputs: Iterable[OutputColumn], keys: Iterable[Typed], note: Callable[[str], None]
     ) -> None:
         self._columns = columns
+        keys = list(keys)
+        self._has_keys = bool(keys)
         self._grouped = [column for key in keys if (column := column_of(key)) is not None]
         self._known = [*self._grouped, *[column for o in outputs if (column := column_of(o.expr)) is not None]]
         self._note = note
@@ -59,6 +62,9 @@ class HavingNames:
             return column if column in self._known else None
         (name,) = parts
         shown = self._columns.find(name, "HAVING")
+        quotient = item_quotient(shown) if shown is not None else None
+        if quotient is not None and (has_aggregate(quotient) or not self._has_keys):  # with the digits that are not shown
+            shown = quotient
         named = [column for column in self._grouped if column.name.lower() == name.lower()]
         if any(column != named[0] for column in named):
             raise error("NON_UNIQ", name, "HAVING")

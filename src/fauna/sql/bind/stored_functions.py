@@ -14,7 +14,7 @@ from fauna.shard.operations import LibraryAggregate, Ours
 from fauna.shard.typed import AggregateOp, Op, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
-from fauna.sql.bind.coerce import shown, to_text
+from fauna.sql.bind.coerce import shown, to_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expression_text import call_text
 from fauna.sql.bind.instants import in_session_zone, instant_for_variable
@@ -139,7 +139,7 @@ def _called(
 
 def _argument(arg: Typed) -> Typed:
     """Members are handed over as their text, for the type that goes with them does not name them."""
-    arg = shown(arg)
+    arg = shown(unrounded(arg))
     return to_text(arg, arg.type.collation) if arg.type.kind in (Kind.ENUM, Kind.SET) else arg
 
 
