@@ -97,3 +97,13 @@ def test_tls(database: Server) -> None:
     with database.connect(ssl={"check_hostname": False, "verify_mode": False}) as connection, connection.cursor() as cursor:
         cursor.execute("SHOW STATUS LIKE 'Ssl_cipher'")
         assert cursor.fetchone()[1]
+
+
+@pytest.mark.parametrize("value", [b"COALESCE('\xe9', x)", b"CONCAT('\xe9', x)"])
+def test_an_expression_of_malformed_text_is_refused(database: Server, value: bytes) -> None:
+    with database.connect(database="drivers") as connection, connection.cursor() as cursor:
+        cursor.execute("CREATE TEMPORARY TABLE malformed (x VARCHAR(9) CHARACTER SET utf8mb4)")
+        cursor.execute("INSERT INTO malformed VALUES ('a')")
+        with pytest.raises(pymysql.MySQLError) as caught:
+            cursor.execute(b"UPDATE malformed SET x = " + value)
+        assert caught.value.args[0] == 1366

@@ -402,7 +402,7 @@ class Sum(Operation):
 @dataclass(frozen=True, slots=True)
 class Average(Operation):
     """numbers: of the sum.  quotient: how that is divided by the count; None for REAL.  of_parts: the operands are sums and
-    counts."""
+    counts.  Otherwise the first operand is summed and the last one counted."""
 
     numbers: Numbers
     quotient: Quotient | None = None

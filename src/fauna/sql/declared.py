@@ -16,7 +16,7 @@ from fauna.answer import BYTES_MAX, Kind, SqlType, Stored
 from fauna.errors import error
 from fauna.plan.context import current
 from fauna.sql.convert import StoreLabel
-from fauna.sql.convert.modes import shown
+from fauna.sql.convert.modes import report, shown
 
 _ASCII: Final = "ascii_general_ci"
 GEOMETRIES: Final = (
@@ -58,7 +58,7 @@ def compared(word: str, *, quiet: bool = False) -> Callable[[Stored], Stored]:
             return None if value is None else _form(str(value).strip(), word)
         except ValueError:
             if not quiet:
-                current().warn("WRONG_VALUE", word, shown(value) if isinstance(value, bytes) else value)
+                report("WRONG_VALUE", word, shown(value) if isinstance(value, bytes) else value)
             return None
 
     return form

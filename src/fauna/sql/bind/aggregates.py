@@ -30,6 +30,7 @@ from fauna.sql.bind.json_comparison import distinct_value
 from fauna.sql.bind.merge import NOT_FIXED, aggregate_collation, precision_of
 from fauna.sql.bind.operators import division
 from fauna.sql.bind.ordering import sorted_by
+from fauna.sql.bind.volatile import first_and_later
 from fauna.sql.functions import load
 from fauna.sql.functions.letters import letters_of
 from fauna.sql.functions.registry import AGGREGATES
@@ -96,7 +97,9 @@ def _average(context: BindContext, node: ast.AggregateCall, arg: Typed) -> Typed
     result, extra, quotient = division(context, total, count, scale, min(precision_of(arg.type) + increment, 65))
     wide = total.type.wide
     average = Average("WIDE" if wide else "NARROW", quotient, node.distinct)
-    return AggregateOp(result, True, "AVG", (_summand(arg) if wide else arg,), average, node.distinct, (), extra)
+    summand = _summand(arg) if wide else arg
+    args = (summand,) if node.distinct else first_and_later(context, summand)
+    return AggregateOp(result, True, "AVG", args, average, node.distinct, (), extra)
 
 
 def _summand(arg: Typed) -> Typed:

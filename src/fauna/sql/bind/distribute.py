@@ -723,7 +723,7 @@ class _Merge:
         average = node.operation
         if not isinstance(average, Average):
             return replace(node, args=(self._place(node),))
-        counted = self._place(AggregateOp(BIGINT_TYPE, False, "COUNT", node.args, Count()))
-        total = self._place(replace(node, name="SUM", operation=Sum(average.numbers)))
+        total = self._place(replace(node, name="SUM", args=node.args[:1], operation=Sum(average.numbers)))
+        counted = self._place(AggregateOp(BIGINT_TYPE, False, "COUNT", node.args[-1:], Count()))
         return replace(node, args=(total, counted), operation=replace(average, of_parts=True))
 

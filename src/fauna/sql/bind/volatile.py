@@ -30,6 +30,14 @@ def evaluated_once(context: BindContext, operand: Typed, build: Callable[[Typed]
     return _after(save, build(recall))
 
 
+def first_and_later(context: BindContext, operand: Typed) -> tuple[Typed, ...]:
+    """Return the operand for its first use in a row and, only if it is volatile, what reads that value for a later use."""
+    if not contains(operand, is_volatile_call):
+        return (operand,)
+    save, recall = _variable(context, operand)
+    return _after(save, recall), recall
+
+
 def _variable(context: BindContext, operand: Typed) -> tuple[Op, Op]:
     """Return the call that saves the operand's value, and the one that reads it back."""
     key = (context.new_alias(),)

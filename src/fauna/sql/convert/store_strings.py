@@ -277,7 +277,11 @@ def _charset_fitter(source: SqlType, target: SqlType, reporter: Reporter) -> Cal
     charset = charset_of(target.collation)
     source_codec = string_codec(source.collation if source.kind in STRINGS else "")
 
-    def fit(text: str) -> str:
+    decode = _decoder(target, reporter)
+
+    def fit(text: str | bytes) -> str:
+        if isinstance(text, bytes):  # a client's text with bytes that are no characters
+            return decode(text)
         if not is_text(text):
             text = as_text(text, source_codec)
         if charset.holds_all and is_text(text):

@@ -14,6 +14,7 @@ from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from fauna.answer import STRINGS, Kind, SqlType
 from fauna.chain.unpacking import CannotUnpack, TooLarge, unpack_zlib
 from fauna.plan.context import current
+from fauna.sql.convert.modes import report
 from fauna.sql.functions.numeric import Random
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, register
 from fauna.sql.functions.results import BLOB_WIDTH, bytes_of, bytes_per_char, constant_int, fixed, string_type, text_of, width
@@ -203,18 +204,18 @@ def _uncompress(data: bytes) -> bytes | None:
     if not data:
         return b""
     if len(data) <= 4:
-        current().warn("ZLIB_DATA")
+        report("ZLIB_DATA")
         return None
     size = int.from_bytes(data[:4], "little") & UNCOMPRESSED_MASK
     if size > current().limits.max_allowed_packet:
-        current().warn("ZLIB_TOO_BIG", current().limits.max_allowed_packet)
+        report("ZLIB_TOO_BIG", current().limits.max_allowed_packet)
         return None
     try:
         return unpack_zlib(data[4:], size)
     except TooLarge:
-        current().warn("ZLIB_BUFFER")
+        report("ZLIB_BUFFER")
     except CannotUnpack:
-        current().warn("ZLIB_DATA")
+        report("ZLIB_DATA")
     return None
 
 
@@ -222,7 +223,7 @@ def _uncompressed_length(data: bytes) -> int | None:
     if not data:
         return 0
     if len(data) <= 4:
-        current().warn("ZLIB_DATA")
+        report("ZLIB_DATA")
         return None
     return int.from_bytes(data[:4], "little") & UNCOMPRESSED_MASK
 

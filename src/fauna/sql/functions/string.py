@@ -183,7 +183,7 @@ def _decoded(data: bytes, charset: Charset) -> str | None:
     try:
         return data.decode(charset.codec, "strict" if charset.maxlen > 1 else "replace").replace("\ufffd", "?")
     except UnicodeDecodeError as err:
-        current().warn("INVALID_CHARACTER_STRING", charset.name, data[err.start : err.start + 3].hex().upper())
+        report("INVALID_CHARACTER_STRING", charset.name, data[err.start : err.start + 3].hex().upper())
         return None
 
 

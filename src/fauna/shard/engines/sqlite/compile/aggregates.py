@@ -37,7 +37,8 @@ def average(operation: Average, operands: Sequence[str], over: str, order: str) 
     if operation.quotient is None:
         return f"avg({word}{operands[0]}){over}"
     function = "dec_sum" if operation.numbers == "WIDE" else "sum"
-    count = f"sum({operands[1]}){over}" if operation.of_parts else f"count({word}{operands[0]}){over}"
+    counted = operands[0] if over else operands[-1]  # a window's operands are computed in no fixed order
+    count = f"sum({operands[1]}){over}" if operation.of_parts else f"count({word}{counted}){over}"
     return quotient(operation.quotient, (f"{function}({word}{operands[0]}){over}", count))
 
 
