@@ -56,7 +56,20 @@ from fauna.shard.operations import (
     RescaledUnsigned,
     Searched,
 )
-from fauna.shard.typed import Const, Convert, Op, RawText, SessionValue, Slot, Typed, extra_scale, runtime_scale
+from fauna.shard.typed import (
+    BoundSelect,
+    Const,
+    Convert,
+    Op,
+    RawText,
+    SessionValue,
+    Slot,
+    Typed,
+    extra_scale,
+    has_aggregate,
+    runtime_scale,
+)
+from fauna.sql import ast
 from fauna.sql.bind.extracted import has_json_number, is_json_typed, read_as_number, unquoted
 from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.bind.merge import LITERAL, coercibility, display_length, precision_of, value_type
@@ -209,6 +222,11 @@ _STORED: Final = "STORED ITEM"
 def before_rounding(node: Typed) -> Typed | None:
     """Return the quotient that `shown` made `node` of; None if it did not."""
     return node.args[0] if isinstance(node, Op) and node.name == _SHOWN else None
+
+
+def keeps_digits(item: Typed, query: BoundSelect | ast.Select) -> bool:
+    """Tell whether a quotient leaves its query unrounded: DISTINCT and the keys of GROUP BY use the displayed digits."""
+    return not query.distinct and (not query.group_by or has_aggregate(item))
 
 
 def as_stored_item(node: Typed) -> Typed:

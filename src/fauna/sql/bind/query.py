@@ -41,7 +41,7 @@ from fauna.sql import ast
 from fauna.sql.bind.asked_last import asked_last
 from fauna.sql.bind.barrier import after_grouping, allowed_or_none, among_allowed, behind, fenced, is_silent
 from fauna.sql.bind.bound_trees import sources_read
-from fauna.sql.bind.coerce import as_stored_item, coercible_as_text, shown, to_boolean, to_integer
+from fauna.sql.bind.coerce import as_stored_item, coercible_as_text, keeps_digits, shown, to_boolean, to_integer
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, common_word
 from fauna.sql.bind.expressions import ExpressionBinder
@@ -303,9 +303,7 @@ class QueryBinder:
         statement = self.context.statement
         if isinstance(statement, ast.Insert):
             rows = statement.query
-            if not isinstance(rows, ast.Select) or rows.items is not items or rows.distinct:
-                return False
-            return not rows.group_by or has_aggregate(item)  # a group's key is rounded
+            return isinstance(rows, ast.Select) and rows.items is items and keeps_digits(item, rows)
         if not isinstance(statement, ast.QueryStatement):
             return False
         query = statement.query

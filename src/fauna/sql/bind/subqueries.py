@@ -27,7 +27,7 @@ from fauna.shard.typed import (
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, everything
-from fauna.sql.bind.coerce import before_rounding, unrounded
+from fauna.sql.bind.coerce import before_rounding, keeps_digits, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
@@ -71,9 +71,10 @@ def only_value(query: BoundQuery) -> Typed:
         raise error("OPERAND_COLUMNS", 1)
     output = query.outputs[0]
     quotient = before_rounding(output.expr)
-    if quotient is not None and isinstance(query, BoundSelect) and not (query.group_by or query.distinct or query.order_by):
+    if quotient is not None and isinstance(query, BoundSelect) and keeps_digits(quotient, query):
         exact = unrounded(quotient)
-        value = only_value(replace(query, outputs=(replace(output, expr=exact),)))
+        order = tuple([replace(key, position=0) if key.expr is not None else key for key in query.order_by])
+        value = only_value(replace(query, outputs=(replace(output, expr=exact),), order_by=order))
         shown_as = quotient.type.with_(wide=exact.type.wide)
         return Op(shown_as, True, "QUOTIENT", (value,), SAME, exact.type.scale - shown_as.scale)
     if at_most_one_row(query):

@@ -27,7 +27,7 @@ from fauna.answer import (
     decimal_type,
 )
 from fauna.shard.typed import Typed
-from fauna.sql.bind.coerce import converted, read_as, retyped, to_bytes
+from fauna.sql.bind.coerce import before_rounding, converted, read_as, retyped, to_bytes, unrounded
 from fauna.sql.bind.merge import display_length, merge_types, precision_of
 from fauna.sql.bind.unify import unify
 from fauna.sql.convert import Mode
@@ -50,6 +50,8 @@ def union_type(types: Sequence[SqlType], collation: str) -> SqlType:
 
 def as_member(node: Typed, target: SqlType) -> Typed:
     """`node` as a value of the column."""
+    if target.kind in FLOATS or target.kind is Kind.DECIMAL and target.scale > node.type.scale:
+        node = unrounded(before_rounding(node) or node)
     if node.type.kind is Kind.BIT and target.kind is not Kind.BIT and target.kind not in BLOBS:
         node = converted(node, UBIGINT_TYPE)
     if target.kind is Kind.BINARY and node.type != target and node.type.kind is not Kind.NULL:
