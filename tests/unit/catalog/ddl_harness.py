@@ -83,6 +83,7 @@ class Server:
         self.connection.create_scalar_function("fauna_replaying", lambda: 0, 0)
         self.connection.create_scalar_function("fauna_hold", lambda table, rowid: 1, 2)
         self.connection.create_scalar_function("leading_integer", leading_integer, 1)
+        self.connection.create_scalar_function("null_for", lambda column, zero: zero, 2)
         register_collations(self.connection)
         register_conversions(self.connection)
         register_value_callbacks(self.connection)
