@@ -59,7 +59,7 @@ def points(seed: int, times: int) -> list[int]:
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("times", [3, pytest.param(50, marks=pytest.mark.long)])
+@pytest.mark.parametrize("times", [2, pytest.param(50, marks=pytest.mark.long)])
 def test_a_backup_that_is_killed(tmp_path: Path, database: Callable[[int], tuple[Path, Path, Content]], times: int) -> None:
     seed = random.randrange(1 << 30)
     print(f"seed {seed}")
@@ -87,7 +87,7 @@ def test_a_backup_that_is_killed(tmp_path: Path, database: Callable[[int], tuple
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("times", [3, pytest.param(50, marks=pytest.mark.long)])
+@pytest.mark.parametrize("times", [2, pytest.param(50, marks=pytest.mark.long)])
 def test_a_restore_that_is_killed(tmp_path: Path, database: Callable[[int], tuple[Path, Path, Content]], times: int) -> None:
     seed = random.randrange(1 << 30)
     print(f"seed {seed}")

@@ -104,7 +104,7 @@ def work(server: Server, backup: Path) -> list[bytes]:
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("shards", ["1", "2"])
+@pytest.mark.parametrize("shards", [pytest.param("1", marks=pytest.mark.long), "2"])
 def test_nothing_planted_is_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, shards: str) -> None:
     places = data, backup, temporary = [tmp_path / name for name in ("data", "backup", "temporary")]
     temporary.mkdir()
@@ -195,7 +195,7 @@ def test_followers_and_further_shards(tmp_path: Path) -> None:
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("times", [2, pytest.param(50, marks=pytest.mark.long)])
+@pytest.mark.parametrize("times", [1, pytest.param(50, marks=pytest.mark.long)])
 def test_killed_at_any_moment_it_opens(data: Path, times: int) -> None:
     """To a key, to another one, to none: with the key before or with the new one, and whole."""
     seed = random.randrange(1 << 30)

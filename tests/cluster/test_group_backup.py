@@ -193,6 +193,7 @@ def test_where_the_binlog_is_gone_a_copy_takes_its_place(bank: Bank, tmp_path: P
     assert take(bank.nodes, tmp_path / "b").kind == FULL
 
 
+@pytest.mark.long
 def test_where_it_cannot_be_taken_nothing_changes(bank: Bank, tmp_path: Path) -> None:
     take(bank.nodes, tmp_path / "b")
     before = read(tmp_path / "b", SECRET)[0]

@@ -13,7 +13,7 @@ from tests.cluster import resharding
 @pytest.mark.timeout(3000)
 @pytest.mark.parametrize(
     ("rows", "kills"),
-    [(10_000, 0), (10_000, 3), pytest.param(1_000_000, 10, marks=pytest.mark.long)],
+    [pytest.param(10_000, 0, marks=pytest.mark.long), (10_000, 3), pytest.param(1_000_000, 10, marks=pytest.mark.long)],
     ids=["calm", "killed", "long"],
 )
 def test_no_answer_is_wrong_and_nothing_is_lost(rows: int, kills: int, tmp_path: Path) -> None:

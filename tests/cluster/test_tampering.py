@@ -671,7 +671,7 @@ def test_call_fauna_verify(tmp_path: Path) -> None:
     load.close()
 
 
-@pytest.mark.parametrize("processes", [0, 2])
+@pytest.mark.parametrize("processes", [0, pytest.param(2, marks=pytest.mark.long)])
 def test_it_stops_wherever_it_is_without_a_finding(copy: Path, processes: int) -> None:
     """An edit makes it look for rows one by one, too, which takes longest."""
     sql("shard-0.db", "UPDATE {people} SET c2 = 'Eve' WHERE c1 = (SELECT min(c1) FROM {people})")(copy)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Iterator
 
 import pytest
@@ -74,7 +75,12 @@ def node() -> Iterator[Server]:
         yield found.node
 
 
-@pytest.mark.parametrize("name", [name for name in script.names() if name not in NOT_COMPARED])
+def _sampled(name: str):
+    """CI runs half of the scripts, chosen by name so that a new script does not change the choice."""
+    return pytest.param(name, marks=[pytest.mark.long] * (zlib.crc32(name.encode()) % 2))
+
+
+@pytest.mark.parametrize("name", [_sampled(name) for name in script.names() if name not in NOT_COMPARED])
 def test_script(node: Server, name: str) -> None:
     recorded = {statement.line: statement.expected for statement in script.load(name).statements}
     found = run.differences(node, script.load(name))

@@ -11,7 +11,7 @@ from tests.servers import faunadb
 from tests.servers.replay import differences
 
 
-@pytest.mark.parametrize("shards", [1, 4])
+@pytest.mark.parametrize("shards", [pytest.param(1, marks=pytest.mark.long), 4])
 @pytest.mark.parametrize(
     "step", [pytest.param(8, id="sample"), pytest.param(1, id="all", marks=[pytest.mark.long, pytest.mark.timeout(900)])]
 )

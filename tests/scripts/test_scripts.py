@@ -1,4 +1,4 @@
-"""Every golden script, on both servers."""
+"""Every golden script on FaunaDB and, in the long run, on MariaDB: that checks the recorded answers."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ def mariadb_server() -> Iterator[Server]:
     yield from running_mariadb()
 
 
+@pytest.mark.parametrize("server", [pytest.param("mariadb", marks=pytest.mark.long), "faunadb"], indirect=True)
 @pytest.mark.parametrize("name", script.names())
 def test_script(server: Server, name: str) -> None:
     version = server.query("SELECT VERSION()")[0][0]
