@@ -45,6 +45,7 @@ NAME: Final = "resharding"
 BATCH_S: Final = 0.05
 """How long a batch is to take: so long those wait who write to its shards."""
 _BATCH_ROWS: Final = 100  # the first has so many
+_BATCH_ROWS_MIN: Final = 16  # a commit alone may take longer than BATCH_S, and smaller batches do not shorten that
 _BATCH_ROWS_MAX: Final = 2_000
 LOCK_WAIT_S: Final = 0.2
 _RETRY_S: Final = 0.05
@@ -256,7 +257,7 @@ class Mover:
                 state, state="moving", slots_moved=state.slots_moved + len(chosen), rows_moved=state.rows_moved + rows, problem=""
             )
             if rows:
-                rows_max = min(max(1, int(rows * min(BATCH_S / took_s, 2.0))), _BATCH_ROWS_MAX)
+                rows_max = min(max(_BATCH_ROWS_MIN, int(rows * min(BATCH_S / took_s, 2.0))), _BATCH_ROWS_MAX)
             self._stopping.wait(min(took_s, _REST_MAX_S))
 
     # ── one batch ──
