@@ -134,7 +134,7 @@ def _definitions(first: ChainedShard, schema: str, name: str) -> list[_Definitio
         began = of_number[0]
         before = catalogs.ended_at(began.table.schema, began.table.name, began.row_start)
         earlier = [store.load_table(began.table.schema, began.table.name, definition) for definition in before]
-        waiting |= {each.id for each in earlier if continues(each, began.table)} - seen  # made anew, it has another number
+        waiting |= {each.id for each in earlier if continues(each, began.table)} - seen  # a rebuilt table has another id
     return sorted(found, key=lambda each: each.row_start)
 
 

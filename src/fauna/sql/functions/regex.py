@@ -28,7 +28,7 @@ from fauna.sql.functions.results import BLOB_WIDTH, collation_of, fixed, int_typ
 
 Text = str | bytes
 Result = TypeVar("Result")
-# Subject lengths, and the steps that a match in this process may take: PCRE2 counts them anew at each starting position.
+# Subject lengths, and the steps that a match in this process may take: PCRE2 counts them again at each starting position.
 # The last tier is for patterns without quantifiers.
 _TIERS: Final = ((1024, 500), (4096, 64), (65536, 64))
 _LENGTHS: Final = tuple([length for length, _ in _TIERS])
