@@ -87,7 +87,7 @@ def _given_number(work: DdlWork, value: str) -> str:
 
 
 def _series(work: DdlWork) -> tuple[int, int, int]:
-    """Return the step and the offset of the numbers that old rows get, and how many of them lie before the first one."""
+    """Return the step and offset of the AUTO_INCREMENT series for existing rows, and how many values `first_number` skips."""
     step, offset = work.context.auto_increment
     offset = offset if offset <= step else 1
     return step, offset, max(-((offset - work.first_number) // step), 0)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from hashlib import blake2b
 
 from fauna.answer import Row
@@ -36,20 +36,27 @@ def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args
         if not selected.is_repeatable:
             return RowsKept(read(False).fetch)
         latest = RowsKept(read(True).fetch)
-        snapshots = [run.transaction.writer(shard).branch.snapshot for shard in range(run.shards)]
-        outdated = next((each for each in snapshots if each.is_outdated([access.table for access in reads])), None)
-        if outdated is not None:
-            muted, run.context.muted = run.context.muted, True
-            try:
-                same = _digest(read(False)) == _digest(latest)
-            finally:
-                run.context.muted = muted
-            if not same:
-                outdated.conflict()
+        _check_against_snapshot(run, reads, latest, lambda: read(False))
         return latest
     rows = read(guards)
-    first = selected.reads_target or plan.place or plan.upsert or plan.replacement or plan.ignore or plan.triggered
-    return RowsKept(rows.fetch) if first else rows
+    buffered = selected.reads_target or plan.place or plan.upsert or plan.replacement or plan.ignore or plan.triggered
+    return RowsKept(rows.fetch) if buffered else rows
+
+
+def _check_against_snapshot(run: Run, reads: Sequence[TableAccess], latest: RowsKept, read_snapshot: Callable[[], Rows]) -> None:
+    """Raise error 1213 if the snapshot gives other rows than `latest`.  It is read only if others have changed its tables."""
+    tables = [access.table for access in reads]
+    snapshots = [run.transaction.writer(shard).branch.snapshot for shard in range(run.shards)]
+    outdated = next((each for each in snapshots if each.is_outdated(tables)), None)
+    if outdated is None:
+        return
+    muted, run.context.muted = run.context.muted, True
+    try:
+        same = _digest(read_snapshot()) == _digest(latest)
+    finally:
+        run.context.muted = muted
+    if not same:
+        outdated.conflict()
 
 
 def _digest(rows: Iterable[Row]) -> int:
