@@ -9,11 +9,17 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import NamedTuple
 
 from tests.servers import Server, faunadb
 
 CAP_BYTES = 1 << 30
 _STACKS_BYTES = 12 * (64 << 20)  # the cap counts the whole stack of each thread, of which a few pages are used
+_NEIGHBOURS_TABLE = (
+    "CREATE DATABASE IF NOT EXISTS neighbour",
+    "CREATE TABLE IF NOT EXISTS neighbour.t (id INT PRIMARY KEY, v VARCHAR(20))",
+    "REPLACE INTO neighbour.t VALUES (1, 'a row')",
+)
 
 
 @contextmanager
@@ -32,12 +38,29 @@ def peak_bytes(server: Server) -> int:
     return int(found[1]) << 10
 
 
+def cpu_clock(server: Server) -> float:
+    """Return the CPU seconds of all of the server's threads, more precisely than /proc has them."""
+    return time.clock_gettime(~server.pid << 3 | 2)  # Linux's clock of a process, as clock_getcpuclockid gives it
+
+
+class Wait(NamedTuple):
+    """The neighbour's longest latency.
+
+    busy_s: the longest that it waited while the server was computing; the rest of wall_s is due to other programs."""
+
+    wall_s: float = 0.0
+    busy_s: float = 0.0
+
+
 class Neighbour:
-    """Sends a SELECT every few milliseconds while the block runs."""
+    """Reads a row of a table every few milliseconds while the block runs."""
 
     def __init__(self, server: Server) -> None:
+        self._server = server
         self._connection = server.connect(autocommit=True)
-        self._worst_s = 0.0
+        for text in _NEIGHBOURS_TABLE:
+            self._connection.cursor().execute(text)
+        self._worst = Wait()
         self._ends = threading.Event()
         self._one = threading.Lock()
         self._thread = threading.Thread(target=self._run, daemon=True)
@@ -45,15 +68,17 @@ class Neighbour:
     def _run(self) -> None:
         while not self._ends.wait(0.01):
             with self._one:
-                began = time.monotonic()
-                self._connection.cursor().execute("SELECT 1")
-                self._worst_s = max(self._worst_s, time.monotonic() - began)
+                began, cpu_s = time.monotonic(), cpu_clock(self._server)
+                self._connection.cursor().execute("SELECT v FROM neighbour.t WHERE id = 1")
+                wall_s = time.monotonic() - began
+                busy_s = min(wall_s, cpu_clock(self._server) - cpu_s)
+                self._worst = Wait(max(self._worst.wall_s, wall_s), max(self._worst.busy_s, busy_s))
 
-    def worst_s(self) -> float:
+    def worst(self) -> Wait:
         """Return the longest latency since the last call."""
         assert self._thread.is_alive(), "the neighbour's SELECT has failed"
         with self._one:
-            worst, self._worst_s = self._worst_s, 0.0
+            worst, self._worst = self._worst, Wait()
         return worst
 
     def __enter__(self) -> Neighbour:

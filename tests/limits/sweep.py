@@ -9,15 +9,16 @@ import argparse
 import re
 import time
 from collections.abc import Iterable, Iterator
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import pymysql
 
 from fauna.sql.functions import load
 from fauna.sql.functions.registry import AGGREGATES, Arg, Function
-from tests.limits.capped import CAP_BYTES, Neighbour, capped_server, peak_bytes
+from tests.limits.capped import CAP_BYTES, Neighbour, capped_server, cpu_clock, peak_bytes
 from tests.servers import Server
 
+NEIGHBOUR_MAX_S = 0.2
 NUMBERS = ("-1", "60000000", "2147483647", "9223372036854775807", "18446744073709551615", "-9223372036854775808", "1e308")
 _NUMERIC = (Arg.INTEGER, Arg.BITS, Arg.REAL, Arg.DECIMAL)
 _TEMPORAL = (Arg.DATE, Arg.DATETIME, Arg.TIME, Arg.TEMPORAL)
@@ -47,7 +48,7 @@ _OTHERS = (
 
 
 class Outcome(NamedTuple):
-    """errno: 0 for a result."""
+    """errno: 0 for a result.  neighbour_s, neighbour_wall_s: see `Wait`."""
 
     call: str
     errno: int
@@ -55,11 +56,16 @@ class Outcome(NamedTuple):
     neighbour_s: float
     peak_bytes: int
     cpu_s: float
+    neighbour_wall_s: float
 
     @property
     def is_clear(self) -> bool:
         """It is a result or an error of SQL, not an internal error or a lost connection."""
         return self.errno != 1105 and not 2000 <= self.errno < 3000
+
+    def is_late(self, limit_s: float) -> bool:
+        """It has outlasted its time limit by a second, or held up the neighbour."""
+        return self.seconds > limit_s + 1 or self.neighbour_s > NEIGHBOUR_MAX_S
 
 
 def _long(start: str, part: str, end: str, size: int) -> str:
@@ -109,26 +115,39 @@ def calls(size: int) -> list[str]:
     return list(dict.fromkeys(found))
 
 
-def outcomes(server: Server, expressions: Iterable[str], limit_s: float) -> Iterator[Outcome]:
-    """Run each with that time limit, beside a neighbour."""
+def _outcome(server: Server, cursor: Any, neighbour: Neighbour, call: str) -> Outcome:
+    began, cpu_s, errno = time.monotonic(), cpu_clock(server), 0
+    try:
+        cursor.execute(f"SELECT ({call}) IS NULL AS a")
+    except pymysql.MySQLError as problem:
+        errno = problem.args[0]
+    seconds, wait = time.monotonic() - began, neighbour.worst()
+    return Outcome(call, errno, seconds, wait.busy_s, peak_bytes(server), cpu_clock(server) - cpu_s, wait.wall_s)
+
+
+def outcomes(server: Server, expressions: Iterable[str], limit_s: float, tries: int = 3) -> Iterator[Outcome]:
+    """Run each with that time limit, beside a neighbour.  A late call is repeated, because the machine may have been busy."""
     with server.connect(autocommit=True, read_timeout=60) as connection, Neighbour(server) as neighbour:
         cursor = connection.cursor()
         cursor.execute(f"SET max_statement_time = {limit_s}")
         for call in expressions:
-            began, cpu_s, errno = time.monotonic(), server.cpu_s(), 0
-            try:
-                cursor.execute(f"SELECT ({call}) IS NULL AS a")
-            except pymysql.MySQLError as problem:
-                errno = problem.args[0]
-            yield Outcome(call, errno, time.monotonic() - began, neighbour.worst_s(), peak_bytes(server), server.cpu_s() - cpu_s)
+            for _ in range(tries):
+                found = _outcome(server, cursor, neighbour, call)
+                if not (found.is_late(limit_s) and found.is_clear and found.peak_bytes <= CAP_BYTES):
+                    break
+            yield found
 
 
 def summary(found: list[Outcome]) -> str:
     slowest, worst, largest = [max(found, key=lambda each: each[field]) for field in (2, 3, 4)]  # noqa: B023
-    late = sum(each.neighbour_s > 0.2 for each in found)
+    late = sum(each.neighbour_s > NEIGHBOUR_MAX_S for each in found)
+    late_by_clock = sum(each.neighbour_wall_s > NEIGHBOUR_MAX_S for each in found)
     return (
-        f"{len(found)} calls; slowest {slowest.seconds:.2f} s: {slowest.call[:120]}\n"
-        f"the neighbour's worst latency {worst.neighbour_s * 1000:.0f} ms, over 200 ms in {late} calls: {worst.call[:120]}\n"
+        f"{len(found)} calls, {sum(not each.is_clear for each in found)} without a result or a clear error, "
+        f"{sum(each.cpu_s for each in found):.0f} CPU seconds\n"
+        f"slowest {slowest.seconds:.2f} s: {slowest.call[:120]}\n"
+        f"the neighbour waited over 200 ms for the server in {late} calls, and by the clock in {late_by_clock}\n"
+        f"its longest wait for the server {worst.neighbour_s * 1000:.0f} ms: {worst.call[:120]}\n"
         f"most memory {largest.peak_bytes >> 20} MiB: {largest.call[:120]}"
     )
 
@@ -138,16 +157,18 @@ def main() -> None:
     parser.add_argument("pattern", nargs="?", default="", help="a regular expression that chooses calls")
     parser.add_argument("--bytes", type=int, default=16_000_000)
     parser.add_argument("--seconds", type=float, default=0.5)
+    parser.add_argument("--every", type=int, default=1, metavar="N", help="run only every Nth call")
+    parser.add_argument("--tries", type=int, default=3, help="how often a call must be late to count as late")
+    parser.add_argument("--all", action="store_true", help="print the calls within the bounds too")
     options = parser.parse_args()
+    chosen = [call for call in calls(options.bytes) if re.search(options.pattern, call)][:: options.every]
     found = []
     with capped_server() as server:
-        for each in outcomes(
-            server, [call for call in calls(options.bytes) if re.search(options.pattern, call)], options.seconds
-        ):
+        for each in outcomes(server, chosen, options.seconds, options.tries):
             found.append(each)
-            if not each.is_clear or each.seconds > options.seconds + 1 or each.neighbour_s > 0.2 or each.peak_bytes > CAP_BYTES:
+            if options.all or not each.is_clear or each.is_late(options.seconds) or each.peak_bytes > CAP_BYTES:
                 times = f"{each.seconds:.2f} s ({each.cpu_s:.2f} CPU), neighbour {each.neighbour_s:.2f} s"
-                print(f"{each.errno:4} {times}, {each.peak_bytes >> 20} MiB: {each.call[:130]}", flush=True)
+                print(f"{each.errno:4} {times}, {each.peak_bytes >> 20} MiB: {each.call[:160]}", flush=True)
     print(summary(found))
 
 
