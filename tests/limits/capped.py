@@ -53,7 +53,9 @@ class Wait(NamedTuple):
 
 
 class Neighbour:
-    """Reads a row of a table every few milliseconds while the block runs."""
+    """Reads a row of a table every few milliseconds while the block runs.
+
+    Its SELECT calls a function in Python; a plainer one would be answered in C, without the interpreter lock."""
 
     def __init__(self, server: Server) -> None:
         self._server = server
@@ -69,7 +71,7 @@ class Neighbour:
         while not self._ends.wait(0.01):
             with self._one:
                 began, cpu_s = time.monotonic(), cpu_clock(self._server)
-                self._connection.cursor().execute("SELECT v FROM neighbour.t WHERE id = 1")
+                self._connection.cursor().execute("SELECT UPPER(v) FROM neighbour.t WHERE id = 1")
                 wall_s = time.monotonic() - began
                 busy_s = min(wall_s, cpu_clock(self._server) - cpu_s)
                 self._worst = Wait(max(self._worst.wall_s, wall_s), max(self._worst.busy_s, busy_s))

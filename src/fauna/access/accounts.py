@@ -89,8 +89,9 @@ class Accounts:
             branch = self._shard.begin(Terms(Isolation.READ_COMMITTED, alone=True, user=by))
             try:
                 lock_now(branch)
-                before, after = self.roster, changed(self.roster)
-                for sql, params in [*_differences(before, after), *stored_documents.differences(before, after), *besides]:
+                after = changed(self.roster)
+                old, new = self.roster.differing(after)
+                for sql, params in [*_differences(old, new), *stored_documents.differences(old, new), *besides]:
                     branch.statements.write(sql, params)
             except BaseException:
                 branch.rollback()

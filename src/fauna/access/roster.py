@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Final, NamedTuple
+from itertools import compress
+from operator import is_not, or_
+from typing import Final, NamedTuple, TypeVar
 
 from fauna.access.granting import merged
 from fauna.access.hosts import fits, names_somebody, rank
@@ -22,6 +24,8 @@ USER_CHARACTERS_MAX: Final = 128
 PUBLIC: Final = "PUBLIC"
 NO_RIGHTS: Final = Rights(())
 Option = str | int | float | bool
+_Key = TypeVar("_Key")
+_Value = TypeVar("_Value")
 
 
 class Name(NamedTuple):
@@ -120,8 +124,13 @@ class Roster:
     def of_user(self, user: str) -> list[StoredAccount]:
         """The accounts of this name, the ones whose host says most first."""
         if not self._by_user:
-            for account in sorted(self.accounts.values(), key=lambda each: rank(each.host), reverse=True):
-                self._by_user.setdefault(account.user, []).append(account)
+            by_user: dict[str, list[StoredAccount]] = {}
+            for account in self.accounts.values():
+                by_user.setdefault(account.user, []).append(account)
+            for accounts in by_user.values():
+                if len(accounts) > 1:
+                    accounts.sort(key=lambda each: rank(each.host), reverse=True)
+            self._by_user.update(by_user)  # at once: other threads look accounts up meanwhile
         return self._by_user.get(user, [])
 
     def document(self, name: Name) -> Document | None:
@@ -136,6 +145,12 @@ class Roster:
             yield name, account.document
         for role, document in sorted(self.roles.items()):
             yield Name(role), document
+
+    def differing(self, other: Roster) -> tuple[Roster, Roster]:
+        """Return both rosters without the accounts and roles that they share.  What a change leaves alone is the same object."""
+        mine, theirs = _unshared(self.accounts, other.accounts)
+        my_roles, their_roles = _unshared(self.roles, other.roles)
+        return Roster(mine, my_roles), Roster(theirs, their_roles)
 
     # ── what they may do ──
 
@@ -229,6 +244,14 @@ class Roster:
             raise error("CANNOT_GRANT_ROLE", role, to)
         roles = {**document.roles, role: admin or document.roles.get(role, False)}
         return self.with_document(to, replace(document, roles=roles))
+
+
+def _unshared(old: Mapping[_Key, _Value], new: Mapping[_Key, _Value]) -> tuple[dict[_Key, _Value], dict[_Key, _Value]]:
+    """Return the entries of each that the other lacks, or has another object for."""
+    # A changed copy keeps the order, so only the entries that differ by position are looked up.
+    moved = [*map(or_, map(is_not, old, new), map(is_not, old.values(), new.values())), *[True] * abs(len(old) - len(new))]
+    keys = [key for key in dict.fromkeys([*compress(old, moved), *compress(new, moved)]) if old.get(key) is not new.get(key)]
+    return {key: old[key] for key in keys if key in old}, {key: new[key] for key in keys if key in new}
 
 
 def _without(document: Document, gone: set[str]) -> Document:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import closing
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
@@ -219,6 +220,13 @@ def _told(
 ) -> list[Version]:
     """The versions as they follow one another, newest first."""
     told: list[Version] = []
+    headers = _headers(shards, found)
+    ended_on = {each.row_end: each.shard for each in reversed(found)}
+
+    def deleted(last: Version, until_us: int | None) -> Version:
+        assert last.row_end_us is not None
+        return _deleted(headers[ended_on[last.row_end_us]][last.row_end_us], last, until_us, columns, names)
+
     for each in sorted(found, key=lambda version: (version.row_start, version.row_end)):
         values = tuple([_value(each.values.get(column.number), sql_type) for column, sql_type in columns])
         end = None if each.row_end == CURRENT else each.row_end
@@ -228,24 +236,21 @@ def _told(
             told[-1] = replace(before, row_end_us=end)  # it has only gone elsewhere
             continue
         if before is not None and before.row_end_us is not None and not follows:
-            told.append(_deleted(shards, found, before, each.row_start, columns, names))
-        header = _header(shards[each.shard], each.row_start)
+            told.append(deleted(before, each.row_start))
+        header = headers[each.shard][each.row_start]
         op = _INSERT if not follows else _ALTER if header.schema == header.height else _UPDATE
         told.append(Version(op, each.row_start, end, header.transaction, header.user, values, each.table, each.stored))
     if told[-1].row_end_us is not None:
-        told.append(_deleted(shards, found, told[-1], None, columns, names))
+        told.append(deleted(told[-1], None))
     told.reverse()
     return told
 
 
 def _deleted(
-    shards: Sequence[ChainedShard], found: Sequence[_Found], last: Version, until_us: int | None,
-    columns: Sequence[tuple[Column, SqlType]], names: Sequence[Column],
-) -> Version:  # fmt: skip
+    header: Header, last: Version, until_us: int | None, columns: Sequence[tuple[Column, SqlType]], names: Sequence[Column]
+) -> Version:
     at_us = last.row_end_us
     assert at_us is not None
-    shard = next(each.shard for each in found if each.row_end == at_us)
-    header = _header(shards[shard], at_us)
     keys = {column.number for column in names}
     values = tuple([
         value if column.number in keys else None for (column, _), value in zip(columns, last.values, strict=True)
@@ -253,12 +258,16 @@ def _deleted(
     return Version(_DELETED, at_us, until_us, header.transaction, header.user, values, None, {})
 
 
-def _header(shard: ChainedShard, time_us: int) -> Header:
-    chain = shard.chain.open()
-    try:
-        return chain.must_get_header(chain.height_at(time_us))
-    finally:
-        chain.close()
+def _headers(shards: Sequence[ChainedShard], found: Sequence[_Found]) -> dict[int, dict[int, Header]]:
+    """Return the headers of the blocks that began and ended the versions, by shard and time."""
+    times: dict[int, set[int]] = {}
+    for each in found:
+        times.setdefault(each.shard, set()).update((each.row_start, each.row_end))
+    headers = {}
+    for number, of_shard in times.items():
+        with closing(shards[number].chain.open()) as chain:
+            headers[number] = chain.headers_at(sorted(of_shard - {CURRENT}))
+    return headers
 
 
 def _value(found: tuple[SqlType, Stored] | None, shown_as: SqlType) -> Stored:

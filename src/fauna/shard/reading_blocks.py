@@ -41,6 +41,10 @@ class Blocks(Protocol):
         """The height of the latest block that was committed at `time_us` or before; 0: none was."""
         ...
 
+    def headers_at(self, times_us: list[int]) -> dict[int, Header]:
+        """Return the header of the block at `height_at` for each of these ascending times that has one."""
+        ...
+
     def changes_at(self, height: int) -> Iterator[bytes]:
         """The changes of a block, in order.  Malformed when there is no such block."""
         ...

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from fauna.access.privileges import Need
-from fauna.access.roster import Name
+from fauna.access.roster import Document, Name, Roster, StoredAccount
 from fauna.access.stored_documents import load
 from fauna.errors import SqlError, StartError
 from fauna.session.client_info import ClientInfo
@@ -169,3 +169,13 @@ def test_nobody_grants_what_he_does_not_hold_with_grant_option(node: Node) -> No
         with pytest.raises(SqlError) as problem:
             run(ann, text)
         assert (text, problem.value.errno) == (text, number)
+
+
+def test_only_changed_accounts_and_roles_are_compared() -> None:
+    a, b, c, d = [StoredAccount(user, "%", "", "") for user in "abcd"]
+    shared, new_c = Document(), StoredAccount("c", "%", "", "secret")
+    before = Roster({}, {"r": shared}).with_accounts([a, b, c])
+    after = Roster(before.accounts, {"s": shared}).without_accounts([a.name]).with_accounts([new_c, d])
+    old, new = before.differing(after)
+    assert old == Roster({a.name: a, c.name: c}, {"r": shared})
+    assert new == Roster({c.name: new_c, d.name: d}, {"s": shared})

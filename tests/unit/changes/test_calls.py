@@ -15,6 +15,7 @@ from fauna import database
 from fauna.changes import chain_rows
 from fauna.client.database import Database
 from fauna.settings import Settings
+from fauna.shard.engines.sqlite.blocks import BlockReader
 
 
 @pytest.fixture(params=[1, 4], ids=["1 shard", "4 shards"])
@@ -145,6 +146,18 @@ def test_without_a_chain_there_are_no_streams(tmp_path: Path) -> None:
 
 def brief(db: Database, table: str, *key: Any) -> list[tuple[Any, ...]]:
     return [(row.op, *tuple(row)[5:]) for row in db.history(table, *key)]
+
+
+def test_history_reads_no_header_twice(db: Database, monkeypatch: pytest.MonkeyPatch) -> None:
+    for value in range(20):
+        db.execute("DELETE FROM t WHERE id = 1")
+        db.execute("INSERT INTO t VALUES (1, %s)", (value,))
+    db.history("t", 1)
+    heights, header = list[int](), BlockReader.header
+    monkeypatch.setattr(BlockReader, "header", lambda self, height: heights.append(height) or header(self, height))
+    found = db.history("t", 1)
+    assert len({row.transaction for row in found}) == 42
+    assert len(heights) == len(set(heights))
 
 
 def test_the_versions_of_a_row_newest_first(db: Database) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from bisect import bisect_left
 from collections.abc import Generator, Iterator
 from dataclasses import dataclass
 from itertools import chain
@@ -144,6 +145,25 @@ class BlockReader:
             else:
                 high = middle - 1
         return low
+
+    def headers_at(self, times_us: list[int]) -> dict[int, Header]:
+        """Return the header of the block at `height_at` for each of these ascending times, except those before the first block.
+
+        All times are searched for together, so that no header is read twice."""
+        head = self.head()
+        found: dict[int, Header] = {}
+        # Times whose block is the one with this header, or a later one below that height.
+        searches: list[tuple[list[int], Header | None, int]] = [(times_us, None, head.height + 1 if head is not None else 1)]
+        while searches:
+            times, low, end = searches.pop()
+            start = low.height if low is not None else 0
+            if times and end - start > 1:
+                middle = self.must_get_header((start + end) // 2)
+                split = bisect_left(times, middle.time_us)
+                searches += [(times[:split], low, middle.height), (times[split:], middle, end)]
+            elif low is not None:
+                found.update(dict.fromkeys(times, low))
+        return found
 
     def stored(self, block: Block) -> Iterator[bytes]:
         """The payload as it is stored, each part with its codec byte."""
