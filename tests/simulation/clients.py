@@ -142,8 +142,8 @@ class Client:
         self._awaited = None
         if self.transaction is None:
             return self._start()
+        self._watch.clear()  # as in a session: an interruption reaches a waiting statement through its ticket
         if self._statement is None:
-            self._watch.clear()
             self._statement = self._next()
         what, statement = self._statement
         transaction = self.transaction
@@ -160,6 +160,8 @@ class Client:
             self.record.effects = effects
             self._statement = None
         if self.transaction is transaction and self._commit is None:
+            if self._awaited is None:
+                transaction.stop_waiting()
             transaction.pause()
         return None
 

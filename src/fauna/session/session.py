@@ -148,12 +148,12 @@ class Session(State):
             if not inline:
                 self.statement.text = text[:SHOWN_CHARACTERS_MAX]
             self.statement.runs = False
-            self.transactions.pause()
+            self.transactions.pause(retried=self.statement.retried)
 
     def _put_off(self) -> None:
         """The statement is run again, and counts then."""
         self.hashes.goes_on = self.hashes.used
-        self.called_again = True
+        self.called_again = self.statement.retried = True
         self.statement.note = None
         self.watch.effort = None
 
@@ -368,7 +368,7 @@ class Session(State):
             if self.statement.note is not None:
                 noted.ended(self)
             self.statement.runs = False
-            self.transactions.pause()
+            self.transactions.pause(retried=self.statement.retried)
 
     def run_prepared(self, statement: PreparedStatement, params: Params, *, inline: bool) -> Result | LocalInfile:
         """Execute with bound parameters."""
@@ -404,7 +404,7 @@ class Session(State):
             if self.statement.note is not None:
                 noted.ended(self)
             self.statement.runs = False
-            self.transactions.pause()
+            self.transactions.pause(retried=self.statement.retried)
 
     def run_inner(self, statement: ast.Statement) -> Result | LocalInfile:
         """A statement that is a part of the running one; its plan is kept as long as the syntax tree of that is."""

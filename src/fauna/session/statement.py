@@ -21,6 +21,7 @@ class Statement:
     inline            it runs on the event loop, so it may not wait
     started_s         when it began, by the commits' clock: AS OF NOW(6) has all that was committed before
     runs              it is not over yet
+    retried           it has to wait or to move to another thread, and is then run again
     has_context       it has a list of warnings of its own
     wide              planned with wide DECIMALs, for it left 64 bits with narrow ones
     calls             stored functions run in the middle of it
@@ -35,8 +36,8 @@ class Statement:
     """
 
     __slots__ = (
-        "calls", "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "runs", "started_s",
-        "taken", "text", "times", "used", "wide", "writes",
+        "calls", "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "retried", "runs",
+        "started_s", "taken", "text", "times", "used", "wide", "writes",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -45,7 +46,7 @@ class Statement:
         self.inline = inline
         self.started_s = started_s
         self.runs = True
-        self.has_context = self.calls = self.wide = self.constants_by_row = False
+        self.retried = self.has_context = self.calls = self.wide = self.constants_by_row = False
         self.times: list[int | None] = []
         self.past_states: list[tuple[int, int]] = []
         self.noted: list[Fetched] | None = None

@@ -263,13 +263,17 @@ class Transactions:
         deadline_s = self._watch.deadline_s
         return max(0.0, min(wait_s, deadline_s - time.monotonic())) if deadline_s else wait_s
 
-    def pause(self) -> None:
-        """A statement is over, its transaction is not: others may write meanwhile."""
+    def pause(self, *, retried: bool = False) -> None:
+        """A statement is over, its transaction is not: others may write meanwhile.
+
+        retried: the statement will run again, and keeps its lock requests.  A retry can end without returning to them."""
         if self.within:
             return
         if self.part:
             self._end_part(keep=True)
         if self.explicit and self.current is not None:
+            if not retried:
+                self.current.stop_waiting()
             self.current.pause()
 
     def end_statement(self) -> Ticket | None:

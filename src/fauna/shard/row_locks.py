@@ -113,7 +113,8 @@ class RowLocks:
         self._mutex = self._graph.mutex
         self._locks: dict[Key, _Lock] = {}
         self._owned: dict[Owner, _Owned] = {}
-        self._holders: dict[Hashable, set[Owner]] = {}  # of a table: who has a key of it
+        # The owners of keys by table, oldest first: the owner that a waiter queues behind must not depend on memory addresses.
+        self._holders: dict[Hashable, dict[Owner, None]] = {}
         self._barred: dict[Hashable, Owner] = {}
         self._deadlines: Deadlines[RowTicket] = Deadlines(self._refuse, self._clock, timer=timer)
 
@@ -168,7 +169,7 @@ class RowLocks:
         """Those that it has in a table, to be added to."""
         keys = owned.tables.get(table)
         if keys is None:
-            self._holders.setdefault(table, set()).add(owner)
+            self._holders.setdefault(table, {})[owner] = None
             keys = owned.tables[table] = {}
         return keys
 
@@ -310,7 +311,7 @@ class RowLocks:
         locks = self._locks
         for table, keys in owned.tables.items():
             holders = self._holders[table]
-            holders.discard(owner)
+            del holders[owner]
             if not holders:
                 del self._holders[table]
             for key in keys:

@@ -236,6 +236,10 @@ class Transaction(Protocol):
         the transaction goes on with its next call."""
         ...
 
+    def stop_waiting(self) -> None:
+        """The statement has ended: withdraw its lock requests, and pass on a write lock that was granted but not used."""
+        ...
+
     def open_snapshot(self) -> None:
         """From REPEATABLE READ on: fix the state that is read from now on, if it is not fixed yet."""
         ...

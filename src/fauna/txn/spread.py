@@ -209,6 +209,10 @@ class SpreadTransaction:
         for branch in self._branches.values():
             branch.pause()
 
+    def stop_waiting(self) -> None:
+        for branch in self._branches.values():
+            branch.stop_waiting()
+
     @property
     def _has_conditions(self) -> bool:
         return any(branch.snapshot.conditions for branch in self._branches.values())

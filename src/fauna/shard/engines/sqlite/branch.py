@@ -250,6 +250,9 @@ class SqliteBranch:
             self.snapshot.pin()
         work.offer()
 
+    def stop_waiting(self) -> None:
+        self.waiting.give_up()
+
     # -- workers
 
     @property

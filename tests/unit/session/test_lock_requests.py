@@ -1,0 +1,64 @@
+"""A statement that waited for a lock leaves no lock request behind when its retry ends before it returns to that lock."""
+
+import pytest
+
+from fauna.answer import MustWait
+from fauna.errors import SqlError
+from fauna.session.client_info import ClientInfo
+from fauna.session.node import Node
+from fauna.session.session import Session
+from fauna.settings import Settings
+from tests.unit.session.running import run_on
+
+ROWS = 5000  # a transaction that changes so many rows keeps the write locks of its shards
+
+
+@pytest.fixture(params=[1, 4], ids=["one shard", "four shards"])
+def sessions(request, tmp_path):
+    node = Node.open(tmp_path / "data", Settings(shards=request.param))
+    opened = [Session(node, ClientInfo(n, "root", "localhost", None, False, False, True, 45, {})) for n in (1, 2)]
+    run_on(opened[0], "CREATE DATABASE d")
+    for session in opened:
+        session.use("d")
+        run_on(session, "SET innodb_lock_wait_timeout = 2")
+    run_on(opened[0], "CREATE TABLE large (id INT PRIMARY KEY)")
+    run_on(opened[0], "CREATE TABLE t (id INT PRIMARY KEY)")
+    yield opened
+    for session in opened:
+        session.close()
+    node.close()
+
+
+def wait_behind(holder, waiter):
+    run_on(holder, "BEGIN")
+    run_on(holder, f"INSERT INTO large SELECT seq FROM seq_1_to_{ROWS}")
+    assert holder.transactions.current.holds_lock
+    run_on(waiter, "BEGIN")
+    with pytest.raises(MustWait) as waiting:
+        waiter.run_prepared(waiter.prepared.anonymous("DELETE FROM t WHERE id > 0"), (), inline=False)
+    return waiting.value.ticket
+
+
+def fail_early(waiter):
+    """Stands for a retry that finds its table dropped, its privilege revoked or its time used up."""
+    with pytest.raises(SqlError) as refused:
+        run_on(waiter, "INSERT INTO missing VALUES (1)")
+    assert refused.value.errno == 1146
+
+
+def test_an_unused_write_lock_is_passed_on(sessions):
+    holder, waiter = sessions
+    ticket = wait_behind(holder, waiter)
+    run_on(holder, "COMMIT")
+    assert ticket.done()
+    fail_early(waiter)
+    assert run_on(holder, "INSERT INTO t SELECT seq FROM seq_1_to_9").affected_rows == 9
+
+
+def test_an_interrupted_wait_does_not_fail_the_next_statement(sessions):
+    holder, waiter = sessions
+    wait_behind(holder, waiter)
+    waiter.watch.interrupt()
+    fail_early(waiter)
+    run_on(holder, "COMMIT")
+    assert run_on(waiter, "INSERT INTO t SELECT seq FROM seq_1_to_9").affected_rows == 9
