@@ -80,7 +80,7 @@ def test_a_backup_is_whole(backup: Path, tmp_path: Path) -> None:
     restored(backup, tmp_path / "restored")
 
 
-@pytest.mark.parametrize("sealing", [False, True])
+@pytest.mark.parametrize("sealing", [pytest.param(False, marks=pytest.mark.long), True])
 def test_files_that_are_cut_off_altered_or_missing(backup: Path, sealed: Path, tmp_path: Path, sealing: bool) -> None:
     source, secret = (sealed, KEY) if sealing else (backup, None)
     files = sorted(source.rglob("*.fbk"))

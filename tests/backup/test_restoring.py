@@ -58,7 +58,7 @@ def check(source: Path, data: Path, moment: Noted) -> None:
 
 
 @pytest.mark.timeout(1800)
-@pytest.mark.parametrize("shards", [1, 4])
+@pytest.mark.parametrize("shards", [pytest.param(1, marks=pytest.mark.long), 4])
 @pytest.mark.parametrize("times", [3, pytest.param(50, marks=pytest.mark.long)])
 def test_any_moment_comes_back_as_it_was(tmp_path: Path, shards: int, times: int) -> None:
     seed = random.randrange(1 << 30)

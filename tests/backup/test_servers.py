@@ -273,6 +273,7 @@ def rows_in(db: Database) -> int:
     return int(db.query("SELECT COUNT(*) FROM t")[0][0])
 
 
+@pytest.mark.long
 def test_a_large_transaction(db: Database, tmp_path: Path) -> None:
     """More than is kept in memory, when it is sealed and when it is restored."""
     db.execute("CREATE TABLE t (id INT PRIMARY KEY, v VARBINARY(1000))")

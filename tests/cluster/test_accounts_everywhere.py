@@ -26,7 +26,7 @@ def answers(connection: pymysql.Connection, text: str) -> int:
     return 0
 
 
-@pytest.mark.parametrize("shards", ["1", "4"])
+@pytest.mark.parametrize("shards", [pytest.param("1", marks=pytest.mark.long), "4"])
 def test_a_follower_has_the_rights_of_its_source(shards: str) -> None:
     with faunadb.start("--shards", shards) as source:
         for text in ("CREATE DATABASE shop", "CREATE TABLE shop.t (id INT PRIMARY KEY)", "CREATE USER ann IDENTIFIED BY 'x'"):

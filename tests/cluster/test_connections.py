@@ -47,6 +47,7 @@ def numbers(server: Server, count: int) -> None:
 
 
 @pytest.mark.timeout(240)
+@pytest.mark.long
 def test_a_thousand_idle_and_64_busy(own_server: Server, many_files: None) -> None:
     numbers(own_server, 100_000)
     with contextlib.ExitStack() as stack:
@@ -105,6 +106,7 @@ def test_too_many_connections(own_server: Server, many_files: None) -> None:
 
 
 @pytest.mark.timeout(240)
+@pytest.mark.long
 def test_a_slow_reader_costs_no_memory(own_server: Server) -> None:
     numbers(own_server, 400_000)
     before = own_server.memory_mib()
@@ -258,6 +260,7 @@ def test_packets_too_large_truncated_and_nonsense(own_server: Server) -> None:
 
 @pytest.mark.alone("it measures how long a statement takes")
 @pytest.mark.timeout(240)
+@pytest.mark.long
 def test_point_selects_beside_a_long_scan(own_server: Server) -> None:
     """A GROUP BY that calls Python for each row runs in a worker thread; nobody waits behind it."""
     numbers(own_server, 200_000)
@@ -327,7 +330,7 @@ def test_few_open_files(tmp_path: Path) -> None:
             server.terminate()
 
 
-@pytest.mark.parametrize("shards", [1, 4])
+@pytest.mark.parametrize("shards", [pytest.param(1, marks=pytest.mark.long), 4])
 def test_hundreds_of_open_transactions_that_have_read(shards: int) -> None:
     """As a pool of connections leaves them whose library begins one with each first SELECT."""
     with faunadb.start("--shards", str(shards)) as server, server.database("pool"), contextlib.ExitStack() as open_:

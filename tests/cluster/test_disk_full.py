@@ -54,7 +54,7 @@ def answers(server: Server, statements: Iterable[str], disk: Path) -> dict[str, 
 
 
 @pytest.mark.timeout(180)
-@pytest.mark.parametrize("shards", [1, 4])
+@pytest.mark.parametrize("shards", [pytest.param(1, marks=pytest.mark.long), 4])
 def test_statements_and_starts(small_disk: Path, shards: int) -> None:
     data = small_disk / "data"
     with faunadb.start("--shards", str(shards), data=data) as server:

@@ -71,7 +71,7 @@ def test_followed_and_rotated(tmp_path: Path) -> None:
             assert planted(source, follower) == []
 
 
-@pytest.mark.parametrize("shards", ["1", "4"])
+@pytest.mark.parametrize("shards", [pytest.param("1", marks=pytest.mark.long), "4"])
 def test_killed(tmp_path: Path, shards: str) -> None:
     key = write_key(tmp_path / "master.key", "a")
     with faunadb.start("--master-key-file", str(key), "--shards", shards) as server:

@@ -272,7 +272,7 @@ def test_killed_in_the_first_copy(source_4: Server, times: int, tmp_path: Path) 
     assert not list(source.directory.glob("follower-copy-*"))
 
 
-@pytest.mark.parametrize("shards", [1, 4])
+@pytest.mark.parametrize("shards", [pytest.param(1, marks=pytest.mark.long), 4])
 def test_a_source_that_has_forgotten_its_early_changes(shards: int) -> None:
     """What retention has taken out of the blocks is not needed: the follower keeps what the source keeps."""
     with faunadb.start("--shards", str(shards)) as source:
@@ -321,6 +321,7 @@ def test_a_copy_that_is_not_what_was_sealed(source: Server, where: str, tmp_path
         assert not list(data.glob("shard-*"))
 
 
+@pytest.mark.long
 def test_large_blocks(source_4: Server) -> None:
     """Larger than a packet, and in parts."""
     source = source_4

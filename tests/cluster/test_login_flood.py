@@ -6,6 +6,7 @@ import time
 
 import pymysql
 import pymysql.cursors
+import pytest
 
 from tests.cluster.login_flood import flooding
 from tests.servers import Server
@@ -14,6 +15,7 @@ CLIENTS = 100
 SECONDS = 3.0
 
 
+@pytest.mark.long
 def test_a_hundred_that_fail(own_server: Server) -> None:
     own_server.query("SET GLOBAL server_audit_logging = 1")
     own_server.query("CREATE USER late IDENTIFIED BY 'right'")

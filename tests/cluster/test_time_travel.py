@@ -162,7 +162,7 @@ def run(shards: int, steps: int, pairs: int) -> None:
         check(server, books, pairs // 4, 7, [0])
 
 
-@pytest.mark.parametrize("shards", [1, 4])
+@pytest.mark.parametrize("shards", [pytest.param(1, marks=pytest.mark.long), 4])
 def test_as_of_is_what_was(shards: int) -> None:
     run(shards, steps=40, pairs=200)
 

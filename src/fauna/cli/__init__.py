@@ -16,7 +16,9 @@ Invariants
 from __future__ import annotations
 
 import argparse
+import atexit
 import difflib
+import gc
 import importlib
 import os
 import sys
@@ -68,6 +70,8 @@ COMMANDS: Final = (
 def main(argv: Sequence[str] | None = None) -> int:
     """Run one command line; returns the exit code."""
     arguments = list(sys.argv[1:] if argv is None else argv)
+    if argv is None:
+        atexit.register(gc.freeze)  # collecting the imported modules at exit would take a sixth of a short command's time
     if sys.stderr.isatty() and earlier_name.installed_too():
         print(f"faunadb: installed under its earlier name, too: {earlier_name.ADVICE}", file=sys.stderr)
     command = next((c for c in COMMANDS if arguments[:1] == [c.name]), None)

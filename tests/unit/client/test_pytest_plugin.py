@@ -62,6 +62,7 @@ def test_a_fresh_database_for_each_test(tmp_path: Path, schema: str, tables: str
 
 
 @pytest.mark.alone("measures time")
+@pytest.mark.long
 def test_its_time(tmp_path: Path) -> None:
     """Processor time: others may be at work here.  Below it the wall's is that, for nothing waits for a disk."""
     (tmp_path / "test_it.py").write_text('''
