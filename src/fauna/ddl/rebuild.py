@@ -367,7 +367,11 @@ def _read_for(work: DdlWork, old: Table, previous: Column, target: SqlType) -> t
 
     def computed(function: str) -> tuple[str, SqlType]:
         call = work.context.parse_expression(f"{function}({quote_name(previous.name)})")
-        return (text, source) if previous.is_encrypted else work.context.compile_expression(old, call)
+        if not previous.is_encrypted:
+            return work.context.compile_expression(old, call)
+        columns = tuple([replace(each, secret="") if each is previous else each for each in old.columns])
+        sql, result = work.context.compile_expression(replace(old, columns=columns), call)
+        return f"(SELECT {sql} FROM (SELECT {text} AS {previous.physical}))", result
 
     if has_own_text(source) and target.kind in CHARS | BYTES or source.kind is Kind.BIT and target.kind in TEXTS | BLOBS:
         return computed("CONCAT")

@@ -216,6 +216,17 @@ def test_becomes_encrypted_and_plain_again(db: Database) -> None:
     assert [row["d"] for row in db.query("SELECT d FROM t")] == [7, 7]
 
 
+@pytest.mark.parametrize(
+    ("before", "value", "after", "expected"),
+    [("INT(5) ZEROFILL", "42", "VARCHAR(9)", "00042"), ("YEAR", "0", "VARCHAR(9)", "0000"), ("FLOAT", "61.3", "TEXT", "61.3")],
+)
+def test_alter_converts_as_for_a_plain_column(db, before, value, after, expected):
+    db.execute(f"CREATE OR REPLACE TABLE converted (id INT PRIMARY KEY, v {before} ENCRYPTED)")
+    db.execute(f"INSERT INTO converted VALUES (1, {value}), (2, NULL)")
+    db.execute(f"ALTER TABLE converted MODIFY v {after} ENCRYPTED")
+    assert [row["v"] for row in db.query("SELECT v FROM converted ORDER BY id")] == [expected, None]
+
+
 def test_a_key_goes_with_its_row(db: Database) -> None:
     """To another primary key; who comes in its place has another."""
     db.execute("CREATE OR REPLACE TABLE r (id INT PRIMARY KEY, s TEXT ENCRYPTED)")
