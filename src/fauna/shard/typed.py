@@ -128,6 +128,7 @@ class ColumnRef(Typed):
     coercible: bool = False  # a derived column of literals, whose collation gives way to that of a table's column
     implicit: bool = False
     boolean: bool = False  # a derived column that JSON takes for true or false
+    shown_as: SqlType | None = None  # of a derived column that holds an unrounded quotient: its displayed type
 
 
 @dataclass(frozen=True, slots=True)
@@ -295,6 +296,7 @@ class OutputColumn:
     form: str = ""
     coercible: bool = False  # as of a ColumnRef, where `expr` does not tell
     implicit: bool = False  # likewise
+    shown_as: SqlType | None = None  # as of a ColumnRef
 
 
 @dataclass(frozen=True, slots=True)

@@ -57,7 +57,6 @@ from fauna.shard.operations import (
     Searched,
 )
 from fauna.shard.typed import (
-    BoundSelect,
     Const,
     Convert,
     Op,
@@ -66,10 +65,8 @@ from fauna.shard.typed import (
     Slot,
     Typed,
     extra_scale,
-    has_aggregate,
     runtime_scale,
 )
-from fauna.sql import ast
 from fauna.sql.bind.extracted import has_json_number, is_json_typed, read_as_number, unquoted
 from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.bind.merge import LITERAL, coercibility, display_length, precision_of, value_type
@@ -206,38 +203,16 @@ def _native(source: SqlType, target: SqlType, mode: Mode) -> Operation | None:
     return None
 
 
+SHOWN: Final = "SHOWN"
+
+
 def shown(node: Typed) -> Typed:
     """A DECIMAL rounded to its declared scale: what a client or a text conversion sees."""
     extra = extra_scale(node)
     if not extra:
         return node
     result = rescaled(node, node.type.scale, node.type)
-    return replace(result, name=_SHOWN) if isinstance(result, Op) else result
-
-
-_SHOWN: Final = "SHOWN"
-_STORED: Final = "STORED ITEM"
-
-
-def before_rounding(node: Typed) -> Typed | None:
-    """Return the quotient that `shown` made `node` of; None if it did not."""
-    return node.args[0] if isinstance(node, Op) and node.name == _SHOWN else None
-
-
-def keeps_digits(item: Typed, query: BoundSelect | ast.Select) -> bool:
-    """Tell whether a quotient leaves its query unrounded: DISTINCT and the keys of GROUP BY use the displayed digits."""
-    return not query.distinct and (not query.group_by or has_aggregate(item))
-
-
-def as_stored_item(node: Typed) -> Typed:
-    """Return a select item that goes to a column or a variable, with all its digits."""
-    result = unrounded(node)
-    return replace(result, name=_STORED) if result is not node and isinstance(result, Op) else result
-
-
-def item_quotient(item: Typed) -> Typed | None:
-    """Return the quotient of which a select item was made; None if it is none."""
-    return item.args[0] if isinstance(item, Op) and item.name in (_SHOWN, _STORED) else None
+    return replace(result, name=SHOWN) if isinstance(result, Op) else result
 
 
 def unrounded(node: Typed) -> Typed:

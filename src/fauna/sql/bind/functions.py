@@ -250,7 +250,7 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
     if not entry.takes(len(args)):
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", name)
     args = [_prepared(entry, a, form) for a, form in zip(args, _forms(entry, len(args)), strict=True)]
-    if name in _WITH_INTERVAL and args[1].type.kind in TEMPORAL:
+    if name in _WITH_INTERVAL and (args[1].type.kind in TEMPORAL or args[1].type.kind in (Kind.ENUM, Kind.SET)):
         args[1] = _interval_amount(args[1], args[2] if len(args) > 2 else None)
     if name.startswith("JSON_"):
         args = [_json_text(a) if a.type.kind in BYTES else a for a in args]
@@ -326,10 +326,10 @@ def _prepared(entry: Function, node: Typed, form: Arg) -> Typed:
     return node if form in _ALL_DIGITS or form is Arg.ANY and entry.name in ("FORMAT", "FIELD") else shown(node)
 
 
-def _interval_amount(time: Typed, unit: Typed | None) -> Typed:
-    """Return a time as the amount of an INTERVAL: its text for a unit such as HOUR_SECOND, else its digits as a number."""
+def _interval_amount(value: Typed, unit: Typed | None) -> Typed:
+    """Return a time, ENUM or SET as the amount of an INTERVAL: its text for a unit such as HOUR_SECOND, else its number."""
     is_compound = isinstance(unit, Const) and "_" in str(unit.value)
-    return to_text(time, "utf8mb4_bin") if is_compound else numeric_operand(time)
+    return to_text(value, "utf8mb4_bin") if is_compound else numeric_operand(value)
 
 
 def _json_text(node: Typed) -> Typed:

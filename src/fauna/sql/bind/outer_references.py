@@ -30,6 +30,7 @@ from fauna.shard.typed import (
 )
 from fauna.sql.bind.bound_trees import contains, rewritten, sources_read, with_outer
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.quotients import item_quotient
 from fauna.sql.bind.scope import Scope, SelectState
 
 _AFTER_GROUPING: Final = frozenset({"SELECT", "HAVING", "ORDER", "WINDOW"})
@@ -119,6 +120,7 @@ def selected_column(context: BindContext, scope: Scope, name: str, clause: str) 
         return None
     if contains(node, lambda part: isinstance(part, WindowOp)) or has_aggregate(node) and clause != "HAVING":
         raise error("ILLEGAL_REFERENCE", name, "reference to group function")
+    node = item_quotient(node) or node
     if not has_aggregate(node):
         return node
     if state.in_aggregate:

@@ -41,7 +41,7 @@ from fauna.sql import ast
 from fauna.sql.bind.asked_last import asked_last
 from fauna.sql.bind.barrier import after_grouping, allowed_or_none, among_allowed, behind, fenced, is_silent
 from fauna.sql.bind.bound_trees import sources_read
-from fauna.sql.bind.coerce import as_stored_item, coercible_as_text, keeps_digits, shown, to_boolean, to_integer
+from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, common_word
 from fauna.sql.bind.expressions import ExpressionBinder
@@ -64,6 +64,7 @@ from fauna.sql.bind.operators import all_of, compare
 from fauna.sql.bind.ordering import sorted_by
 from fauna.sql.bind.outer_references import selected_column, with_anchor
 from fauna.sql.bind.partitions import in_partitions
+from fauna.sql.bind.quotients import as_stored_item, before_rounding, item_quotient, keeps_digits, read_column, with_hidden_digits
 from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive
 from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, has_hidden_rows, must_pass_by_all
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
@@ -149,6 +150,8 @@ class QueryBinder:
                 body = with_instants(self.context, kept(inner.bind(cte.query, parent)))
                 if self.context.guards > guards or has_random_column(body):
                     body = _finished(self.context, body)
+                else:
+                    body = with_hidden_digits(body)
                 outputs = _renamed(body.outputs, cte.columns)
                 in_sight = CteInSight(sql_name, outputs, cte, dict(inner.ctes), body)
                 body = self.context.searched.with_row_numbers(body)
@@ -265,7 +268,7 @@ class QueryBinder:
     ) -> None:
         if "ONLY_FULL_GROUP_BY" not in self.context.scope.sql_mode or not (aggregates or group_by):
             return
-        keys = [k.expr for k in group_by]
+        keys = [k.expr and (before_rounding(k.expr) or k.expr) for k in group_by]
         for output in outputs:
             column = _bare_column(output.expr, keys)
             if column is not None:
@@ -287,16 +290,19 @@ class QueryBinder:
                 for named in [[node] for _, node in found] if scope.merged else [[node for _, node in found]]:
                     self.context.needed.read_all(named)
                 start = len(outputs) + 1
-                columns = enumerate(found, start)
-                outputs += [OutputColumn(name, f"k{i}", loaded(self.context, node)) for i, (name, node) in columns]
+                for place, (name, node) in enumerate(found, start):
+                    outputs.append(OutputColumn(name, f"k{place}", self._item(items, loaded(self.context, node))))
                 continue
             if item.alias is None and isinstance(item.expr, (ast.Literal, ast.Unary, ast.Binary, ast.Call, ast.Case, ast.Cast)):
                 pin_all(item.expr, binder)
             bound = binder.scalar(item.expr)
-            expr = as_stored_item(bound) if self._is_stored(items, bound) else shown(bound)
+            expr = self._item(items, bound)
             name = item.alias if item.alias is not None else _headed(scope, bound) or _column_name(item)
             outputs.append(OutputColumn(name, f"k{len(outputs) + 1}", expr))
         return outputs
+
+    def _item(self, items: tuple[ast.SelectItem, ...], value: Typed) -> Typed:
+        return as_stored_item(value) if self._is_stored(items, value) else shown(value)
 
     def _is_stored(self, items: tuple[ast.SelectItem, ...], item: Typed) -> bool:
         """Whether one of `items` goes straight to a variable or a column, which rounds a quotient to its own digits."""
@@ -320,10 +326,12 @@ class QueryBinder:
             expr = self._at_position(binder.constant(item.expr), outputs, "GROUP BY")
         else:
             binder = ExpressionBinder(self.context, scope, self.subquery, aliases=columns)
-            expr = _grouped(item.expr, binder)
+            expr = shown(_grouped(item.expr, binder))
             if isinstance(item.expr, ast.Name) and len(item.expr.parts) == 1:
                 if columns.hides(item.expr.parts[0], expr):
                     self._note_hidden("GROUP BY", item.expr.parts[0])
+        if scope.select is not None and scope.select.rollup:  # a total row has NULL for every use of the key, rounded or not
+            expr = item_quotient(expr) or expr
         must_not_have("GROUP BY", [expr])
         if has_window_call(expr):
             raise error("WRONG_PLACEMENT_OF_WINDOW_FUNCTION")
@@ -352,7 +360,7 @@ class QueryBinder:
             position = int(value)  # type: ignore[arg-type]
         elif isinstance(item.expr, ast.Name) and len(item.expr.parts) == 1:
             expr = columns.find(item.expr.parts[0], "ORDER")
-        expr = expr or binder.scalar(item.expr)
+        expr = expr or shown(binder.scalar(item.expr))
         must_not_have("ORDER BY", [expr])
         if not position:
             position = _position(expr, outputs)
@@ -471,7 +479,7 @@ class QueryBinder:
                 for i, o in enumerate(outputs)
             ]
             scope = Scope([ScopeSource("", "", "", columns)], binder.scope.parent, clause="ORDER")
-            expr = ExpressionBinder(self.context, scope, self.subquery).scalar(item.expr)
+            expr = shown(ExpressionBinder(self.context, scope, self.subquery).scalar(item.expr))
             return OrderKey(expr, 0, item.descending, expr.type.collation if expr.type.kind in CHARS else "")
         output = outputs[position - 1]
         expr = output.expr
@@ -610,6 +618,7 @@ class QueryBinder:
         context.volatile, context.guards = context.volatile or inner.volatile, inner.guards
         context.tables.update(inner.tables)
         context.guards += has_hidden_rows(context)  # the definer may see them, and then the view's own condition hides them
+        query = query if has_random_column(query) else with_hidden_digits(query, view)
         outputs = _renamed(query.outputs, view.columns)
         query = replace(query, outputs=tuple(replace(o, alias=f"k{i + 1}") for i, o in enumerate(query.outputs)))
         query = context.searched.with_row_numbers(query)
@@ -626,6 +635,8 @@ class QueryBinder:
         assignments = self.context.users.assignments
         query = self._derived_query(ref, scope)
         assigns = self.context.users.assignments > assignments
+        materialized = assigns or has_random_column(query)
+        query = query if materialized or ref.lateral else with_hidden_digits(query)
         if ref.columns and len(ref.columns) != len(query.outputs):
             raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
         outputs = _renamed(query.outputs, ref.columns)
@@ -638,7 +649,6 @@ class QueryBinder:
             read = partial(lateral_source, scope, packed_rows(self.context, query), len(outputs))
             return self._add_columns(scope, ref.alias, "", by_position(outputs), read)
         query = self.context.searched.with_row_numbers(query)
-        materialized = assigns or has_random_column(query)
 
         def stored(alias: str) -> Source:
             if assigns and isinstance(query, BoundSelect) and query.source is None:
@@ -682,7 +692,7 @@ class QueryBinder:
                     ColumnRef(
                         output.expr.type, output.expr.nullable, alias, output.alias, output.name, name, None, column,
                         form=merged_form(output, query), coercible=is_coercible(output), implicit=is_implicit(output),
-                        boolean=is_merged_boolean(output, query, view),
+                        boolean=is_merged_boolean(output, query, view), shown_as=output.shown_as,
                     ),
                 )
             )
@@ -735,7 +745,7 @@ class QueryBinder:
 
     def _joined_by(self, left: Typed, right: Typed) -> Typed:
         """Compare two columns that USING or NATURAL makes one."""
-        return compare(self.context, "=", column_in_session_zone(self.context, left), column_in_session_zone(self.context, right))
+        return compare(self.context, "=", *[read_column(column_in_session_zone(self.context, side)) for side in (left, right)])
 
 
 def subqueries(context: BindContext) -> Callable[[ast.Query, Scope | None], BoundQuery]:

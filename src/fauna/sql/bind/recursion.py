@@ -11,7 +11,7 @@ from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from typing import Final, Protocol
 
-from fauna.answer import BIGINT_TYPE, BOOL_TYPE, INTEGERS, Kind, integer_range, varchar
+from fauna.answer import BIGINT_TYPE, BOOL_TYPE, FLOATS, INTEGERS, Kind, integer_range, varchar
 from fauna.errors import error, unsupported
 from fauna.shard.operations import OR, PLAIN, Arithmetic, Cast, Converted, Named, Ours
 from fauna.shard.typed import (
@@ -35,10 +35,12 @@ from fauna.shard.typed import (
 )
 from fauna.sql import ast
 from fauna.sql.bind.bound_trees import rewritten
+from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.instants import INSTANT, as_instant, with_instants
 from fauna.sql.bind.operators import all_of
+from fauna.sql.bind.quotients import before_rounding
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.unify import unify
 from fauna.sql.convert import Mode, StoreLabel, spec
@@ -242,6 +244,8 @@ def _mentions(node: object, name: str) -> Iterator[ast.NamedTable]:
 def _of_seed(context: BindContext, node: Typed, seed: OutputColumn) -> Typed:
     """What a recursion computes, in the type that its seed gave; strings may grow."""
     target = seed.expr.type
+    if target.kind in FLOATS or target.kind is Kind.DECIMAL:
+        node = unrounded(before_rounding(node) or node)
     if seed.form == INSTANT:
         return as_instant(context, unify(node, target), seed.name)
     if target.kind is Kind.DECIMAL and node.type.kind is not Kind.NULL and node.type != target:  # rounded, and checked

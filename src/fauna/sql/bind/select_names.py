@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 from fauna.errors import error
 from fauna.shard.typed import ColumnRef, Op, OutputColumn, Typed, has_aggregate
-from fauna.sql.bind.coerce import item_quotient
+from fauna.sql.bind.quotients import QUOTIENT, item_quotient
 from fauna.sql.bind.scope import clause_name
 
 
@@ -76,7 +76,8 @@ class HavingNames:
 
 
 def column_of(node: Typed) -> ColumnRef | None:
-    """The column that `node` is, if need be in the session's time zone."""
-    if isinstance(node, Op) and node.name == "TIMESTAMP" and len(node.args) == 1:
+    """The column that `node` is, if need be in the session's time zone or as a quotient."""
+    node = item_quotient(node) or node
+    if isinstance(node, Op) and node.name in ("TIMESTAMP", QUOTIENT) and len(node.args) == 1:
         node = node.args[0]
     return node if isinstance(node, ColumnRef) else None

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
+from itertools import zip_longest
 from typing import Final, NamedTuple
 
-from fauna.answer import BYTES_MAX, Kind, SqlType
-from fauna.catalog.schema import Procedure
+from fauna.answer import BYTES_MAX, NUMERIC, Kind, SqlType
+from fauna.catalog.schema import Parameter, Procedure
 from fauna.errors import error
 from fauna.plan.program_functions import ProgramFunction
 from fauna.shard.operations import LibraryAggregate, Ours
 from fauna.shard.typed import AggregateOp, Op, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
-from fauna.sql.bind.coerce import shown, to_text, unrounded
+from fauna.sql.bind.coerce import exact_number, hex_to_store, is_hex, shown, to_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expression_text import call_text
 from fauna.sql.bind.instants import in_session_zone, instant_for_variable
@@ -43,7 +44,7 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
         name = f"{function.schema}.{function.name}"
         raise error("SP_WRONG_NO_OF_ARGS", "FUNCTION", name, len(function.parameters), len(node.args))
     targets = _targets(binder, node, function)
-    args = _gathered(binder, node) if is_aggregate(function) else _arguments(binder, node)
+    args = (_gathered if is_aggregate(function) else _arguments)(binder, node, function.parameters)
     context.users.given_back.update([target for target in targets if target is not None])
     context.users.may_change = context.users.may_change or sets_user_variables(context.catalog, function)
     called = _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets)
@@ -96,21 +97,21 @@ class _Arguments(NamedTuple):
     types: tuple[SqlType, ...]
 
 
-def _arguments(binder: Binder, node: ast.Call, *, in_utc: bool = True) -> _Arguments:
-    args = tuple([_argument(binder.scalar(arg)) for arg in node.args])
+def _arguments(binder: Binder, node: ast.Call, parameters: Sequence[Parameter] = (), *, in_utc: bool = True) -> _Arguments:
+    args = tuple([_argument(binder.scalar(arg), parameter) for arg, parameter in zip_longest(node.args, parameters)])
     if in_utc:
         args = tuple([instant_for_variable(binder.context, arg) for arg in args])
     return _Arguments(args, tuple([arg.type for arg in args]))
 
 
-def _gathered(binder: Binder, node: ast.Call) -> _Arguments:
+def _gathered(binder: Binder, node: ast.Call, parameters: Sequence[Parameter]) -> _Arguments:
     """Of an aggregate function: one operand, which has the arguments of all rows of the group."""
     outer, narrowed = binder.aggregates, binder.scope.narrowed
     if outer is None:
         raise error("INVALID_GROUP_FUNC_USE")
     binder.aggregates = binder.scope.narrowed = None
     try:
-        args = _arguments(binder, node)
+        args = _arguments(binder, node, parameters)
     finally:
         binder.aggregates, binder.scope.narrowed = outer, narrowed
     rows = AggregateOp(_GROUP, True, "GROUP_ROWS", args.operands, LibraryAggregate("GROUP_ROWS"))
@@ -137,10 +138,13 @@ def _called(
     return Op(returns, True, name, args.operands, operation, deterministic=False)
 
 
-def _argument(arg: Typed) -> Typed:
-    """Members are handed over as their text, for the type that goes with them does not name them."""
+def _argument(arg: Typed, parameter: Parameter | None) -> Typed:
+    """An ENUM, a SET and a hex literal are passed as the number or the text that the parameter takes: their types do not say."""
     arg = shown(unrounded(arg))
-    return to_text(arg, arg.type.collation) if arg.type.kind in (Kind.ENUM, Kind.SET) else arg
+    takes_number = parameter is not None and parameter.sql_type.kind in NUMERIC - {Kind.BIT}
+    if arg.type.kind in (Kind.ENUM, Kind.SET):
+        return exact_number(arg) if takes_number else to_text(arg, arg.type.collation)
+    return hex_to_store(arg) if takes_number and is_hex(arg) else arg
 
 
 def returned_type(function: Procedure) -> SqlType:

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from fauna.answer import BOOL_TYPE
 from fauna.errors import error, unsupported
-from fauna.shard.operations import SAME, Among, AmongRows, AnyRow, Case, Comparison, Exists, Extreme, OneValue, OnlyValue
+from fauna.shard.operations import Among, AmongRows, AnyRow, Case, Comparison, Exists, Extreme, OneValue, OnlyValue
 from fauna.shard.typed import (
     AggregateOp,
     BoundQuery,
@@ -27,7 +27,7 @@ from fauna.shard.typed import (
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, everything
-from fauna.sql.bind.coerce import before_rounding, keeps_digits, unrounded
+from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
@@ -35,6 +35,7 @@ from fauna.sql.bind.instants import INSTANT, column_in_session_zone, in_session_
 from fauna.sql.bind.merge import is_coercible, is_implicit
 from fauna.sql.bind.operators import all_of, any_of, compare, is_test, not_
 from fauna.sql.bind.outer_references import as_subquery_operand
+from fauna.sql.bind.quotients import as_quotient, before_rounding, keeps_digits
 from fauna.sql.bind.stored_functions import has_call_with_effects
 from fauna.sql.bind.terms import conjuncts, mentions
 from fauna.sql.bind.volatile import evaluated_once
@@ -75,8 +76,7 @@ def only_value(query: BoundQuery) -> Typed:
         exact = unrounded(quotient)
         order = tuple([replace(key, position=0) if key.expr is not None else key for key in query.order_by])
         value = only_value(replace(query, outputs=(replace(output, expr=exact),), order_by=order))
-        shown_as = quotient.type.with_(wide=exact.type.wide)
-        return Op(shown_as, True, "QUOTIENT", (value,), SAME, exact.type.scale - shown_as.scale)
+        return as_quotient(value, quotient.type)
     if at_most_one_row(query):
         return QueryOp(output.expr.type, True, "SUBQUERY", (), OneValue(), query)
     return QueryOp(output.expr.type, True, "SUBQUERY", (), OnlyValue(output.alias), query)

@@ -27,8 +27,9 @@ from fauna.answer import (
     decimal_type,
 )
 from fauna.shard.typed import Typed
-from fauna.sql.bind.coerce import before_rounding, converted, read_as, retyped, to_bytes, unrounded
+from fauna.sql.bind.coerce import converted, read_as, retyped, to_bytes, unrounded
 from fauna.sql.bind.merge import display_length, merge_types, precision_of
+from fauna.sql.bind.quotients import before_rounding
 from fauna.sql.bind.unify import unify
 from fauna.sql.convert import Mode
 

@@ -48,6 +48,8 @@ def _bind_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
     try:
         with in_aggregate(binder.scope):
             args = [binder.scalar(a) for a in node.args]
+            if node.distinct and node.name not in ("MIN", "MAX"):
+                args = [shown(arg) for arg in args]
             order = tuple(order_key(binder, _by_argument(binder, item, node)) for item in node.order_by)
     finally:
         binder.aggregates = outer
@@ -75,7 +77,7 @@ def _must_not_nest(args: Iterable[Typed]) -> None:
 
 
 def order_key(binder: Binder, item: ast.OrderItem) -> OrderKey:
-    return _sort_key(binder.scalar(item.expr), item.descending)
+    return _sort_key(shown(binder.scalar(item.expr)), item.descending)
 
 
 def _sort_key(expr: Typed, descending: bool = False) -> OrderKey:
@@ -139,7 +141,7 @@ def _keys(binder: Binder, spec: ast.WindowSpec) -> tuple[tuple[Typed, ...], tupl
     scope.clause = "WINDOW"
     binder.aliases = items = _SelectItems(binder, scope.select.items if scope.select is not None else ())
     try:
-        partition = tuple([distinct_value(binder.scalar(key)) for key in spec.partition_by])
+        partition = tuple([distinct_value(shown(binder.scalar(key))) for key in spec.partition_by])
         return partition, tuple([order_key(binder, replace(item, expr=items.key(item.expr))) for item in spec.order_by])
     finally:
         scope.clause, binder.aliases = clause, aliases
@@ -148,7 +150,7 @@ def _keys(binder: Binder, spec: ast.WindowSpec) -> tuple[tuple[Typed, ...], tupl
 def _window_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
     if node.distinct and node.name not in ("MIN", "MAX"):
         raise unsupported("DISTINCT in a window function")
-    args = [binder.scalar(a) for a in node.args]
+    args = [shown(binder.scalar(a)) for a in node.args]  # MariaDB reads them from a temporary table
     return bind_aggregate(binder, node, args, ())
 
 

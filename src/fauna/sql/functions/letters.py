@@ -7,8 +7,9 @@ from typing import Final
 
 from fauna.answer import CHARS, Kind
 from fauna.catalog.schema import View
-from fauna.shard.typed import AggregateOp, BoundSelect, ColumnRef, Const, Op, OutputColumn, QueryOp, Typed, has_window
+from fauna.shard.typed import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, Typed
 from fauna.sql.bind.forms import form_of
+from fauna.sql.bind.merged_queries import is_merged
 from fauna.sql.bind.selectors import value_places
 from fauna.sql.functions.results import type_letter
 
@@ -38,12 +39,8 @@ def _letter(node: Typed) -> str:
 
 def is_merged_boolean(output: OutputColumn, query: object, view: View | None) -> bool:
     """Tell whether a column of `query` in FROM stays a truth value: it does where MariaDB merges the query into the outer one."""
-    if not isinstance(query, BoundSelect) or not _is_boolean(output.expr):
-        return False
-    if view is not None and (view.algorithm == "TEMPTABLE" or isinstance(output.expr, Const)):  # a view stores TRUE as 1
-        return False
-    is_grouped = query.aggregate or query.group_by or query.distinct or query.having is not None
-    return query.source is not None and not is_grouped and query.limit is None and not has_window(query)
+    is_number = view is not None and isinstance(output.expr, Const)  # a view stores TRUE as 1
+    return _is_boolean(output.expr) and not is_number and is_merged(query, view)
 
 
 def _is_boolean(node: Typed) -> bool:
