@@ -46,7 +46,7 @@ from fauna.sql.bind.hashed import kept
 from fauna.sql.bind.insert_target import InsertTarget
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
 from fauna.sql.bind.names import loaded
-from fauna.sql.bind.new_rows import Given, checked_changes, checked_row, only_into, with_new_values
+from fauna.sql.bind.new_rows import Given, assigns_twice, checked_changes, checked_row, only_into, with_new_values
 from fauna.sql.bind.other_shards import set_keys, set_references, sets_shard_key
 from fauna.sql.bind.place import keys_in_order, row_move, row_place, spread_keys
 from fauna.sql.bind.point import point_insert
@@ -427,6 +427,7 @@ class InsertBinder:
         # One statement computes a new value twice: to count the row as changed, and to store it.
         self._triggered = self._triggered or calls_have_effects(self.context)
         by_row = by_row or self.target.written.is_checked or self._triggered or self._reads_shards(sets)
+        by_row = by_row or bool(self.context.deferred_checks) or assigns_twice(sets)
         # The engine tries its newest index first; MariaDB tries the keys in the order of the definition.
         by_row = by_row or sum(index.unique and bool(index.physical) for index in table.indexes) > 1
         # The engine's RETURNING leaves out a row that does not change.

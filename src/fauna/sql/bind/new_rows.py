@@ -15,6 +15,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.triggers import of
 from fauna.errors import unsupported
 from fauna.shard.operations import Case, Exists, Ours
+from fauna.shard.row_statements import is_on_update
 from fauna.shard.typed import (
     BoundSelect,
     ColumnRef,
@@ -45,6 +46,7 @@ from fauna.sql.routines.triggers import assigned_columns
 ROW: Final = "row"
 CHANGE: Final = "change"
 PARTITION: Final = "partition"
+_NEW_NUMBER: Final = "AUTO"  # an AUTO_INCREMENT value that is yet to be drawn, which no row has
 Given = Sequence[tuple[Column, Typed]]
 
 
@@ -106,7 +108,7 @@ def with_row_check(
     for column, output, made in zip(written, outputs[first:], row.outputs[first:], strict=False):
         given.append((column, as_column(output.expr, table, column)))
         if column.auto_increment and isinstance(made.expr, Const) and not made.expr.value:
-            given[-1] = column, Op(column.sql_type, True, "AUTO", (), Ours("refuse_auto", (table.schema, table.name)))
+            given[-1] = column, Op(column.sql_type, True, _NEW_NUMBER, (), Ours("refuse_auto", (table.schema, table.name)))
     asked = asked_of_new(context, table, given, "INSERT", seen=seen)
     if asked is None:
         return row
@@ -157,7 +159,8 @@ def _in_the_way(context: BindContext, table: Table, given: Given) -> Typed | Non
             names = [part.column.lower() for part in index.parts]
             if any(part.length is not None for part in index.parts) or any(name not in values for name in names):
                 raise unsupported("REPLACE under row policies with a unique key on a part of a column, or on a computed one")
-            keys.append(all_of([compare(context, "=", by_name[name], values[name]) for name in names]))
+            if not any(isinstance(value := values[name], Op) and value.name == _NEW_NUMBER for name in names):
+                keys.append(all_of([compare(context, "=", by_name[name], values[name]) for name in names]))
     if not keys or not asked:
         return None
     where = all_of([any_of(keys), is_test(all_of(asked), "TRUE", True)])
@@ -178,19 +181,28 @@ def with_new_values(source: TableSource, sets: Given) -> list[tuple[Column, Type
     ]  # fmt: skip
 
 
+def assigns_twice(sets: Given) -> bool:
+    """Tell whether a column is set more than once.  One SQLite statement would compute only its last value."""
+    return len({column.number for column, _ in sets}) < len(sets)
+
+
 def checked_sets(
     context: BindContext, source: TableSource, sets: list[tuple[Column, Typed]], *, seen: bool
 ) -> list[tuple[Column, Typed]]:
-    """What UPDATE sets, the first of it with what policies ask of the row as it will be."""
-    if not source.table.row_security.enabled or not sets:
+    """Return what UPDATE sets with the policies' check of the new row, or defer the check until the row is written.
+
+    The check in the statement computes the values a second time, so it is used only where they are certain to be the same."""
+    table = source.table
+    if not table.row_security.enabled or not sets:
         return sets
-    if assigned_columns(context.catalog, source.table):
-        context.deferred_checks.append(DeferredCheck(source.table.id, "UPDATE", context.needed, context.policies, seen))
+    is_triggered = bool(assigned_columns(context.catalog, table))
+    if not is_triggered and not may_differ(context, table, {column.name.lower() for column, _ in sets}, seen=seen):
+        return sets
+    if is_triggered or assigns_twice(sets) or not all(_is_repeatable(context, value) for _, value in sets):
+        context.deferred_checks.append(DeferredCheck(table.id, "UPDATE", context.needed, context.policies, seen))
         return sets
     given = [(column, _repeated(context, column, value)) for column, value in with_new_values(source, sets)]
-    if not may_differ(context, source.table, {column.name.lower() for column, _ in sets}, seen=seen):
-        return sets
-    asked = asked_of_new(context, source.table, given, "UPDATE", seen=seen)
+    asked = asked_of_new(context, table, given, "UPDATE", seen=seen)
     if asked is None:
         return sets
     column, value = sets[0]
@@ -218,23 +230,24 @@ def checked_changes(context: BindContext, source: TableSource, sets: list[tuple[
     columns = columns_of(context, table, with_new_values(source, ()))
     for command in ("UPDATE", "SELECT"):
         asked = allowed(context, table, columns, command, subqueries)
-        if asked is not None:
-            column, value = sets[0]
-            sets = [(column, refusing(asked, value, table, CHANGE)), *sets[1:]]
+        if asked is not None:  # before each value: the engine chooses their order, and an error could quote a hidden row
+            sets = [(column, value if is_on_update(value) else refusing(asked, value, table, CHANGE)) for column, value in sets]
     if spread_of(context.catalog, table) and has_query(sets[0][1]):
         raise unsupported("with several shards, ON DUPLICATE KEY UPDATE under a row policy with a subquery")
     return sets
 
 
 def _repeated(context: BindContext, column: Column, value: Typed) -> Typed:
-    """A value that a policy may compute once more; a marker in the place of one that may then be another."""
+    """Return a new value as a condition on the new row reads it."""
     if isinstance(value, ColumnRef):
         return value
-    if column.is_hashed:
-        value = as_hash(value)
-    if not _is_fixed(value, variables=not context.users.assignments):
-        return Op(column.sql_type, True, "CHANGING", (), Ours("refuse_changing", (column.name,)), deterministic=False)
-    return in_session_zone(context, value)
+    return in_session_zone(context, as_hash(value) if column.is_hashed else value)
+
+
+def _is_repeatable(context: BindContext, value: Typed) -> bool:
+    """Tell whether `value` is stored as it is computed now.  ON UPDATE stores nothing in a row that does not change."""
+    variables = not context.users.assignments and not context.users.may_change
+    return not has_query(value) and not is_on_update(value) and _is_fixed(value, variables=variables)
 
 
 def _is_fixed(node: Typed, *, variables: bool) -> bool:

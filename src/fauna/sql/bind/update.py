@@ -40,7 +40,7 @@ from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.forms import column_form, in_form
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
 from fauna.sql.bind.instants import in_session_zone
-from fauna.sql.bind.new_rows import Given, checked_sets, staying_in, with_new_values
+from fauna.sql.bind.new_rows import Given, assigns_twice, checked_sets, staying_in, with_new_values
 from fauna.sql.bind.other_shards import may_move, set_keys, set_references, sets_shard_key
 from fauna.sql.bind.place import row_move, spread_of
 from fauna.sql.bind.point import point_update
@@ -100,7 +100,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     if isinstance(statement.source, ast.NamedTable):
         sets = {alias: staying_in(context, tables[alias], statement.source.partitions, s) for alias, s in sets.items()}
     single = isinstance(source, TableSource) and not statement.order_by and statement.limit is None
-    single = single and not any(each.is_checked for each in written.values())
+    single = single and not any(each.is_checked for each in written.values()) and not context.deferred_checks
+    single = single and not any(map(assigns_twice, sets.values()))
     # What sets a user variable is computed once a row, in the order of the rows.
     single = single and not context.users.assignments
     single = single and not any(has_window_call(value) for s in sets.values() for _, value in s)  # ROWNUM()
