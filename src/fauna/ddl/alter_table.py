@@ -379,6 +379,8 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     if relation is None and statement.if_exists:
         work.notes.add("NO_SUCH_TABLE", work.schema_of(statement.table), statement.table.name, level="Error")
         return
+    if isinstance(relation, Table) and not relation.temporary:
+        policies.qualify_names(work, statement.table)
     old = work.must_get_table(statement.table)
     if old.row_security.enabled:
         work.context.rights.must_govern(old)  # it works on all rows, and its errors show values of theirs
@@ -574,6 +576,8 @@ def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
         replace(key, name=f"{new.name}_ibfk_{key.name[len(prefix):]}") if key.name.startswith(prefix) else key
         for key in relation.foreign_keys
     )
+    if schema != relation.schema:
+        policies.check_move(relation, work.catalog, work.context)
     own_policies = policies.with_renamed_table(relation, new.name, work.context)
     renamed = replace(triggers.with_renamed_table(relation, schema, new.name), schema=schema, name=new.name, foreign_keys=own)
     work.put(policies.with_policies(renamed, own_policies))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Final, TypeVar
 
 from fauna.catalog.expressions import with_bare_columns
@@ -13,6 +14,7 @@ from fauna.catalog.schema import Catalog, Column, Table, View
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.encrypted_columns import must_decrypt_for_policy
 from fauna.ddl.planned import DdlContext
+from fauna.ddl.policy_names import with_qualified_names
 from fauna.errors import error, unsupported
 from fauna.sql import ast
 from fauna.sql.ast.accounts import UNSAID, AccountName
@@ -38,6 +40,7 @@ def create_policy(work: DdlWork, statement: CreatePolicy) -> None:
     must_decrypt_for_policy(table, (statement.using, statement.check), work.context)
     policy = _defined(table, _placed(work, table, statement), _grantees(work, statement.to), work.context)
     _must_be_usable(work, table, policy)
+    (policy,) = _with_qualified_names(work, table, [policy])
     others = tuple([each for each in table.row_security.policies if each is not existing])
     work.put(with_policies(table, (*others, policy)))
 
@@ -60,6 +63,7 @@ def alter_policy(work: DdlWork, statement: AlterPolicy) -> None:
             check=_text(table, statement.check, work.context) or before.check,
         )
         _must_be_usable(work, table, changed)
+        (changed,) = _with_qualified_names(work, table, [changed])
     work.put(with_policies(table, tuple([changed if each is before else each for each in table.row_security.policies])))
 
 
@@ -229,6 +233,20 @@ def _read(node: object, schema: str, catalog: Catalog, context: DdlContext, seen
 # ── other changes of the table ───────────────────────────────────────────────────────────────────────────────────
 
 
+def qualify_names(work: DdlWork, altered: ast.TableName) -> None:
+    """Before a table is altered, qualify the bare names that older releases and dumps have left in policies that involve it."""
+    for table in work.catalog.secured_tables():
+        before = table.row_security.policies
+        if table.name == altered.name or any(altered.name in text for policy in before for text in policy.texts):
+            after = _with_qualified_names(work, table, before)
+            if after != before:
+                work.put(with_policies(table, after))
+
+
+def _with_qualified_names(work: DdlWork, table: Table, policies: Iterable[Policy]) -> tuple[Policy, ...]:
+    return _rewritten(policies, partial(with_qualified_names, work.catalog, table), work.context)
+
+
 def check_columns(table: Table, context: DdlContext) -> None:
     """Error 1054 for a column that the table does not have."""
     for policy in table.row_security.policies:
@@ -272,6 +290,19 @@ def with_renamed_columns(table: Table, names: Mapping[str, str], context: DdlCon
         return ast.Name((*node.parts[:-1], names.get(node.parts[-1].lower(), node.parts[-1])))
 
     return _rewritten(table.row_security.policies, lambda expr: replaced(expr, rename), context)
+
+
+def check_move(table: Table, catalog: Catalog, context: DdlContext) -> None:
+    """Moving a table to another database changes which tables and functions its policies name, so it needs the same rights."""
+    conditions = tuple([context.parse_expression(text) for policy in table.row_security.policies for text in policy.texts])
+    if table.row_security.enabled and any(_is_in_database(node, table.schema, catalog) for node in walk(conditions)):
+        context.rights.must_govern(table)
+
+
+def _is_in_database(node: object, schema: str, catalog: Catalog) -> bool:
+    if isinstance(node, ast.Call):
+        return node.schema is None and catalog.routine("FUNCTION", schema, node.name) is not None
+    return isinstance(node, ast.NamedTable) and node.table.schema is None
 
 
 def with_renamed_table(table: Table, new_name: str, context: DdlContext) -> tuple[Policy, ...]:
