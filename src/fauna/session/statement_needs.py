@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fauna.access.privileges import ANY_OF_ROWS, Need
 from fauna.access.readers import GOVERNING
+from fauna.access.sight import sees_database
 from fauna.catalog.schema import Table
 from fauna.errors import error
 from fauna.session.accounts_named import account_of, current_account, lacks
@@ -196,8 +197,12 @@ def create_trigger(session: State, statement: CreateTrigger) -> Iterator[Need]:
 
 
 def drop_trigger(session: State, statement: DropTrigger) -> Iterator[Need]:
-    found = session.catalog.trigger(_schema(session, statement.trigger), statement.trigger.name)
-    if found is not None:
+    """An account without any privilege in the database does not learn which triggers exist."""
+    schema, rights = _schema(session, statement.trigger), session.security.rights
+    found = session.catalog.trigger(schema, statement.trigger.name)
+    if rights is not None and not sees_database(rights, schema):
+        yield Need("TRIGGER", schema, statement.trigger.name)
+    elif found is not None:
         yield Need("TRIGGER", found[0].schema, found[0].name)
 
 
