@@ -209,8 +209,84 @@ def test_a_routine_does_not_inherit_an_earlier_definer(root: pymysql.Connection,
     run(ann, "SET STATEMENT max_statement_time = 9 FOR CREATE OR REPLACE PROCEDURE own.p() SELECT a FROM secret.hid")
     run(root, "CREATE PROCEDURE IF NOT EXISTS own.p() DO 1")
     assert errno(ann, "CALL own.p()") == 1142
-    run(ann, "CREATE VIEW own.w AS SELECT * FROM app.o", "RENAME TABLE own.w TO own.gone")
-    assert run(ann, "SELECT id FROM own.gone") == ((1,),)
+    run(ann, "CREATE VIEW own.w AS SELECT * FROM app.mine", "RENAME TABLE own.w TO own.gone")
+    assert "DEFINER=`tenant`@`%`" in run(ann, "SHOW CREATE VIEW own.gone")[0][1]
+
+
+@pytest.fixture
+def unchecked(_cluster: Cluster) -> Iterator[pymysql.Connection]:
+    """A connection to the data node: it runs what a query node with an outdated copy of the definitions would forward."""
+    with _cluster.server.connect(database="own", autocommit=True) as connection:
+        yield connection
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "SELECT a FROM secret.hid", "DELETE FROM app.o", "SELECT secret.fn()",
+        "EXECUTE IMMEDIATE 'DELETE FROM secret.hid'", "SELECT * FROM later, secret.hid", "SELECT * FROM later, app.o",
+        "DELETE app.o FROM app.o JOIN later", "INSERT INTO later VALUES (secret.fn())", "CALL later(NEXTVAL(secret.sq))",
+        "BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION DO 1; DELETE FROM secret.hid; END",
+    ],
+)  # fmt: skip
+def test_a_forbidden_body_cannot_run_unchecked(ann: pymysql.Connection, unchecked: pymysql.Connection, body: str) -> None:
+    run(ann, f"CREATE OR REPLACE PROCEDURE own.swapped() {body};")
+    assert errno(unchecked, "CALL swapped()") == 1235
+
+
+def test_a_running_routine_does_not_call_a_replaced_body(_cluster: Cluster, ann: pymysql.Connection) -> None:
+    run(ann, "CREATE PROCEDURE own.callee() DO 1", "DO GET_LOCK('swap', 0)")
+    run(ann, "CREATE PROCEDURE own.caller() BEGIN SELECT 1; DO GET_LOCK('swap', 30); CALL callee(); END")
+    with connect(_cluster) as caller, caller.cursor() as cursor:
+        cursor.execute("CALL own.caller()")
+        run(ann, "CREATE OR REPLACE PROCEDURE own.callee() SELECT a FROM secret.hid", "DO RELEASE_LOCK('swap')")
+        with pytest.raises(pymysql.MySQLError, match="routine is disabled"):
+            cursor.nextset()
+
+
+def test_a_body_may_name_what_does_not_exist_yet(ann: pymysql.Connection) -> None:
+    body = "BEGIN INSERT INTO box SELECT a FROM app.mine; IF n > 0 THEN CALL early(n - 1); END IF; SELECT twice(a) FROM box; END"
+    run(ann, f"CREATE PROCEDURE own.early(n INT) {body}", "CREATE TABLE own.box (a TEXT)")
+    run(ann, "CREATE FUNCTION own.twice(a TEXT) RETURNS TEXT RETURN CONCAT(a, a)")
+    assert run(ann, "CALL own.early(0)") == (("minemine",),)
+
+
+def test_a_view_passes_on_no_more_than_its_creator_may(
+    root: pymysql.Connection, ann: pymysql.Connection, unchecked: pymysql.Connection
+) -> None:
+    run(root, "CREATE TABLE secret.shown (a INT)", "INSERT INTO secret.shown VALUES (1)", "GRANT ALL ON secret.shown TO tenant")
+    run(ann, "CREATE VIEW own.rw AS SELECT * FROM secret.shown", "UPDATE own.rw SET a = 2")
+    run(ann, "PREPARE s FROM 'CREATE VIEW own.ro AS SELECT * FROM secret.shown'")
+    run(root, "REVOKE DELETE ON secret.shown FROM tenant")
+    assert errno(ann, "EXECUTE s") == errno(ann, "RENAME TABLE own.rw TO own.moved") == 1235
+    for source in ("secret.shown", "own.rw"):
+        assert run(ann, f"CREATE OR REPLACE ALGORITHM = MERGE VIEW own.ro AS SELECT * FROM {source}", "SELECT * FROM own.ro") == (
+            (2,),
+        )
+        assert errno(unchecked, "DELETE FROM ro") == 1288
+    assert "ALGORITHM=MERGE" in run(ann, "SHOW CREATE VIEW own.ro")[0][1]
+    run(root, "REVOKE SELECT ON secret.shown FROM tenant")
+    assert errno(ann, "CREATE VIEW own.x AS SELECT a FROM secret.shown") in (1142, 1143)
+    assert (
+        errno(ann, "CREATE VIEW own.x AS SELECT * FROM app.o") == errno(ann, "CREATE VIEW own.x AS SELECT * FROM app.usr") == 1235
+    )
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "SELECT n FROM part GROUP BY n HAVING 1 / (n - 4242)", "SELECT id FROM part WHERE 1 / (n - 4242)",
+        "SELECT * FROM (SELECT 1 / (n - 4242) AS id FROM part) AS d WHERE id < 0", "CALL own.over_part()",
+        "SELECT * FROM own.over_part WHERE id < 0", "SELECT * FROM (SELECT 1 / (n - 4242) AS id FROM o) AS d WHERE id < 0",
+    ],
+)  # fmt: skip
+def test_no_warning_comes_from_a_hidden_row(root: pymysql.Connection, ann: pymysql.Connection, text: str) -> None:
+    run(root, "CREATE VIEW IF NOT EXISTS part AS SELECT o.* FROM o STRAIGHT_JOIN mine ON LENGTH(a) + 6 = o.n")
+    if "over_part" in text:
+        run(ann, "CREATE OR REPLACE PROCEDURE own.over_part() SELECT id FROM app.part WHERE 1 / (n - 4242)")
+        run(ann, "CREATE OR REPLACE VIEW own.over_part AS SELECT 1 / (n - 4242) AS id FROM app.part")
+    assert len(run(ann, text)) == 1
+    assert not ann.show_warnings()
 
 
 def test_several_statements_in_one_text(_cluster: Cluster, ann: pymysql.Connection) -> None:
@@ -273,7 +349,9 @@ def test_two_nodes_change_the_policies_of_one_table(_cluster: Cluster, root: pym
     with _cluster.start_node("policies") as other, other.connect(database="app") as second:
         run(root, "ALTER TABLE two ENABLE ROW LEVEL SECURITY")
         run(second, "CREATE POLICY one ON two USING (id = 1)")
+        assert run(ann, "SELECT * FROM two") == ((1,),)  # at once, though the policy was made at the other node
         run(root, "CREATE POLICY three ON two USING (id = 3)")
+    _cluster.server.query("DELETE FROM fauna_cluster.query_nodes WHERE name = 'policies'")
     assert run(ann, "SELECT * FROM two") == ((1,),)
 
 

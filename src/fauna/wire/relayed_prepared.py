@@ -88,7 +88,7 @@ class RelayedPrepared:
             number = there = int.from_bytes(reply[5:9], "little")
             while number in self._prepared:  # another server had given it before
                 number += 1
-            origin = self._origins[number] = self._statements.origin(text)
+            origin = self._origins[number] = self._statements.origin(text, route)
             self._prepared[number] = Prepared(number, there, payload, int.from_bytes(reply[11:13], "little"), origin.database)
             self._routes[number] = route
             self._texts[number] = text
@@ -167,7 +167,9 @@ class RelayedPrepared:
     def plain_route(self, number: int) -> Route | None:
         """Of a statement whose executions may go to the server as they are: see `ClientStatements.plain_route`."""
         route = self._routes.get(number)
-        if route is None or number in self._secured or self._origins[number] != self._statements.origin(self._texts[number]):
+        if route is None or not route.is_plain or number in self._secured:
+            return None
+        if self._origins[number] != self._statements.origin(self._texts[number], route):
             return None
         return self._statements.plain_route(self._texts[number], route)
 

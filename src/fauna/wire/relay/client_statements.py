@@ -43,8 +43,10 @@ from fauna.wire.relay.row_views import FORBIDDEN, REFUSED, RowViews
 from fauna.wire.relay.secured_text import SecuredText
 from fauna.wire.relay.server_session import AUTOCOMMIT, IN_TRANSACTION, READ, Command, ServerSession
 from fauna.wire.relay.settings import NAMES, assignments, literal
+from fauna.wire.relay.stored_definitions import StoredDefinitions
 from fauna.wire.relay.text_rows import Row, rows_of
 from fauna.wire.relay.user_variables import values_there
+from fauna.wire.relay.view_barriers import BarrierText, reads_guarded_view
 
 log = logging.getLogger("fauna")
 # With which a session begins, whatever the server's own are.
@@ -58,10 +60,12 @@ _SYNTAX: Final = 1064
 class Origin(NamedTuple):
     """database  the session's when a statement was prepared
     quoting      `ClientStatements.quoting_changes` then; None for a text that reads alike in all modes and character sets
+    definition   of DDL: its text, and the form in which the server may store it
     """
 
     database: str | None
     quoting: int | None
+    definition: tuple[str, str] | None = None
 
 
 class Forward(NamedTuple):
@@ -98,6 +102,7 @@ class ClientStatements:
         self.session = session
         self.server = server
         self.permission = Permission(session, shared.definitions.hashed_tables)
+        self._stored = StoredDefinitions(session, shared.definitions.hashed_tables)
         self.settings = shared.settings
         self.kills = shared.kills
         self.status = shared.status
@@ -171,10 +176,20 @@ class ClientStatements:
     def encoded(self, text: str) -> bytes:
         return raw(text, self.codec)
 
-    def origin(self, text: str) -> Origin:
+    def origin(self, text: str, route: Route) -> Origin:
         """Record what the meaning of a statement that is prepared now depends on."""
         reads_alike = text.isascii() and '"' not in text and "\\" not in text
-        return Origin(self.session.database, None if reads_alike else self.quoting_changes)
+        definition = (text, self._as_stored(text)) if route.defines else None
+        return Origin(self.session.database, None if reads_alike else self.quoting_changes, definition)
+
+    def _as_stored(self, text: str) -> str:
+        if self.session.security.rights is None:
+            return text
+        return on_one_catalog(self.session, lambda: self._stored.stored(text))
+
+    def _must_define_alike(self, origin: Origin) -> None:
+        if origin.definition is not None and self._as_stored(origin.definition[0]) != origin.definition[1]:
+            raise unsupported("a prepared definition after a change of the privileges that it needs, on a cluster")
 
     @contextmanager
     def as_prepared(self, origin: Origin) -> Iterator[None]:
@@ -186,11 +201,13 @@ class ClientStatements:
             raise unsupported("a prepared statement after a change of its quoting mode or character set, on a cluster")
         database = session.database
         if database == origin.database:
+            self._must_define_alike(origin)
             yield
             return
         session.database = origin.database
         session.scope_changed()
         try:
+            self._must_define_alike(origin)
             yield
         finally:
             session.database = database
@@ -207,6 +224,10 @@ class ClientStatements:
                 route = replace(route, secured=True)
             if route.defines:
                 policy_statements.must_keep(session, self._defined(route), text)
+            if session.security.rights is not None and (
+                route.defines and self._as_stored(text) is not text or self.permission.needs_barrier
+            ):
+                route = replace(route, written=True)
         elif route.way is not Way.HERE:
             self.must_go_on(text)
         if route.way is Way.LAST:
@@ -225,7 +246,9 @@ class ClientStatements:
             if without_comments(text, self.session.scope.flags) is not text:
                 return None
             route = route or self._routes.find(text, self.session.scope.flags, self.session.database)
-            return route if route.is_plain and not self.must_be_allowed(text, route) else None
+            if not route.is_plain or self.must_be_allowed(text, route):
+                return None
+            return None if self.session.security.rights is not None and self.permission.needs_barrier else route
         except SqlError:
             return None
 
@@ -278,8 +301,16 @@ class ClientStatements:
 
     def written(self, text: str) -> str:
         """In the server's dialect, and with this client where it asks who that is."""
-        flags = self.session.scope.flags
-        return Dialect(text, flags, parse(text, flags), self._value_of).written()
+        session = self.session
+        flags = session.scope.flags
+        statement = parse(text, flags)
+        if session.security.rights is not None:
+            safe = self._as_stored(text) if isinstance(innermost(statement), (ast.CreateView, ast.CreateProcedure)) else text
+            if reads_guarded_view(session, statement):
+                safe = BarrierText(session, safe, None).written()
+            if safe is not text:
+                text, statement = safe, parse(safe, flags)
+        return Dialect(text, flags, statement, self._value_of).written()
 
     async def secured(self, text: str) -> str:
         """The same with what row policies ask, and with hashes for HASHED columns; the server then has what the text needs."""
@@ -409,7 +440,10 @@ class ClientStatements:
             return ""
         user, host = account_of(self.session, statement.definer or CURRENT_USER)
         security = f" SQL SECURITY {statement.security}" if isinstance(statement, ast.CreateView) else ""
-        return f"DEFINER={quote_name(user)}@{quote_name(host)}{security}"
+        algorithm = ""
+        if isinstance(statement, ast.CreateView) and self._stored.is_read_only(statement):
+            algorithm = f"ALGORITHM={statement.algorithm} "  # the server has another one
+        return f"{algorithm}DEFINER={quote_name(user)}@{quote_name(host)}{security}"
 
 
 def _of_all(routes: list[Route]) -> Route:

@@ -19,7 +19,10 @@ KEPT: Final = 1000  # a node that is further behind reads everything
 LOG: Final = f"{SHARED}.definitions"
 _DEFINERS: Final = f"{SHARED}.definers"
 _OPTIONS: Final = f"{SHARED}.table_options"
+POLICY_CHANGES: Final = f"{SHARED}.policy_changes"
+"""One row: the number in the log that a query node must have read to apply all row policies."""
 _MADE: Final = (
+    f"CREATE TABLE IF NOT EXISTS {POLICY_CHANGES} (id INT PRIMARY KEY, number BIGINT NOT NULL)",
     f"CREATE TABLE IF NOT EXISTS {LOG} (number BIGINT PRIMARY KEY, names LONGTEXT NOT NULL) CHARACTER SET utf8mb4",
     f"CREATE TABLE IF NOT EXISTS {_DEFINERS} (db VARCHAR(64), name VARCHAR(64), kind VARCHAR(64), definer VARCHAR(500) NOT NULL, "
     "PRIMARY KEY (db, name, kind)) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin",
@@ -62,7 +65,7 @@ class Definitions:
         self._seen = catalog
 
     def start(self) -> None:
-        ours = "('definitions', 'definers', 'table_options')"
+        ours = "('definitions', 'definers', 'table_options', 'policy_changes')"
         if len(self._ask(f"SHOW TABLES IN {SHARED} WHERE Tables_in_{SHARED} IN {ours}")) < len(_MADE):
             for statement in _MADE:
                 self._ask(statement)
@@ -112,6 +115,10 @@ class Definitions:
             else:
                 raise error("LOCK_WAIT_TIMEOUT")
         self.changed([table])
+        self._ask(
+            f"INSERT INTO {POLICY_CHANGES} VALUES (1, {self.number}) "
+            "ON DUPLICATE KEY UPDATE number = GREATEST(number, VALUES(number))"
+        )
 
     def _swap_options(self, table: Named, before: str, options: str) -> bool:
         values = ", ".join(map(quote_string, (table.database, table.name, options)))

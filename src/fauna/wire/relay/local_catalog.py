@@ -130,13 +130,18 @@ class LocalCatalog:
                 text = _with_options(known_again(text), self._options.get((each.database, each.name), ""))
         except SqlError:
             return None
-        return _DEFINER.sub(lambda found: found[1] + (self._definer(each) or _NOBODY), text, count=1)
+        return _DEFINER.sub(lambda found: _with_definer(found[1], self._definer(each) or _NOBODY), text, count=1)
 
     def _run(self, text: str) -> None:
         self._session.execute(text, inline=False)
 
     def close(self) -> None:
         self._session.close()
+
+
+def _with_definer(start: str, definer: str) -> str:
+    """Begin a CREATE.  The recorded definer has the stated algorithm before it where the server has another one."""
+    return f"CREATE {definer}" if definer.startswith("ALGORITHM=") else start + definer
 
 
 def _with_options(definition: str, options: str) -> str:

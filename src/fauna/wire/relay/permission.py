@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Final, TypeVar
 
@@ -38,6 +39,7 @@ from fauna.wire.relay.row_conditions import RowConditions
 from fauna.wire.relay.secured_text import OF_ROWS
 from fauna.wire.relay.settings import is_stored_call
 from fauna.wire.relay.used import Used
+from fauna.wire.relay.view_barriers import reads_guarded_view
 
 _ALLOWED_MAX: Final = 1024
 _TRIES_MAX: Final = 50
@@ -53,7 +55,8 @@ class Permission:
         """hashed: the tables with HASHED columns."""
         self._session = session
         self._hashed = hashed
-        self._allowed: dict[tuple[str, int, str | None], bool] = {}
+        self.needs_barrier = False  # the text of the last check may: see `view_barriers`
+        self._allowed: dict[tuple[str, int, str | None], tuple[bool, bool]] = {}
         self._known: tuple[object, object, object] = (None, None, None)
         self._asking: list[Procedure] = []  # routines of which it is being asked
 
@@ -69,33 +72,40 @@ class Permission:
         if known[0] is not self._known[0] or known[1] is not self._known[1] or known[2] is not self._known[2]:
             self._allowed.clear()
             self._known = known
-        secured = self._allowed.get((text, flags, session.database))
-        if secured is None:
+        found = self._allowed.get((text, flags, session.database))
+        if found is None:
             lifted = lift(text, flags)
             shape = lifted.shape if lifted is not None else text
-            secured = self._allowed.get((shape, flags, session.database))
-            if secured is None:
-                secured = on_one_catalog(session, lambda: self._ask(text, flags))
+            found = self._allowed.get((shape, flags, session.database))
+            if found is None:
+                found = on_one_catalog(session, lambda: self._ask(text, flags))
             if len(self._allowed) >= _ALLOWED_MAX:
                 self._allowed.clear()
-            self._allowed[shape, flags, session.database] = secured
+            self._allowed[shape, flags, session.database] = found
             if len(text) <= TEXT_CHARACTERS_MAX:
-                self._allowed[text, flags, session.database] = secured
+                self._allowed[text, flags, session.database] = found
+        secured, self.needs_barrier = found
         return secured
 
-    def _ask(self, text: str, flags: int) -> bool:
+    def _ask(self, text: str, flags: int) -> tuple[bool, bool]:
         session = self._session
-        session.statement = Statement(text, (), False, time.time())
-        session.current_scope()
-        session.new_context(storing=False)
-        try:
+        with self._checking(text):
             statement = parse(text, flags)
             hashed = self._names_hashed(statement)
             if session.security.rights is not None or hashed:
                 self._must_hold(statement)
             else:
                 self._must_run_called(statement)
-            return hashed or self._is_secured(statement)
+            return hashed or self._is_secured(statement), reads_guarded_view(session, statement)
+
+    @contextmanager
+    def _checking(self, text: str) -> Iterator[None]:
+        session = self._session
+        session.statement = Statement(text, (), False, time.time())
+        session.current_scope()
+        session.new_context(storing=False)
+        try:
+            yield
         finally:
             session.statement.runs = False
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fauna.answer import BYTES, CHARS, Kind
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Table, View
 from fauna.sql import ast
 from fauna.sql.parse.trees import walk
 
@@ -23,11 +23,17 @@ _QUIET: Final = (
 class Kinds:
     """What the columns of a statement's tables hold; others may hold anything."""
 
-    def __init__(self, relations: Iterable[object]) -> None:
+    def __init__(self, relations: Iterable[object], *, views: bool = False) -> None:
+        """views: the columns of views count as stored ones."""
         self._texts: dict[str, set[bool]] = {}
         for relation in relations:
-            for column in relation.columns if isinstance(relation, Table) else ():
+            of_view = relation.result_columns if views and isinstance(relation, View) else ()
+            for column in relation.columns if isinstance(relation, Table) else of_view:
                 self._texts.setdefault(column.name.lower(), set()).add(column.sql_type.kind in _TEXTS)
+
+    def differ(self, names: Iterable[str] | None) -> bool:
+        """Tell whether one of these names, or any name, stands for a text in one table and for something else in another."""
+        return any(len(self._texts.get(name.lower(), ())) != 1 for name in (self._texts if names is None else names))
 
     def of(self, node: object) -> set[bool]:
         """Whether it may be a text, and whether it may be something else.  A text that is written down is as good as a number."""
@@ -38,6 +44,40 @@ class Kinds:
         if isinstance(node, ast.AggregateCall):
             return self.of(node.args[0]) if node.name in ("MIN", "MAX") else {False}
         return {True, False}
+
+
+def is_leakproof(statement: ast.Statement, kinds: Kinds) -> bool:
+    """Tell whether all is quiet that MariaDB may evaluate on a row before it knows that the row is visible."""
+    conditions = _count_conditions(statement)
+    return all(all(_findings(node, kinds, conditions)) for node in walk(statement))
+
+
+def _count_conditions(tree: object) -> int:
+    parts = ("where", "having", "on", "using", "natural")
+    holders = [each for each in walk(tree) if isinstance(each, (ast.Select, ast.Update, ast.Delete, ast.Join))]
+    return sum(bool(getattr(each, part, None)) for each in holders for part in parts)
+
+
+def _findings(node: object, kinds: Kinds, conditions: int) -> Iterator[bool]:
+    """conditions: how many the whole statement has; those outside of a derived table may be pushed into it."""
+    if isinstance(node, (ast.Select, ast.Update, ast.Delete)):
+        yield is_quiet(node.where, kinds)
+    if isinstance(node, ast.Select) and node.having is not None:
+        yield is_quiet(node.having, kinds) and _keeps_names(node)
+    elif isinstance(node, ast.Join):
+        yield is_quiet(node.on, kinds) and not kinds.differ(None if node.natural else node.using)
+    elif isinstance(node, (ast.CreateView, ast.DerivedTable, ast.Cte)):
+        is_filtered = isinstance(node, ast.CreateView) or _count_conditions(node) < conditions
+        yield not is_filtered or not node.columns and isinstance(node.query, ast.Select) and _keeps_names(node.query)
+
+
+def _keeps_names(select: ast.Select) -> bool:
+    """A condition on a computed or renamed column is pushed down as one on its expression, whatever the name suggests."""
+    return all(
+        isinstance(item.expr, (ast.Star, ast.AggregateCall)) or isinstance(item.expr, ast.Literal) and item.alias is None
+        or isinstance(item.expr, ast.Name) and (item.alias or item.expr.parts[-1]).lower() == item.expr.parts[-1].lower()
+        for item in select.items
+    )  # fmt: skip
 
 
 def is_quiet(condition: object, kinds: Kinds) -> bool:

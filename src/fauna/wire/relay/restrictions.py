@@ -57,8 +57,8 @@ def check(session: Session, statement: ast.Statement, *, hashed: bool, in_routin
         _must_not_count_hidden_rows(session, statement)
     elif isinstance(statement, ast.CreateProcedure) and statement.kind == "FUNCTION":
         _must_not_look_built_in(statement.procedure.name)
-    if in_routine and isinstance(statement, _CHANGING_NAMES):
-        raise unsupported("CREATE VIEW in a routine of an account without all privileges, on a cluster")
+    if in_routine and (isinstance(statement, _CHANGING_NAMES) or _renames_view(session, statement)):
+        raise unsupported("creating or renaming a view in a routine of an account without all privileges, on a cluster")
 
 
 def check_several(session: Session, statements: Sequence[tuple[Route, str]]) -> None:
@@ -66,7 +66,7 @@ def check_several(session: Session, statements: Sequence[tuple[Route, str]]) -> 
     for _, text in statements:
         statement = innermost(parse(text, session.scope.flags))
         creates_temporary = isinstance(statement, ast.CreateTable) and statement.temporary
-        renames = bool(_renames(statement)) and (session.catalog.is_secured or _renames_view(session, statement))
+        renames = bool(renamed_tables(statement)) and (session.catalog.is_secured or _renames_view(session, statement))
         if creates_temporary and session.catalog.is_secured or renames or isinstance(statement, _CHANGING_NAMES):
             raise unsupported("this definition in one text with other statements, on a cluster; send it alone")
 
@@ -114,7 +114,7 @@ def _has_hashes(relation: object) -> bool:
     return isinstance(relation, Table) and any(column.is_hashed for column in relation.columns)
 
 
-def _renames(statement: ast.Statement) -> list[ast.TableName]:
+def renamed_tables(statement: ast.Statement) -> list[ast.TableName]:
     """Return the old names of the tables that a statement renames."""
     if isinstance(statement, ast.RenameTable):
         return [before for before, _ in statement.renames]
@@ -124,12 +124,12 @@ def _renames(statement: ast.Statement) -> list[ast.TableName]:
 
 
 def _renames_view(session: Session, statement: ast.Statement) -> bool:
-    found = [session.catalog.relation(*_key(session, name)) for name in _renames(statement)]
+    found = [session.catalog.relation(*_key(session, name)) for name in renamed_tables(statement)]
     return any(each is not None and not isinstance(each, Table) for each in found)
 
 
 def _check_alteration(session: Session, statement: ast.AlterTable | ast.RenameTable, *, may_be_temporary: bool) -> None:
-    if any(may_be_temporary or _key(session, name) in session.temporaries.by_name for name in _renames(statement)):
+    if any(may_be_temporary or _key(session, name) in session.temporaries.by_name for name in renamed_tables(statement)):
         raise unsupported("renaming a temporary table, for an account without all privileges, on a cluster")
     if isinstance(statement, ast.AlterTable):
         moved = [each.table for each in statement.actions if isinstance(each, (ExchangePartition, TableToPartition))]
@@ -137,7 +137,7 @@ def _check_alteration(session: Session, statement: ast.AlterTable | ast.RenameTa
             if table.row_security.enabled:
                 must_hold(session, [Need(privilege, table.schema, table.name) for privilege in GOVERNING])
             _must_not_reveal_hashes(session, table, statement.actions, moves=bool(moved))
-    for table in _tables(session, _renames(statement)):  # the account may hold DECRYPT on the new name
+    for table in _tables(session, renamed_tables(statement)):  # the account may hold DECRYPT on the new name
         _must_not_reveal_hashes(session, table, (), moves=True)
 
 

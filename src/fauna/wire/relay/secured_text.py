@@ -26,7 +26,7 @@ from fauna.sql.parse.lexer import END, HIGH_NOT_PRECEDENCE, NO_BACKSLASH_ESCAPES
 from fauna.sql.parse.trees import rebuilt, walk
 from fauna.wire.relay.dialect import Edit
 from fauna.wire.relay.hashed_columns import Matches
-from fauna.wire.relay.quiet import Kinds, is_quiet
+from fauna.wire.relay.quiet import Kinds, is_leakproof
 from fauna.wire.relay.row_conditions import RowConditions
 from fauna.wire.relay.row_views import FORBIDDEN, RowView
 
@@ -58,6 +58,7 @@ class SecuredText:
         self._session = session
         self._flags = session.scope.flags
         self._text = text
+        self._database = session.database or ""
         self._tokens = tokenize(text, self._flags)
         self._edits: list[Edit] = []
         self._rows = RowConditions(session, matches=matches)
@@ -75,13 +76,15 @@ class SecuredText:
         if isinstance(statement, (ast.Explain, ast.SetForStatement)):
             raise unsupported("nested SET STATEMENT and EXPLAIN on a table with row policies, on a cluster")
         _must_not_search(statement, found)
-        kinds = Kinds([*[each.relation for each in found], *others])
-        quiet = all(is_quiet(each, kinds) for each in _conditions(statement))
+        quiet = is_leakproof(statement, Kinds([*[each.relation for each in found], *others]))
         written = self._write(statement, {id(each.node): each for each in found}, quiet=quiet)
-        locking = {id(table): select.locking for select in _locking(statement) for table in _sources(select.source)}
+        locking = locking_of(statement)
         for each in found:
             if isinstance(each.node, ast.NamedTable) and id(each.node) not in written:
                 self._read(each, locking.get(id(each.node)), quiet=quiet)
+        return self._edited()
+
+    def _edited(self) -> str:
         text, end = "", 0
         for edit in sorted(self._edits, key=lambda each: each[:2]):  # those at one place in the order in which they were made
             text += self._text[end : edit.start] + edit.text
@@ -102,8 +105,8 @@ class SecuredText:
             token = self._tokens[place]
             if token.kind in (WORD, QUOTED):
                 schema = self._schema_before(place)
-                relation = catalog.relation(schema or self._session.database or "", str(token.value))
-                if relation is not None and self._rows.hold_on(relation):
+                relation = catalog.relation(schema or self._database, str(token.value))
+                if relation is not None and self._is_concerned(relation):
                     text = f"{text[: token.start]}`{_MARK}{place}`{text[token.end :]}"
                     places.append((place, schema is not None, relation))
         if not places:
@@ -124,8 +127,11 @@ class SecuredText:
                 self._edits.append(Edit(self._tokens[place - 2].start, token.start, ""))
         return statement, found
 
+    def _is_concerned(self, relation: object) -> bool:
+        return self._rows.hold_on(relation)
+
     def _relation(self, name: ast.TableName) -> object:
-        return self._session.catalog.relation(name.schema or self._session.database or "", name.name)
+        return self._session.catalog.relation(name.schema or self._database, name.name)
 
     def _schema_before(self, place: int) -> str | None:
         if place >= 2 and self._tokens[place - 1].key == "." and self._tokens[place - 2].kind in (WORD, QUOTED):
@@ -140,11 +146,15 @@ class SecuredText:
             raise unsupported("index hints on a table with row policies, on a cluster")
         commands: tuple[Command, ...] = ("SELECT", "UPDATE") if locking is not None else ("SELECT",)
         query = self._rows.derived(found.relation, commands, node.alias or self._name_at(found.end))
+        self._derive(found, query, locking, quiet=quiet)
+
+    def _derive(self, found: _Found, query: ast.Query, locking: ast.Locking | None, *, quiet: bool) -> None:
+        """Put a derived table in the place of a name."""
         text = deparse_query(query) + ("" if quiet else _ALL_ROWS)
         if locking is not None:
             wait = f" WAIT {locking.wait}" if locking.wait.isdigit() else f" {locking.wait}"
             text += (" FOR UPDATE" if locking.mode == "UPDATE" else " LOCK IN SHARE MODE") + wait.rstrip()
-        alias = "" if node.alias is not None else f" AS {quote_name(self._name_at(found.end))}"
+        alias = "" if found.node.alias is not None else f" AS {quote_name(self._name_at(found.end))}"
         self._edits.append(Edit(found.start, found.end, f"({text}){alias}"))
 
     def _name_at(self, end: int) -> str:
@@ -161,7 +171,7 @@ class SecuredText:
             return {id(statement.table)}
         if not isinstance(statement, (ast.Update, ast.Delete)):
             return set()
-        sources = [found[id(each)] for each in _sources(statement.source) if id(each) in found]
+        sources = [found[id(each)] for each in sources_of(statement.source) if id(each) in found]
         if isinstance(statement.source, ast.NamedTable):
             for each in sources:
                 self._change(statement, each, quiet=quiet)
@@ -290,29 +300,21 @@ def _must_not_search(statement: ast.Statement, found: list[_Found]) -> None:
     """Refuse MATCH on a table that becomes a derived table, which has no full-text index."""
     columns = {each.name.lower() for table in found for each in getattr(table.relation, "columns", ())}
     for select in walk(statement):
-        if isinstance(select, ast.Select) and any(each.table.name.startswith(_MARK) for each in _sources(select.source)):
+        if isinstance(select, ast.Select) and any(each.table.name.startswith(_MARK) for each in sources_of(select.source)):
             for match in walk(select):
                 if isinstance(match, ast.Match) and any(name.parts[-1].lower() in columns for name in match.columns):
                     raise unsupported("MATCH … AGAINST on a table with row policies, on a cluster")
 
 
-def _sources(source: object) -> Iterator[ast.NamedTable]:
+def sources_of(source: object) -> Iterator[ast.NamedTable]:
     """Of FROM itself, not of subqueries."""
     return (each for each in walk(source, without=(ast.Query,)) if isinstance(each, ast.NamedTable))
 
 
-def _locking(statement: ast.Statement) -> Iterator[ast.Select]:
-    return (each for each in walk(statement) if isinstance(each, ast.Select) and each.locking is not None)
-
-
-def _conditions(statement: ast.Statement) -> Iterator[object]:
-    """What is asked of rows before it is known that they are allowed."""
-    for each in walk(statement):
-        if isinstance(each, (ast.Select, ast.Update, ast.Delete)):
-            yield each.where
-            yield getattr(each, "having", None)
-        elif isinstance(each, ast.Join):
-            yield each.on
+def locking_of(statement: ast.Statement) -> dict[int, ast.Locking | None]:
+    """Return the locking clause for each table that a SELECT reads, by the id of its node."""
+    selects = [each for each in walk(statement) if isinstance(each, ast.Select)]
+    return {id(table): select.locking for select in selects for table in sources_of(select.source)}
 
 
 def _columns_in(condition: ast.Expr) -> set[str]:

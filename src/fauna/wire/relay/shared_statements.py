@@ -34,6 +34,7 @@ from fauna.wire.relay.settings import Assigned, assigned, assignments, is_stored
 from fauna.wire.relay.text_rows import error_in, rows_of
 from fauna.wire.relay.used import Used
 from fauna.wire.relay.user_variables import values_there
+from fauna.wire.relay.watch import STALE_S
 
 _COM_QUERY: Final = b"\x03"
 _OF_TRANSACTIONS: Final = ("transaction_isolation", "transaction_read_only")
@@ -210,6 +211,8 @@ class SharedStatements:
         if self._server.in_transaction:
             await self.commit()
         await asyncio.to_thread(policy_statements.define, self._session, self._statements.definitions, text)
+        if await self._statements.kills.has_other_nodes():
+            await asyncio.sleep(STALE_S)  # by then each of them applies the change, or forwards nothing
         return _OK
 
     # --- USE -------------------------------------------------------------------------------------------------------------
@@ -269,7 +272,7 @@ class SharedStatements:
         await self._drop(name)
         if route.way is Way.HERE:
             return None
-        self._named[name] = text, self._statements.origin(text)
+        self._named[name] = text, self._statements.origin(text, route)
         if route.way in _SHARED:
             return _OK
         if route.secured:

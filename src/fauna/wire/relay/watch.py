@@ -1,6 +1,7 @@
 """What a query node asks the group about all the time: whether accounts or definitions have changed, and whom to kill.
 
-A node that could not ask for STALE_S lets no statement through until it has: a REVOKE holds everywhere by then.
+A node that could not ask for STALE_S lets no statement through until it has: a REVOKE and a new row policy hold everywhere
+by then.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from typing import Final
 
 from fauna.errors import FaunaError
 from fauna.wire.relay.control import Control
-from fauna.wire.relay.definitions import LOG, Definitions
+from fauna.wire.relay.definitions import LOG, POLICY_CHANGES, Definitions
 from fauna.wire.relay.door import DoorClosed
 from fauna.wire.relay.group_accounts import ACCOUNTS, GroupAccounts
 from fauna.wire.relay.group_settings import SETTINGS, GroupSettings
@@ -41,15 +42,18 @@ class Watch:
         """Until it is cancelled."""
         asked = (
             f"SELECT (SELECT number FROM {ACCOUNTS} WHERE id = 1), (SELECT COALESCE(MAX(number), 0) FROM {LOG}), "
-            f"(SELECT COUNT(*) FROM {KILLS} WHERE {self._kills.wanted}), (SELECT COALESCE(SUM(number), 0) FROM {SETTINGS})"
+            f"(SELECT COUNT(*) FROM {KILLS} WHERE {self._kills.wanted}), (SELECT COALESCE(SUM(number), 0) FROM {SETTINGS}), "
+            f"(SELECT number FROM {POLICY_CHANGES} WHERE id = 1)"
         )
         while True:
             began = self._loop.time()
             stale = self._loop.call_later(STALE_S - _ASK_S, self._pool.hold)
             try:
                 [found] = await self._control.ask(asked)
-                accounts, definitions, kills, settings = [int(number or 0) for number in found]
+                accounts, definitions, kills, settings, policies = [int(number or 0) for number in found]
                 await self._accounts.take(accounts)
+                if policies > self._definitions.number:
+                    await asyncio.to_thread(self._definitions.look)
                 stale.cancel()
                 self._pool.go_on()
                 self._pool.threads.allow(began + STALE_S - self._loop.time())
