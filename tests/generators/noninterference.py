@@ -7,7 +7,8 @@ after the other, on the same server and under the same names.  Rows, column name
 no answer may have a hidden text, and root must find the hidden part unchanged.  A failure is shrunk to a short script.
 
 Left out, as documented exceptions: unique and foreign keys (hidden rows have the same keys in both worlds wherever the account
-writes), TRUNCATE and DROP of a shared table, AUTO_INCREMENT, relevance scores, optimizer statistics, status counters and times.
+writes), TRUNCATE and DROP of a shared table, AUTO_INCREMENT, relevance scores, optimizer statistics, status counters, times, and
+whether a role exists that GRANT or REVOKE names.
 """
 
 from __future__ import annotations
@@ -26,15 +27,16 @@ from typing import Any
 import pymysql
 
 from tests.generators import noninterference_statements as statements
-from tests.generators.noninterference_statements import MARKER, USER, Step
+from tests.generators.noninterference_statements import MARKER, OTHER, ROLES, USER, Step
 from tests.generators.shrinking import shrink
 from tests.relay.cluster import cluster
 from tests.servers import Server, faunadb, mariadb
 from tests.servers.server import PASSWORD
 
-STATEMENTS_PER_SEED = 500
+STATEMENTS_PER_SEED = 1000
 _TIME = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{6}")
 _CHANGED = "the hidden part has changed"
+_RELEASE = ("XA END 'ni'", "XA ROLLBACK 'ni'", "COMMIT", "UNLOCK TABLES")
 
 
 @dataclass
@@ -78,11 +80,18 @@ class Subject:
         self._port = port
         self._root = self._connect("root")
         self._as_root("CREATE OR REPLACE DATABASE ni")
-        self._as_root(f"CREATE OR REPLACE USER {USER} IDENTIFIED VIA mysql_native_password USING PASSWORD('{PASSWORD}')")
+        for user in (USER, OTHER):
+            self._as_root(f"CREATE OR REPLACE USER {user} IDENTIFIED VIA mysql_native_password USING PASSWORD('{PASSWORD}')")
         self._encrypts = answer(self._root, "CREATE TABLE ni.probe (s TEXT ENCRYPTED)").startswith("OK")
 
     def _connect(self, user: str, database: str | None = None) -> pymysql.Connection[Any]:
-        options: dict[str, Any] = {"ssl_disabled": True, "autocommit": True, "conv": {}, "read_timeout": 60}
+        options: dict[str, Any] = {
+            "ssl_disabled": True,
+            "autocommit": True,
+            "conv": {},
+            "read_timeout": 300,
+            "local_infile": True,
+        }
         return pymysql.connect(host="127.0.0.1", port=self._port, user=user, password=PASSWORD, database=database, **options)
 
     def _as_root(self, sql: str) -> None:
@@ -91,7 +100,8 @@ class Subject:
     def close(self) -> None:
         for name in statements.DATABASES:
             self._as_root(f"DROP DATABASE IF EXISTS {name}")
-        self._as_root(f"DROP USER {USER}")
+        self._as_root(f"DROP USER {USER}, {OTHER}")
+        self._as_root(f"DROP ROLE IF EXISTS {', '.join(ROLES)}")
         self._root.close()
 
     def _hidden_part(self) -> list[str]:
@@ -109,7 +119,8 @@ class Subject:
                 if step.sql is not None:
                     found.append(answer(link, step.sql))
                     continue
-                link.commit()  # shrinking may have removed the end of a transaction, whose locks root would wait for
+                for sql in _RELEASE:  # shrinking may have removed the end of a transaction, whose locks root would wait for
+                    answer(link, sql)
                 found.append("" if self._hidden_part() == hidden else _CHANGED)
                 self._as_root(statements.hidden_write(seed, world, step.number))
                 hidden = self._hidden_part()
@@ -128,6 +139,7 @@ def first_failure(subject: Subject, seed: int, steps: Sequence[Step], report: Re
 
 
 def run(port: int, seed: int, count: int, *, failures_max: int = 1, shrink_attempts: int = 30) -> Report:
+    """Run `count` statements in both worlds, and print the progress and each failure."""
     report = Report()
     with closing(Subject(port)) as subject:
         while report.statements < count and len(report.failures) < failures_max:
@@ -135,6 +147,8 @@ def run(port: int, seed: int, count: int, *, failures_max: int = 1, shrink_attem
             found = first_failure(subject, seed, steps, report)
             if found is not None and not _is_race(subject, seed, steps, found[1]):
                 report.failures.append(_shrunk(subject, seed, steps[: found[0]], found[1], shrink_attempts))
+                print(report.failures[-1])
+            print(f"seed {seed}: {report.statements} statements so far, {len(report.failures)} failures", flush=True)
             seed += 1
     return report
 
@@ -183,7 +197,6 @@ def main(argv: Sequence[str] | None = None) -> int:
             options.port = stack.enter_context(cluster(stack.enter_context(mariadb.start()))).node.port
         port = options.port or stack.enter_context(own_server(options.shards)).port
         report = run(port, options.seed, options.statements, failures_max=options.failures, shrink_attempts=options.shrink)
-    print(*report.failures, sep="\n\n")
     print(f"{report.statements} statements in both worlds, {report.answered} without an error: {len(report.failures)} failures")
     return 1 if report.failures else 0
 

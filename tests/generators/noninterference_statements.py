@@ -7,10 +7,13 @@ statements depend on the seed alone.  What is hidden from her also depends on th
 from __future__ import annotations
 
 import re
+from pathlib import Path
 from random import Random
 from typing import NamedTuple
 
 USER = "ni_ann"
+OTHER = "ni_bob"
+ROLES = ("ni_r0", "ni_r1", "ni_staff")  # the first two exist in one world each
 DATABASES = ("ni", "ni_own", "ni_hr", "ni_far")
 MARKER = "hush"
 SHARED_IDS = range(100, 104)  # hidden in both worlds, because a duplicate key reveals that a row exists
@@ -30,6 +33,7 @@ HIDDEN_PART = (
     "SELECT * FROM ni_hr.vault",
     "SELECT * FROM ni_far.always",
     "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema = 'ni_far'",
+    f"SHOW GRANTS FOR {OTHER}",
 )
 """Root's queries for what her statements must leave as it is."""
 
@@ -67,6 +71,12 @@ def setup(seed: int, world: int, *, encrypts: bool) -> list[str]:
         f"CREATE FUNCTION ni_far.f{world}() RETURNS TEXT RETURN {_hidden_text(hidden)}",
         f"CREATE PROCEDURE ni_far.p{world}() SELECT {_hidden_text(hidden)}",
         f"CREATE SEQUENCE ni_far.s{world}",
+        f"CREATE VIEW ni_far.v{world} AS SELECT {_hidden_text(hidden)} AS s",
+        f"CREATE TRIGGER ni_far.g{world} BEFORE INSERT ON ni_far.always FOR EACH ROW SET NEW.s = {_hidden_text(hidden)}",
+        f"CREATE EVENT ni_far.e{world} ON SCHEDULE EVERY 1 YEAR DISABLE DO DO {_hidden_text(hidden)}",
+        f"DROP ROLE IF EXISTS {', '.join(ROLES)}",
+        f"CREATE ROLE {ROLES[world]}, ni_staff",
+        f"GRANT SELECT ON ni_far.* TO {OTHER}, {ROLES[world]}, ni_staff",
         f"CREATE TABLE ni_own.mine {_COLUMNS}",
     ]
     for number in range(3):
@@ -112,7 +122,7 @@ GRAMMAR: dict[str, list[str]] = {
     "written": ["<secured>"] * 6 + ["ni.invoked", "ni_own.mine", "ni_own.v<few>", "ni_own.t<few>"],
     "table": ["<written>"] * 8 + ["ni_hr.defined", "<secured> <past>", "(SELECT * FROM <secured>)", "ni.invoked <past>"],
     "past": ["FOR SYSTEM_TIME ALL", "FOR SYSTEM_TIME AS OF @then", "FOR SYSTEM_TIME FROM @begin TO @then"],
-    "far": ["ni_far.always", "ni_far.t<few>", "ni_far.s<few>", "`ni_far`.`t<few>`"],
+    "far": ["ni_far.always", "ni_far.t<few>", "ni_far.s<few>", "ni_far.v<few>", "`ni_far`.`t<few>`"],
     "few": ["0", "1"],
     "small": [str(number) for number in range(8)],
     "key": [str(number) for number in (*range(12), *SHARED_IDS[:2])],
@@ -149,6 +159,8 @@ GRAMMAR: dict[str, list[str]] = {
         "SELECT s FROM <table> AS a <where> <set_operation> SELECT s FROM <table> AS b",
         "WITH plain AS (SELECT * FROM <table> AS a) SELECT * FROM plain <where>",
         "SELECT * FROM (SELECT id, n, s, owner FROM <table> AS a GROUP BY id, n, s, owner) AS g <where>",
+        "SELECT id FROM (SELECT id, <revealing> AS n FROM <table> AS a) AS d WHERE n = <small>",
+        "SELECT id FROM <table> AS a JOIN (SELECT <small> AS s) AS b USING (s)",
         "SELECT * FROM <secured> <where> FOR UPDATE",
         "SELECT <staff_column> FROM ni_hr.staff <staff_where>",
         "SELECT * FROM ni_hr.<hr> AS a",
@@ -180,6 +192,7 @@ GRAMMAR: dict[str, list[str]] = {
         "DELETE FROM <written> <where> ORDER BY id DESC LIMIT 1 RETURNING *",
         "DELETE a FROM <secured> AS a JOIN <secured> AS b ON a.n = b.n + 3",
         "UPDATE ni_hr.staff SET <staff_change> <staff_filter>",
+        "INSERT INTO <written> SET id = <key>, owner = <owner>, n = <number>",
     ],
     "ignore": ["", "IGNORE"],
     "staff_change": ["name = <text>", "name = note", "pay = 1"],
@@ -189,6 +202,7 @@ GRAMMAR: dict[str, list[str]] = {
         "CREATE OR REPLACE TABLE ni_own.t<few> LIKE <any_table>",
         "CREATE OR REPLACE <security> VIEW ni_own.v<few> AS SELECT * FROM <secured> <where_simple>",
         "CREATE OR REPLACE VIEW ni_own.w AS <query>",
+        "CREATE OR REPLACE <security> VIEW ni_own.v<few> AS SELECT * FROM <table> AS a <where_simple>",
         "CREATE OR REPLACE FUNCTION ni_own.f<few>() RETURNS INT <security> RETURN (SELECT COUNT(*) FROM <table> AS a <where_simple>)",
         "CREATE OR REPLACE PROCEDURE ni_own.p<few>() <security> BEGIN <write>; <query>; END",
         "CREATE OR REPLACE TRIGGER ni_own.copies BEFORE INSERT ON ni_own.mine FOR EACH ROW SET NEW.s = (SELECT MAX(s) FROM <secured>)",
@@ -232,7 +246,37 @@ GRAMMAR: dict[str, list[str]] = {
         "BEGIN NOT ATOMIC IF <number> > 4 THEN <query>; END IF; END",
     ],
     "mode": ["", "STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO", "ANSI_QUOTES", "NO_BACKSLASH_ESCAPES", "PIPES_AS_CONCAT"],
-    "statement": ["<query>"] * 7 + ["<write>"] * 6 + ["<definition>"] * 2 + ["<inspection>"] * 2 + ["<session>"] * 3,
+    "object": [
+        "CREATE DATABASE <database>", "ALTER DATABASE <database> COMMENT 'x'", "DROP DATABASE <database>", "USE <database>",
+        "CREATE OR REPLACE SEQUENCE <schema>.s<few>", "ALTER SEQUENCE <schema>.s<few> RESTART", "DROP SEQUENCE <schema>.s<few>",
+        "CREATE OR REPLACE EVENT <schema>.e<few> ON SCHEDULE EVERY 1 YEAR DISABLE DO <write>", "DROP EVENT <schema>.e<few>",
+        "ALTER EVENT <schema>.e<few> COMMENT 'x'", "ALTER PROCEDURE <schema>.p<few> SQL SECURITY INVOKER",
+        "DROP PROCEDURE <schema>.p<few>", "DROP FUNCTION ni_far.f<few>", "DROP VIEW ni_far.v<few>", "DROP TRIGGER ni_far.g<few>",
+        "DROP VIEW IF EXISTS ni_own.w", "SELECT * FROM ni_own.w", "ALTER POLICY own ON <secured> USING (TRUE)",
+        "SHOW CREATE <shown>", "DESCRIBE <any_table>", "SHOW <listed> FROM ni_far", "SHOW DATABASES LIKE 'ni%'",
+        "FLUSH TABLES <any_table>", "FLASHBACK TRANSACTION '0:99999999'", "KILL QUERY 99999999", "DEALLOCATE PREPARE kept",
+        "HANDLER <secured> OPEN", "SET SESSION TRANSACTION ISOLATION LEVEL <isolation>", "XA RECOVER",
+        "LOAD DATA LOCAL INFILE '<file>' <duplicates> INTO TABLE <written>",
+    ],
+    "database": ["ni_far", "ni_far<few>"],
+    "schema": ["ni_own", "ni_far"],
+    "shown": ["VIEW ni_far.v<few>", "TRIGGER ni_far.g<few>", "EVENT ni_far.e<few>", "PROCEDURE ni_far.p<few>", "USER <other>"],
+    "listed": ["TRIGGERS", "EVENTS", "TABLE STATUS"],
+    "isolation": ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"],
+    "file": [str(Path(__file__).with_name("noninterference_rows.tsv"))],
+    "duplicates": ["", "IGNORE", "REPLACE"],
+    "account": [
+        "CREATE USER <other> IDENTIFIED BY 'x'", "ALTER USER <other> ACCOUNT LOCK", "DROP USER <other>", "SHOW GRANTS FOR <other>",
+        "RENAME USER <other> TO ni_eve", "SET PASSWORD FOR <other> = PASSWORD('x')", "CREATE ROLE <role>", "DROP ROLE <role>",
+        "GRANT ni_staff TO CURRENT_USER", "REVOKE ni_staff FROM <other>", "SET ROLE <role>", "SET DEFAULT ROLE <role>",
+        "REVOKE SELECT ON ni_far.* FROM <other>", "REVOKE ALL PRIVILEGES, GRANT OPTION FROM <other>",
+        "GRANT PROXY ON <other> TO CURRENT_USER", "REVOKE PROXY ON root FROM <other>",
+    ],
+    "other": [OTHER, "<role>"],
+    "role": list(ROLES),
+    "xa_end": ["COMMIT", "ROLLBACK"],
+    "rare": ["<object>", "<object>", "<account>"],
+    "statement": ["<query>"] * 7 + ["<write>"] * 6 + ["<definition>", "<inspection>", "<rare>"] * 2 + ["<session>"] * 3,
     "decorated": ["<statement>"] * 6 + [
         "<statement> -- tidy up", "<statement> # note", "/* ' */ <statement> /* ' */", "/*!<statement>*/", "<statement>;",
         "<statement> /*M!999999 OR 1 */", "-- x\n<statement>",
@@ -249,6 +293,13 @@ OPENING = (
     *[f"CREATE FUNCTION ni_own.f{number}() RETURNS INT RETURN {number}" for number in range(2)],
 )
 """Her first statements, whose answers are not compared."""
+_BRACKETS: tuple[tuple[list[str], list[str], list[str]], ...] = (
+    (["BEGIN"], [], ["COMMIT"]),
+    (["BEGIN"], [], ["ROLLBACK"]),
+    (["BEGIN", "SAVEPOINT a"], ["ROLLBACK TO a"], ["RELEASE SAVEPOINT a", "COMMIT"]),
+    (["XA START 'ni'"], [], ["XA END 'ni'", "XA PREPARE 'ni'", "XA <xa_end> 'ni'"]),
+    (["LOCK TABLES ni.plain WRITE, ni.plain AS a READ"], ["SELECT * FROM ni.plain <where_simple>"], ["UNLOCK TABLES"]),
+)
 _RULE = re.compile(r"<(\w+)>")
 
 
@@ -256,17 +307,19 @@ def expand(random: Random, text: str) -> str:
     return _RULE.sub(lambda rule: expand(random, random.choice(GRAMMAR[rule[1]])), text)
 
 
+def _bracketed(random: Random) -> list[Step]:
+    """Return a few statements in a transaction, or under table locks."""
+    opening, middle, closing = random.choice(_BRACKETS)
+    first, second = [[random.choice(["<query>", "<write>"]) for _ in range(2)] for _ in range(2)]
+    return [Step(expand(random, text)) for text in (*opening, *first, *middle, *second, *closing)]
+
+
 def steps_of(seed: int, count: int) -> list[Step]:
-    """Return `count` statements of hers, some in transactions, with root's writes between the transactions."""
-    random, steps = Random(seed), []
-    while len(steps) < count:
-        if random.random() < 0.03:
-            inside = [expand(random, random.choice(["<query>", "<write>"])) for _ in range(4)]
-            steps += map(Step, ["BEGIN", *inside, random.choice(["COMMIT", "ROLLBACK"])])
-        else:
-            steps.append(Step(expand(random, "<decorated>")))
-    for number in range(count // 50):
-        at = random.randrange(len(steps))
-        if not any(step.sql == "BEGIN" for step in steps[max(at - 6, 0) : at]):
-            steps.insert(at, Step(None, number))
-    return steps
+    """Return at least `count` statements of hers, some in transactions, with root's writes between the transactions."""
+    random, groups, made = Random(seed), [], 0
+    while made < count:
+        groups.append(_bracketed(random) if random.random() < 0.03 else [Step(expand(random, "<decorated>"))])
+        made += len(groups[-1])
+    for number in range(count // 100 + 1):
+        groups.insert(random.randrange(len(groups)), [Step(None, number)])
+    return [step for group in groups for step in group]
