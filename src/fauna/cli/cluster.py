@@ -100,6 +100,8 @@ def _up(args: argparse.Namespace) -> int:
 
     if args.shards != 1:
         raise StartError("a cluster has one shard in this release", "leave out --shards")
+    if args.nodes == 1 and not (args.data / FILE_NAME).exists():
+        raise StartError("a cluster needs a replica that acknowledges commits", "use --nodes 2 or more, or `faunadb serve`")
     if args.from_backup is not None:
         return _up_from_backup(args)
     is_new = not (args.data / FILE_NAME).exists()

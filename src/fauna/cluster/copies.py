@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import IO, Final
 
 from fauna.cluster.positions import furthest
+from fauna.cluster.run_as import client_environment
 from fauna.cluster.server_process import ServerProcess
 from fauna.errors import FaunaError
 
@@ -50,7 +51,7 @@ def stream(process: ServerProcess, *options: str) -> Iterator[bytes]:
         backup = subprocess.Popen(
             process.run_as.command("mariadb-backup", "--no-defaults", "--backup", "--stream=xbstream", f"--datadir={data}",
                                    "--socket=socket", "--user=root", f"--target-dir={data}", *options),
-            cwd=process.place.data, stdout=subprocess.PIPE, stderr=log, stdin=subprocess.DEVNULL,
+            cwd=process.place.data, stdout=subprocess.PIPE, stderr=log, stdin=subprocess.DEVNULL, env=client_environment(),
         )  # fmt: skip
         try:
             assert backup.stdout is not None

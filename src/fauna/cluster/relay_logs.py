@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.cluster.positions import furthest, position_of
+from fauna.cluster.run_as import client_environment
 from fauna.cluster.server_process import ServerProcess
 from fauna.cluster.server_sql import ServerFailed, ServerSql
 
@@ -44,7 +45,7 @@ def apply_logs(process: ServerProcess, position: str, files: Sequence[str], *opt
     done = subprocess.run(
         process.run_as.command("mariadb", "--no-defaults", "--socket=socket", "--user=root", "--binary-mode",
                                f"--max-allowed-packet={_PACKET_BYTES_MAX}"),
-        cwd=process.place.data, stdin=read.stdout, capture_output=True, check=False,
+        cwd=process.place.data, stdin=read.stdout, capture_output=True, check=False, env=client_environment(),
     )  # fmt: skip
     assert read.stderr is not None
     trouble = read.stderr.read()

@@ -7,6 +7,7 @@ import subprocess
 from pathlib import Path
 from typing import Final
 
+from fauna.cluster.run_as import client_environment
 from fauna.cluster.server_process import ServerProcess
 from fauna.cluster.server_sql import ServerFailed, ServerSql
 from fauna.errors import StartError
@@ -41,7 +42,7 @@ def bring_up_to_date(process: ServerProcess, sql: ServerSql) -> None:
     if known is not None and known != now:
         done = subprocess.run(
             process.run_as.command("mariadb-upgrade", "--no-defaults", "--socket=socket", "--user=root", "--silent"),
-            cwd=process.place.data, capture_output=True, text=True, check=False,
+            cwd=process.place.data, capture_output=True, text=True, check=False, env=client_environment(),
         )  # fmt: skip
         if done.returncode:
             raise ServerFailed(f"mariadb-upgrade has failed: {(done.stdout + done.stderr)[-400:].strip()}")

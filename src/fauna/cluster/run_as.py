@@ -34,6 +34,11 @@ _PLACES: Final = (Path("/media"), Path("/mnt"), Path("/srv"))
 _ELSEWHERE: Final = ("--mount", "--propagation", "private", "sh", "-c", 'mount --bind "$0" "$1" && shift && exec "$@"')
 
 
+def client_environment() -> dict[str, str]:
+    """Return the environment for MariaDB's client programs, without the operator's own login (MYSQL_PWD, MYSQL_HOST)."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("MYSQL_")}
+
+
 def must_find(program: str) -> str:
     """Where it is; StartError with what to install when it is not."""
     found = shutil.which(program, path=_PATH)
