@@ -22,9 +22,9 @@ _COLUMNS = "(id INT PRIMARY KEY, owner VARCHAR(40), n INT, s VARCHAR(40), KEY (n
 _MINE = f"'{USER}@%'"
 POLICIES = {
     "plain": "owner = CURRENT_USER()",
-    "joined": "owner IN (SELECT tenant FROM ni_hr.members WHERE login = CURRENT_USER())",
+    "joined": "EXISTS (SELECT 1 FROM ni_hr.members WHERE members.owner = joined.owner AND login = CURRENT_USER())",
     "called": "owner = ni_hr.tenant_of(CURRENT_USER())",
-    "fired": "owner = CURRENT_USER()",
+    "fired": "owner IN (SELECT owner FROM ni_hr.members WHERE login = CURRENT_USER())",
 }
 HIDDEN_PART = (
     *[f"SELECT * FROM ni.{name} WHERE NOT owner <=> {_MINE}" for name in POLICIES],
@@ -58,10 +58,10 @@ def setup(seed: int, world: int, *, encrypts: bool) -> list[str]:
     shared, hidden = Random(seed), Random(f"{seed} {world}")
     script = [f"CREATE OR REPLACE DATABASE {name}" for name in DATABASES]
     script += [
-        "CREATE TABLE ni_hr.members (login VARCHAR(40), tenant VARCHAR(40))",
+        "CREATE TABLE ni_hr.members (login VARCHAR(40), owner VARCHAR(40))",
         f"INSERT INTO ni_hr.members VALUES ({_MINE}, {_MINE}), ('bob@%', 'bob@%')",
         "CREATE FUNCTION ni_hr.tenant_of(who VARCHAR(40)) RETURNS VARCHAR(40) READS SQL DATA "
-        "RETURN (SELECT MAX(tenant) FROM ni_hr.members WHERE login = who)",
+        "RETURN (SELECT MAX(owner) FROM ni_hr.members WHERE login = who)",
         "CREATE TABLE ni_hr.staff (id INT PRIMARY KEY, name VARCHAR(40), pay INT, note VARCHAR(40), KEY (pay))",
         f"CREATE TABLE ni_hr.vault (id INT PRIMARY KEY, s VARCHAR(40){' ENCRYPTED' * encrypts})",
         "CREATE VIEW ni_hr.names AS SELECT id, name FROM ni_hr.staff",
@@ -96,7 +96,7 @@ def _programs_and_grants(encrypts: bool) -> list[str]:
     return [
         *[f"CREATE TRIGGER ni.on_{event} BEFORE {event} ON ni.fired FOR EACH ROW {sets}" for event in ("INSERT", "UPDATE")],
         "CREATE SQL SECURITY INVOKER VIEW ni.invoked AS SELECT * FROM ni.plain",
-        "CREATE VIEW ni_hr.defined AS SELECT j.* FROM ni.joined AS j JOIN ni_hr.members AS m ON m.tenant = j.owner "
+        "CREATE VIEW ni_hr.defined AS SELECT j.* FROM ni.joined AS j JOIN ni_hr.members AS m ON m.owner = j.owner "
         f"WHERE m.login = {_MINE}",
         f"GRANT {on_shared}, CREATE TEMPORARY TABLES ON ni.* TO {USER}",
         f"GRANT ALL ON ni_own.* TO {USER} WITH GRANT OPTION",
@@ -161,6 +161,8 @@ GRAMMAR: dict[str, list[str]] = {
         "SELECT * FROM (SELECT id, n, s, owner FROM <table> AS a GROUP BY id, n, s, owner) AS g <where>",
         "SELECT id FROM (SELECT id, <revealing> AS n FROM <table> AS a) AS d WHERE n = <small>",
         "SELECT id FROM <table> AS a JOIN (SELECT <small> AS s) AS b USING (s)",
+        "WITH <shadowed> AS (SELECT 1 AS x) SELECT * FROM (WITH b AS (SELECT * FROM <shadowed>) SELECT * FROM b) AS d",
+        "WITH members AS (SELECT CURRENT_USER() AS login, 'bob@%' AS owner) SELECT * FROM <table> AS <alias>",
         "SELECT * FROM <secured> <where> FOR UPDATE",
         "SELECT <staff_column> FROM ni_hr.staff <staff_where>",
         "SELECT * FROM ni_hr.<hr> AS a",
@@ -169,6 +171,8 @@ GRAMMAR: dict[str, list[str]] = {
         "SELECT <far_value>",
         "SELECT c<few> FROM <far>",
     ],
+    "shadowed": ["plain", "staff", "members"],
+    "alias": ["members", "m", "plain", "joined"],
     "join": ["JOIN", "LEFT JOIN", "RIGHT JOIN"],
     "on": ["a.n = b.n", "a.id = b.id", "a.n = b.s", "b.id = <probed> AND b.s + 0", "a.n < 1 / (b.n - <small>)"],
     "set_operation": ["UNION", "UNION ALL", "EXCEPT", "INTERSECT"],
@@ -192,6 +196,8 @@ GRAMMAR: dict[str, list[str]] = {
         "DELETE FROM <written> <where> ORDER BY id DESC LIMIT 1 RETURNING *",
         "DELETE a FROM <secured> AS a JOIN <secured> AS b ON a.n = b.n + 3",
         "UPDATE ni_hr.staff SET <staff_change> <staff_filter>",
+        "UPDATE <secured> AS <alias> SET <change>, <change> <where_simple> ORDER BY id",
+        "DELETE ni.<policy_table> FROM ni.plain JOIN ni.joined USING (id) WHERE plain.n = <small>",
         "INSERT INTO <written> SET id = <key>, owner = <owner>, n = <number>",
     ],
     "ignore": ["", "IGNORE"],
@@ -207,7 +213,7 @@ GRAMMAR: dict[str, list[str]] = {
         "CREATE OR REPLACE PROCEDURE ni_own.p<few>() <security> BEGIN <write>; <query>; END",
         "CREATE OR REPLACE TRIGGER ni_own.copies BEFORE INSERT ON ni_own.mine FOR EACH ROW SET NEW.s = (SELECT MAX(s) FROM <secured>)",
         "CREATE TRIGGER ni.spy AFTER INSERT ON ni.plain FOR EACH ROW INSERT INTO ni_own.notes VALUES (NEW.s)",
-        "CREATE OR REPLACE TEMPORARY TABLE ni_hr.members AS SELECT CURRENT_USER() AS login, 'bob@%' AS tenant",
+        "CREATE OR REPLACE TEMPORARY TABLE ni_hr.members AS SELECT CURRENT_USER() AS login, 'bob@%' AS owner",
         "CREATE TEMPORARY TABLE IF NOT EXISTS ni.plain AS SELECT * FROM ni.joined",
         "DROP TEMPORARY TABLE IF EXISTS ni.plain, ni_hr.members",
         "ALTER TABLE <any_table> <alteration>",
@@ -298,6 +304,11 @@ _BRACKETS: tuple[tuple[list[str], list[str], list[str]], ...] = (
     (["BEGIN"], [], ["ROLLBACK"]),
     (["BEGIN", "SAVEPOINT a"], ["ROLLBACK TO a"], ["RELEASE SAVEPOINT a", "COMMIT"]),
     (["XA START 'ni'"], [], ["XA END 'ni'", "XA PREPARE 'ni'", "XA <xa_end> 'ni'"]),
+    (
+        ["USE ni_hr"],
+        ["WITH staff AS (SELECT 1) SELECT * FROM (WITH b AS (SELECT * FROM staff) SELECT * FROM b) AS d"],
+        ["USE ni"],
+    ),
     (["LOCK TABLES ni.plain WRITE, ni.plain AS a READ"], ["SELECT * FROM ni.plain <where_simple>"], ["UNLOCK TABLES"]),
 )
 _RULE = re.compile(r"<(\w+)>")

@@ -68,6 +68,10 @@ class Cluster:
         )  # fmt: skip
         return Server("faunadb", port, run(), self.directory / name, run, _answers).wait_ready()
 
+    def forget_other_nodes(self) -> None:
+        """Unregister the nodes of earlier tests, for which each change of a policy would wait."""
+        self.server.query("DELETE FROM fauna_cluster.query_nodes WHERE name <> 'query1'")
+
     def close(self) -> None:
         self.node.stop()
         self._loop.call_soon_threadsafe(self._loop.stop)

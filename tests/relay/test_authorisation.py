@@ -351,7 +351,7 @@ def test_two_nodes_change_the_policies_of_one_table(_cluster: Cluster, root: pym
         run(second, "CREATE POLICY one ON two USING (id = 1)")
         assert run(ann, "SELECT * FROM two") == ((1,),)  # at once, though the policy was made at the other node
         run(root, "CREATE POLICY three ON two USING (id = 3)")
-    _cluster.server.query("DELETE FROM fauna_cluster.query_nodes WHERE name = 'policies'")
+    _cluster.forget_other_nodes()
     assert run(ann, "SELECT * FROM two") == ((1,),)
 
 

@@ -10,7 +10,7 @@ from tests.relay.cluster import Cluster
 
 @pytest.mark.parametrize(("seed", "count"), [(1, 60), pytest.param(3001, 100_000, marks=pytest.mark.long)])
 def test_hidden_data_has_no_effect(_cluster: Cluster, seed: int, count: int) -> None:
-    _cluster.server.query("DELETE FROM fauna_cluster.query_nodes WHERE name <> 'query1'")  # a new policy would wait for them
+    _cluster.forget_other_nodes()
     report = noninterference.run(_cluster.node.port, seed, count)
     assert not report.failures, report.failures[0]
     assert report.answered > count // 4

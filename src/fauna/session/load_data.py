@@ -65,6 +65,11 @@ def start(session: State, statement: ast.LoadData) -> Any:
     return LocalInfile(statement.filename, load.run)
 
 
+def as_insert(session: State, statement: ast.LoadData) -> ast.Insert:
+    """Return the INSERT whose privileges a LOAD DATA needs."""
+    return _Load(session, statement).insert
+
+
 class _Load:
     """One LOAD DATA, checked before the file is asked for."""
 

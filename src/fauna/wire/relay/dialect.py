@@ -70,7 +70,7 @@ class Dialect:
         elif isinstance(inner, _WITH_DEFINER) and inner.definer not in (None, _ROOT):
             self._definer()
         if isinstance(inner, ast.QueryStatement):
-            self._keep_names(inner.query)
+            self._edits += column_names(self._tokens, inner.query, self._edits)
         text, end = "", len(self._text)
         for edit in sorted(self._edits, reverse=True):
             text = edit.text + self._text[edit.end : end] + text
@@ -112,31 +112,6 @@ class Dialect:
         return self._tokens[place - 1].key in (".", "AS", "DEFINER", "=") and self._tokens[place - 2].key == "DEFINER" or (
             self._tokens[place - 1].key in (".", "AS")
         )
-
-    def _keep_names(self, query: ast.Query) -> None:
-        """A column that is named by its expression keeps that name when the expression is written otherwise."""
-        while isinstance(query, ast.SetOperation):
-            query = query.left
-        if not isinstance(query, ast.Select) or query.with_ is not None or not self._edits:
-            return
-        tokens = self._tokens
-        place = next(number for number, token in enumerate(tokens) if token.key == "SELECT") + 1
-        start = place
-        depth, ends = 0, []
-        while tokens[place].kind != END:
-            key = tokens[place].key
-            depth += (key == "(") - (key == ")")
-            if depth < 0 or depth == 0 and key in _AFTER_ITEMS:
-                break
-            if depth == 0 and key == ",":
-                ends.append(place - 1)
-            place += 1
-        ends.append(place - 1)
-        for item, last in zip(query.items, ends, strict=False):
-            first, start = start, last + 2
-            inside = any(tokens[first].start <= edit.start < tokens[last].end for edit in self._edits)
-            if inside and item.alias is None:
-                self._edits.append(Edit(tokens[last].end, tokens[last].end, f" AS {quote_name(item.text)}"))
 
     # ── in statements ──
 
@@ -232,6 +207,33 @@ class Dialect:
         while tokens[place].key != ")":
             place += 1
         return place + 2 if tokens[place + 1].key == "PARTITIONS" else place
+
+
+def column_names(tokens: Sequence[Token], query: ast.Query, edits: Sequence[Edit]) -> list[Edit]:
+    """Return aliases with which the columns that are named by their expressions keep those names after the edits."""
+    while isinstance(query, ast.SetOperation):
+        query = query.left
+    if not isinstance(query, ast.Select) or query.with_ is not None or not edits:
+        return []
+    place = next(number for number, token in enumerate(tokens) if token.key == "SELECT") + 1
+    start = place
+    depth, ends = 0, []
+    while tokens[place].kind != END:
+        key = tokens[place].key
+        depth += (key == "(") - (key == ")")
+        if depth < 0 or depth == 0 and key in _AFTER_ITEMS:
+            break
+        if depth == 0 and key == ",":
+            ends.append(place - 1)
+        place += 1
+    ends.append(place - 1)
+    aliases = []
+    for item, last in zip(query.items, ends, strict=False):
+        first, start = start, last + 2
+        inside = any(tokens[first].start <= edit.start < tokens[last].end for edit in edits)
+        if inside and item.alias is None and not isinstance(item.expr, (ast.Name, ast.Star)):
+            aliases.append(Edit(tokens[last].end, tokens[last].end, f" AS {quote_name(item.text)}"))
+    return aliases
 
 
 def _changes(statement: ast.AlterTable, column: ast.ColumnDef) -> bool:

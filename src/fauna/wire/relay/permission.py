@@ -16,6 +16,7 @@ from fauna.plan.needs import Needs
 from fauna.plan.plan import Plan
 from fauna.session.binding import bind_context, planned
 from fauna.session.definers import in_the_name_of
+from fauna.session.load_data import as_insert
 from fauna.session.rights import may_explain, may_name, must_hold, must_hold_all
 from fauna.session.routines.procedures import statements_of
 from fauna.session.row_sight import is_held
@@ -215,6 +216,8 @@ class Permission:
             self._bind(ast.QueryStatement(statement.query), may_name)
         elif isinstance(statement, ast.CreateTable) and statement.query is not None:
             self._bind(ast.QueryStatement(statement.query))
+        elif isinstance(statement, ast.LoadData) and session.security.rights is not None:
+            self._bind(as_insert(session, statement))
         if isinstance(statement, (ast.LoadData, ast.CreateTable, ast.AlterTable)):
             self._must_read_inside(statement)
 

@@ -6,6 +6,7 @@ decides from the syntax tree, and refuses with error 1235 what it cannot decide.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
@@ -35,6 +36,8 @@ _CHANGING_NAMES: Final = (ast.CreateView, ast.CreateProcedure, AlterRoutine)
 def check(session: Session, statement: ast.Statement, *, hashed: bool, in_routine: bool) -> None:
     """Check a statement whose declared privileges are held.  hashed: some table has a HASHED column."""
     guarded = hashed or session.catalog.is_secured
+    if not isinstance(statement, ast.CreateProcedure):
+        _must_not_depend_on_with_scope(session, statement)
     if isinstance(statement, ast.CreateTable) and statement.temporary:
         _must_not_hide(session, _key(session, statement.table), untracked=in_routine and guarded)
     elif not isinstance(statement, ast.DropTable):
@@ -155,6 +158,22 @@ def _column_names(node: object) -> Sequence[str]:
     if isinstance(node, (ast.ChangeColumn, ast.RenameColumn)):
         return (node.old_name,)
     return (node.column,) if isinstance(node, ast.KeyPart) and node.column else ()
+
+
+def _must_not_depend_on_with_scope(session: Session, statement: ast.Statement) -> None:
+    """Under a nested WITH, MariaDB can take the name of an outer WITH query for a table, which must then be harmless to read."""
+    defined = _with_names(statement)
+    for query in walk(statement) if defined else ():
+        outer = defined - _with_names(query) if getattr(query, "with_", None) is not None else ()
+        for name in walk(query) if outer else ():
+            if isinstance(name, ast.TableName) and name.schema is None and name.name.lower() in outer and session.database:
+                key = _key(session, name)
+                if lacks(session, Need("SELECT", *key)) or session.catalog.relation(*key) is not None:
+                    raise unsupported(f"the WITH query {name.name} under another WITH, for this account, on a cluster")
+
+
+def _with_names(tree: object) -> Counter[str]:
+    return Counter(each.name.lower() for each in walk(tree) if isinstance(each, ast.Cte))
 
 
 def _must_not_count_hidden_rows(session: Session, statement: ast.Explain) -> None:

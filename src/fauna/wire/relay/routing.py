@@ -204,8 +204,9 @@ def _definition(statement: Any, database: str) -> Route:
     if {(each[0] or database).lower() for each in defined} & SYSTEM_SCHEMAS:
         return HERE  # which refuses it
     _schemas(used, database)
-    if used.asks_for_client and not isinstance(statement, ast.CreateTable):
-        raise unsupported("CURRENT_USER() and its like in views and procedures on a cluster")
+    stored = Used(replace(statement, query=None)) if isinstance(statement, ast.CreateTable) else used
+    if stored.asks_for_client:
+        raise unsupported("CURRENT_USER() and its like in defaults, views and procedures on a cluster")
     if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)) and statement.body is not None:
         _must_go_there(statement.body)
     if isinstance(statement, ast.CreateTable) and statement.temporary:

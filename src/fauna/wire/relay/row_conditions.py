@@ -16,6 +16,7 @@ from fauna.session.session import Session
 from fauna.sql import ast
 from fauna.sql.bind.row_policies import Command, policies_for
 from fauna.sql.parse import parse, parse_expression
+from fauna.sql.parse.raw_text import is_text
 from fauna.sql.parse.trees import rebuilt, replaced, walk
 from fauna.wire.relay.hashed_columns import Matches
 from fauna.wire.relay.settings import is_stored_call
@@ -23,6 +24,7 @@ from fauna.wire.relay.used import OF_THE_CLIENT
 
 _NOTHING: Final = ast.Literal(ast.LiteralKind.INTEGER, 0)
 _ALL: Final = (ast.SelectItem(ast.Star(), None, "*"),)
+_OF_DEFINITIONS: Final = ("utf8mb4", "utf8mb4_general_ci")  # the character set and collation of a policy's strings
 READ: Final[tuple[Command, ...]] = ("SELECT",)
 
 
@@ -79,7 +81,7 @@ class RowConditions:
                 raise unsupported("a view with names for its columns, on a table with row policies, on a cluster")
             statement = parse(relation.text)
             assert isinstance(statement, ast.QueryStatement)
-            found = self._of_view(relation).among(statement.query, relation.schema)
+            found = self._of_view(relation).among(self._as_written(statement.query, ascii_too=False), relation.schema)
             assert isinstance(found, ast.Query)
             return found
         assert isinstance(relation, Table)
@@ -107,7 +109,10 @@ class RowConditions:
         def shorter(each: object) -> object:
             return ast.Name(each.parts[1:]) if isinstance(each, ast.Name) and each.parts[:2] in gone else each
 
-        return rebuilt(rebuilt(node, change), shorter)
+        changed = rebuilt(node, change)
+        for key in {each.parts[:2] for each in walk(node) if isinstance(each, ast.Name) and len(each.parts) > 2} & gone:
+            must_be_unambiguous(node, key[0], key[1], schema)
+        return rebuilt(changed, shorter)
 
     def _met(self, table: Table, command: Command, *, new: bool) -> ast.Expr | None:
         policies = policies_for(self._reader, table, command)
@@ -126,9 +131,25 @@ class RowConditions:
         text = (policy.check or policy.using) if new else policy.using
         if not text:
             return None
-        found = self.among(replaced(parse_expression(text), self._told), table.schema)
+        found = self.among(self._as_written(replaced(parse_expression(text), self._told), ascii_too=True), table.schema)
         assert isinstance(found, ast.Expr)
         return found
+
+    def _as_written(self, tree: object, *, ascii_too: bool) -> object:
+        """Keep the client's character set from changing the strings of a tree.  ascii_too: nor may its collation compare them."""
+        values = self._session.variables.values
+        if (values["character_set_client"], values["collation_connection"]) == _OF_DEFINITIONS:
+            return tree
+
+        def change(node: object) -> object | None:
+            if not isinstance(node, ast.Literal) or node.kind is not ast.LiteralKind.STRING:
+                return None
+            text = str(node.value)
+            if not is_text(text) or text.isascii() and not ascii_too or not (node.charset or "utf8").startswith("utf8"):
+                return None
+            return ast.Literal(ast.LiteralKind.BYTES, text.encode(), charset="utf8mb4")
+
+        return replaced(tree, change)
 
     def _told(self, node: object) -> object | None:
         """Who reads, as a literal: the server does not know it."""
@@ -140,6 +161,19 @@ class RowConditions:
             value = evaluate(self._session, node)[1]
         kinds = {str: ast.LiteralKind.STRING, int: ast.LiteralKind.INTEGER}
         return ast.Literal(kinds.get(type(value), ast.LiteralKind.NULL), value)  # type: ignore[arg-type]
+
+
+def exposed_names(tree: object) -> list[str]:
+    """Return the names by which the columns of a tree can be qualified, in lower case."""
+    aliases = [getattr(each, "alias", None) for each in walk(tree) if isinstance(each, ast.TableRef)]
+    return [name.lower() for name in (*aliases, *[each.table.name for each in _tables(tree) if each.alias is None]) if name]
+
+
+def must_be_unambiguous(tree: object, schema: str, name: str, default_schema: str) -> None:
+    """Refuse to shorten `schema.name.column` to `name.column` where that could be another table's column."""
+    plain = [(each.table.schema or default_schema, each.table.name) for each in _tables(tree) if each.alias is None]
+    if exposed_names(tree).count(name.lower()) > plain.count((schema, name)):
+        raise unsupported(f"another table or alias named {name} beside one with row policies, on a cluster; use aliases")
 
 
 def _item(column: str, masked: bool) -> ast.SelectItem:

@@ -10,11 +10,11 @@ a warning with a value in it, a variable that is set.  Such terms are asked of a
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Table, View
 from fauna.errors import CONDITIONS, unsupported
 from fauna.session.session import Session
 from fauna.sql import ast
@@ -24,10 +24,10 @@ from fauna.sql.parse import parse
 from fauna.sql.parse.deparse import deparse, deparse_query, quote_name, quote_string
 from fauna.sql.parse.lexer import END, HIGH_NOT_PRECEDENCE, NO_BACKSLASH_ESCAPES, QUOTED, WORD, Token, tokenize
 from fauna.sql.parse.trees import rebuilt, walk
-from fauna.wire.relay.dialect import Edit
+from fauna.wire.relay.dialect import Edit, column_names
 from fauna.wire.relay.hashed_columns import Matches
 from fauna.wire.relay.quiet import Kinds, is_leakproof
-from fauna.wire.relay.row_conditions import RowConditions
+from fauna.wire.relay.row_conditions import RowConditions, exposed_names, must_be_unambiguous
 from fauna.wire.relay.row_views import FORBIDDEN, RowView
 
 OF_ROWS: Final = (
@@ -61,6 +61,7 @@ class SecuredText:
         self._database = session.database or ""
         self._tokens = tokenize(text, self._flags)
         self._edits: list[Edit] = []
+        self._appends_check = False
         self._rows = RowConditions(session, matches=matches)
 
     def written(self) -> str:
@@ -68,7 +69,8 @@ class SecuredText:
         if not isinstance(marked, OF_ROWS):
             return self._text
         statement = marked.statement if isinstance(marked, (ast.Explain, ast.SetForStatement)) else marked
-        others = [self._relation(each) for each in walk(statement) if isinstance(each, ast.TableName)]
+        targets = set(map(id, _targets_of(statement)))
+        others = [self._relation(each) for each in walk(statement) if isinstance(each, ast.TableName) and id(each) not in targets]
         if any(map(self._rows.hold_on, others)):
             raise unsupported("this way of naming a table with row policies or HASHED columns, on a cluster")
         if not found:
@@ -82,9 +84,17 @@ class SecuredText:
         for each in found:
             if isinstance(each.node, ast.NamedTable) and id(each.node) not in written:
                 self._read(each, locking.get(id(each.node)), quiet=quiet)
-        return self._edited()
+        text = self._edited()
+        if self._appends_check:
+            self._must_update_alone(parse(text, self._flags), self.checked[0][0])
+        return text
 
     def _edited(self) -> str:
+        if self._session.variables.values["character_set_client"] != "utf8mb4" and not all(
+            edit.text.isascii() for edit in self._edits
+        ):
+            raise unsupported("row policies with names outside of ASCII, for a client that does not use utf8mb4, on a cluster")
+        self._keep_column_names()
         text, end = "", 0
         for edit in sorted(self._edits, key=lambda each: each[:2]):  # those at one place in the order in which they were made
             text += self._text[end : edit.start] + edit.text
@@ -96,36 +106,58 @@ class SecuredText:
             raise unsupported("HIGH_NOT_PRECEDENCE with row policies that have NOT, on a cluster")
         return text
 
+    def _keep_column_names(self) -> None:
+        """A result column with a subquery is named by its text as the client wrote it."""
+        opening = (self._tokens[place - 1].key == "(" for place, token in enumerate(self._tokens) if token.key == "SELECT")
+        statement = self._with_marks(()) if any(opening) else None
+        if isinstance(statement, ast.QueryStatement):
+            self._edits += column_names(self._tokens, statement.query, self._edits)
+
     # --- which tables, and where they are named ------------------------------------------------------------------------------
 
     def _marked(self) -> tuple[ast.Statement, list[_Found]]:
-        """The tree of the text with a mark in the place of each name that may be such a table's."""
-        text, places, catalog = self._text, [], self._session.catalog
-        for place in reversed(range(len(self._tokens))):
-            token = self._tokens[place]
-            if token.kind in (WORD, QUOTED):
-                schema = self._schema_before(place)
-                relation = catalog.relation(schema or self._database, str(token.value))
-                if relation is not None and self._is_concerned(relation):
-                    text = f"{text[: token.start]}`{_MARK}{place}`{text[token.end :]}"
-                    places.append((place, schema is not None, relation))
-        if not places:
-            return parse(self._text, self._flags), []
-        statement = parse(text, self._flags)
-        named = {each.name: each for each in walk(statement) if isinstance(each, ast.TableName)}
-        tables = {each.table.name: each for each in walk(statement) if isinstance(each, ast.NamedTable)}
+        """The tree of the text with a mark in the place of each name of such a table."""
+        relations = self._candidates()
+        places = self._naming_tables(relations) if relations else []
+        statement = self._with_marks(places)
+        nodes: dict[str, object] = {each.name: each for each in walk(statement) if isinstance(each, ast.TableName)}
+        nodes |= {each.table.name: each for each in walk(statement) if isinstance(each, ast.NamedTable)}
         common = {each.name.lower() for each in walk(statement) if isinstance(each, ast.Cte)}
         found = []
-        for place, qualified, relation in places:
-            mark, token = f"{_MARK}{place}", self._tokens[place]
-            if mark in named:
-                if str(token.value).lower() in common or f"{_MARK}{place}" in common:
+        for place, relation in relations.items():
+            token, schema = self._tokens[place], self._schema_before(place)
+            if place in places:
+                if schema is None and str(token.value).lower() in common:
                     raise unsupported("a WITH query of the name of a table with row policies, on a cluster")
-                first = self._tokens[place - 2] if qualified else token
-                found.append(_Found(tables.get(mark, named[mark]), relation, first.start, token.end))
-            elif qualified and self._tokens[place + 1].key == ".":  # d.t.a
+                first = token if schema is None else self._tokens[place - 2]
+                found.append(_Found(nodes[f"{_MARK}{place}"], relation, first.start, token.end))
+            elif schema is not None and self._tokens[place + 1].key == "." and places:  # d.t.a
+                must_be_unambiguous(self._with_marks(()), schema, str(token.value), self._database)
                 self._edits.append(Edit(self._tokens[place - 2].start, token.start, ""))
         return statement, found
+
+    def _candidates(self) -> dict[int, object]:
+        """Find the tokens that are spelt like such a table, by their places."""
+        catalog = self._session.catalog
+        named = {
+            place: catalog.relation(self._schema_before(place) or self._database, str(token.value))
+            for place, token in enumerate(self._tokens) if token.kind in (WORD, QUOTED)
+        }  # fmt: skip
+        return {place: relation for place, relation in named.items() if relation is not None and self._is_concerned(relation)}
+
+    def _naming_tables(self, places: Iterable[int]) -> list[int]:
+        """Leave out columns, aliases and the targets of a DELETE, which refer to its FROM."""
+        statement = self._with_marks(places)
+        names = {each.name for each in walk(statement) if isinstance(each, ast.TableName)}
+        names -= {each.name for each in _targets_of(statement)}
+        return [place for place in places if f"{_MARK}{place}" in names]
+
+    def _with_marks(self, places: Iterable[int]) -> ast.Statement:
+        text = self._text
+        for place in sorted(places, reverse=True):
+            token = self._tokens[place]
+            text = f"{text[: token.start]}`{_MARK}{place}`{text[token.end :]}"
+        return parse(text, self._flags)
 
     def _is_concerned(self, relation: object) -> bool:
         return self._rows.hold_on(relation)
@@ -150,7 +182,8 @@ class SecuredText:
 
     def _derive(self, found: _Found, query: ast.Query, locking: ast.Locking | None, *, quiet: bool) -> None:
         """Put a derived table in the place of a name."""
-        text = deparse_query(query) + ("" if quiet else _ALL_ROWS)
+        is_merged = quiet and not getattr(query, "order_by", ())  # without a LIMIT, MariaDB ignores the order
+        text = deparse_query(query) + ("" if is_merged or getattr(query, "limit", None) is not None else _ALL_ROWS)
         if locking is not None:
             wait = f" WAIT {locking.wait}" if locking.wait.isdigit() else f" {locking.wait}"
             text += (" FOR UPDATE" if locking.mode == "UPDATE" else " LOCK IN SHARE MODE") + wait.rstrip()
@@ -233,17 +266,33 @@ class SecuredText:
         asked = _columns_in(condition)
         if any(column.generated and column.name.lower() in asked for column in table.columns):
             raise unsupported("UPDATE under a row policy on a generated column, on a cluster")
+        if asked & _set_implicitly(table):
+            raise unsupported("UPDATE under a row policy on a column with ON UPDATE CURRENT_TIMESTAMP, on a cluster")
+        self._appends_check = True
         told = quote_string(CONDITIONS["POLICY_REFUSES_ROW"][2].format(table.schema, table.name))
         check = deparse(_named(condition, table, alias, qualified=False))
         _, where = self._place_of_where()
         end = where.start if where is not None else self._tokens[place].start
-        self._edits.append(Edit(end, end, f", {own} = IF({check}, {own}, {FORBIDDEN}({told})) "))
+        self._edits.append(Edit(end, end, f", {own} = IF(IF({check}, TRUE, {FORBIDDEN}({told})), {own}, {own}) "))
+
+    def _must_update_alone(self, statement: ast.Statement, table: Table) -> None:
+        """MariaDB runs an UPDATE that also reads its table as one of several tables, whose assignments all see the old row."""
+        if sum(each is table for each in self._relations_under(statement, self._database)) > 1:
+            raise unsupported("an UPDATE that must be checked against a row policy and also reads its table, on a cluster")
+
+    def _relations_under(self, tree: object, schema: str) -> Iterator[object]:
+        for name in walk(tree):
+            if isinstance(name, ast.TableName):
+                relation = self._session.catalog.relation(name.schema or schema, name.name)
+                yield relation
+                if isinstance(relation, View):
+                    yield from self._relations_under(parse(relation.text), relation.schema)
 
     def _may_differ(self, statement: ast.Update, table: Table, condition: ast.Expr) -> bool:
         """Whether a row that was allowed may be none that is, once these columns are set."""
         set_ = {assignment.column.parts[-1].lower() for assignment in statement.assignments}
         generated = {column.name.lower() for column in table.columns if column.generated}
-        if not _columns_in(condition).isdisjoint(set_ | generated):
+        if not _columns_in(condition).isdisjoint(set_ | generated | _set_implicitly(table)):
             return True
         return self._rows.on_rows(table, ("UPDATE",)) != self._rows.on_new_rows(table, "UPDATE", seen=False)
 
@@ -273,7 +322,7 @@ class SecuredText:
         return targets
 
     def _is_written(self, statement: ast.Update | ast.Delete, found: _Found) -> bool:
-        alias = found.node.alias or found.node.table.name
+        alias = found.node.alias or self._name_at(found.end)
         if isinstance(statement, ast.Delete):
             targets = statement.targets
             return alias in [each.name for each in targets] or found.relation in [self._relation(each) for each in targets]
@@ -317,6 +366,14 @@ def locking_of(statement: ast.Statement) -> dict[int, ast.Locking | None]:
     return {id(table): select.locking for select in selects for table in sources_of(select.source)}
 
 
+def _targets_of(statement: ast.Statement) -> list[ast.TableName]:
+    return [name for each in walk(statement) if isinstance(each, ast.Delete) for name in each.targets]
+
+
+def _set_implicitly(table: Table) -> set[str]:
+    return {column.name.lower() for column in table.columns if column.on_update_now}
+
+
 def _columns_in(condition: ast.Expr) -> set[str]:
     return {each.parts[-1].lower() for each in walk(condition) if isinstance(each, ast.Name)}
 
@@ -325,6 +382,8 @@ def _named(condition: ast.Expr, table: Table, alias: str | None, *, qualified: b
     """The condition where the table has that alias; qualified: other tables may have columns of the same names."""
     if alias is None:
         return condition
+    if alias != table.name and {alias.lower(), table.name.lower()} & {*exposed_names(condition)}:
+        raise unsupported(f"the alias {alias} for a table whose row policy reads a table of that name, on a cluster")
 
     def change(node: object) -> object:
         if isinstance(node, ast.Name) and len(node.parts) > 1 and node.parts[-2] == table.name:
