@@ -12,7 +12,7 @@ from typing import Final
 
 from fauna.access.privileges import ANY_OF_ROWS, Need
 from fauna.access.readers import GOVERNING
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Table, View
 from fauna.errors import SqlError, error, unsupported
 from fauna.session.accounts_named import lacks
 from fauna.session.rights import must_hold
@@ -38,6 +38,7 @@ def check(session: Session, statement: ast.Statement, *, hashed: bool, in_routin
     guarded = hashed or session.catalog.is_secured
     if not isinstance(statement, ast.CreateProcedure):
         _must_not_depend_on_with_scope(session, statement)
+        _must_not_list_through_views(session, statement, session.database or "", restricted=True)
     if isinstance(statement, ast.CreateTable) and statement.temporary:
         _must_not_hide(session, _key(session, statement.table), untracked=in_routine and guarded)
     elif not isinstance(statement, ast.DropTable):
@@ -170,6 +171,18 @@ def _must_not_depend_on_with_scope(session: Session, statement: ast.Statement) -
                 key = _key(session, name)
                 if lacks(session, Need("SELECT", *key)) or session.catalog.relation(*key) is not None:
                     raise unsupported(f"the WITH query {name.name} under another WITH, for this account, on a cluster")
+
+
+def _must_not_list_through_views(session: Session, tree: object, schema: str, *, restricted: bool) -> None:
+    """The data node's information_schema shows everything.  restricted: the account that reads the tree may not see that."""
+    for name in [each.table for each in walk(tree) if isinstance(each, ast.NamedTable)]:
+        if restricted and (name.schema or schema).lower() == "information_schema":
+            raise unsupported("a view on information_schema for an account without all privileges, on a cluster")
+        view = session.catalog.relation(name.schema or schema, name.name)
+        if isinstance(view, View):
+            of_definer = session.node.accounts.roster.rights_of_definer(view.definer) is not None
+            inside = restricted if view.security == "INVOKER" else of_definer
+            _must_not_list_through_views(session, parse(view.text), view.schema, restricted=inside)
 
 
 def _with_names(tree: object) -> Counter[str]:

@@ -175,7 +175,7 @@ class SecuredText:
     def _read(self, found: _Found, locking: ast.Locking | None, *, quiet: bool) -> None:
         node = found.node
         if node.index_hints or node.partitions:
-            raise unsupported("index hints on a table with row policies, on a cluster")
+            raise unsupported("index hints and PARTITION on a table with row policies, on a cluster")
         commands: tuple[Command, ...] = ("SELECT", "UPDATE") if locking is not None else ("SELECT",)
         query = self._rows.derived(found.relation, commands, node.alias or self._name_at(found.end))
         self._derive(found, query, locking, quiet=quiet)
@@ -223,6 +223,8 @@ class SecuredText:
         replaces = statement.replace if isinstance(statement, ast.Insert) else statement.duplicates == "REPLACE"
         if replaces or isinstance(statement, ast.Insert) and statement.on_duplicate:
             raise unsupported("REPLACE and ON DUPLICATE KEY UPDATE on a table with row policies, on a cluster")
+        if isinstance(statement, ast.Insert) and statement.partitions:
+            raise unsupported("INSERT … PARTITION on a table with row policies, on a cluster")
         numbered = {column.name.lower() for column in table.columns if column.auto_increment}
         if not numbered.isdisjoint(_columns_in(condition)):
             raise unsupported("a row policy on AUTO_INCREMENT values of new rows, on a cluster")
