@@ -26,10 +26,8 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from decimal import ROUND_HALF_EVEN, Decimal
-from functools import partial
 from typing import Any, Final
 
 import apsw
@@ -38,7 +36,6 @@ from fauna.answer import Kind, SqlType, scaled_of, to_unsigned
 from fauna.catalog.charsets import find_charset, must_charset
 from fauna.errors import CONDITIONS, error, unsupported
 from fauna.plan.context import IGNORING, LEFT, READ, SequenceValues, current
-from fauna.shard.pace import SMALL_BYTES, Pace, pace_of
 from fauna.shard.supervisor import paced
 from fauna.sql import index_bounds
 from fauna.sql.arithmetic import rounded
@@ -51,11 +48,10 @@ from fauna.sql.declared import bytes_of, checked, compared
 from fauna.sql.functions.geometry import bound
 from fauna.sql.functions.json_scalars import integer_of, number_text, real_of
 from fauna.sql.functions.json_text import is_json
+from fauna.sql.group_concat import register_group_concat
 from fauna.sql.group_rows import GroupRows
 from fauna.sql.parse.raw_text import raw
 from fauna.sql.user_variables import kept
-
-_KEPT_BYTES: Final = 64  # that a kept value takes besides its characters
 
 
 def _um(changed: Any) -> Any:
@@ -346,86 +342,6 @@ class _First:
         return self._value
 
 
-class _GroupConcat:
-    """GROUP_CONCAT: DISTINCT by `key`, LIMIT, and the length limit with its warning 1260.
-
-    It keeps only the values that can appear in the result, but all of them in a window, from which rows leave again."""
-
-    __slots__ = ("_chosen", "_is_window", "_keys", "_pace", "_parts", "_room", "_rows", "_separator")
-
-    def __init__(self, pace: Pace, is_window: bool) -> None:
-        limits = current().limits
-        self._pace = pace
-        self._is_window = is_window
-        self._parts: deque[Any] = deque()
-        self._keys: set[Any] = set()
-        self._separator: Any = ","
-        self._rows = 0
-        self._chosen: tuple[int, int | None] = (0, None)  # of a window, by LIMIT
-        self._room = min(limits.group_concat_max_len, limits.max_allowed_packet)  # characters, each at least a byte
-
-    def step(self, value: Any, separator: Any, key: Any, limit: Any, offset: Any) -> None:
-        if value is None:
-            return
-        if self._room < 0:
-            self._rows += 1
-            return
-        if key is not None:
-            if key in self._keys:
-                return
-            self._keys.add(key)
-        self._separator = separator
-        self._rows += 1
-        parts = self._parts
-        size = len(value) + len(separator) if parts else len(value)
-        if size > SMALL_BYTES or key is not None or self._is_window:
-            self._pace.spend(size + _KEPT_BYTES)
-        elif not self._rows & 255:  # short values are counted in bulk
-            self._pace.spend((size + _KEPT_BYTES) * 256)
-        if self._is_window:
-            parts.append(value)
-            self._chosen = (offset, None if limit is None else offset + limit)
-        elif limit is None or offset < self._rows <= offset + limit:
-            parts.append(value)
-            self._room -= size
-        elif self._rows > offset:
-            self._room = -1
-
-    def inverse(self, value: Any, separator: Any, key: Any, limit: Any, offset: Any) -> None:
-        if value is not None:
-            self._parts.popleft()
-            self._rows -= 1
-
-    def value(self) -> Any:
-        if not self._rows:
-            return None
-        limits = current().limits
-        most = min(limits.group_concat_max_len, limits.max_allowed_packet)
-        parts = self._needed(most) if self._is_window else self._parts
-        is_bytes = bool(parts) and isinstance(parts[0], bytes)
-        joined: Any = (self._separator.encode() if is_bytes else self._separator).join(parts)
-        self._pace.spend(len(joined))
-        if len(joined) * 4 > most:
-            data = joined if is_bytes else joined.encode()
-            if len(data) > most:
-                report("CUT_VALUE_GROUP_CONCAT", self._rows, "GROUP_CONCAT()")
-                return data[:most] if is_bytes else data[:most].decode("utf-8", "ignore")
-        return joined
-
-    def _needed(self, most: int) -> Sequence[Any]:
-        """Return the first values of a window, up to the one that exceeds `most` characters."""
-        needed, size = [], -len(self._separator)
-        for part in itertools.islice(self._parts, *[None if each is None else min(each, self._rows) for each in self._chosen]):
-            needed.append(part)
-            size += len(part) + len(self._separator)
-            if size > most:
-                break
-        return needed
-
-    def final(self) -> Any:
-        return self.value()
-
-
 _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("um", _um, 1, False),
     ("uv_get", _uv_get, 2, False),
@@ -488,9 +404,6 @@ def register_statement_callbacks(connection: apsw.Connection) -> None:
         connection.create_scalar_function(name, function, deterministic=True)
     countdown: Callable[..., int] = itertools.count(0, -1).__next__
     connection.create_scalar_function("countdown_", countdown, 0)
-    pace = pace_of(connection)
-    for name, is_window in ("group_concat_", False), ("window_concat_", True):
-        factory: Callable[[], Any] = partial(_GroupConcat, pace, is_window)  # apsw's protocol knows one argument only
-        connection.create_window_function(name, factory, 5)
+    register_group_concat(connection)
     connection.create_aggregate_function("first_", _First, 1)
     connection.create_aggregate_function("a_group_rows", GroupRows, -1)

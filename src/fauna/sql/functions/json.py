@@ -170,11 +170,12 @@ def _extract(text: str, *paths: str) -> str | None:
         hits.sort(key=lambda hit: hit.order)
     parts, size = [], 0
     for hit in hits:  # they may contain each other, so together they can be many times the document
-        parts.append(dump(hit.value))
-        size += size_of(parts[-1]) + 2
-        if not fits(size, "json_extract"):
+        part = dump(hit.value)
+        parts.append(part)
+        size += len(part) + 2
+        if size > len(text) and not fits(size, "json_extract"):
             return None
-    return f"[{', '.join(parts)}]" if hits else None
+    return _limited(f"[{', '.join(parts)}]", "json_extract") if hits else None
 
 
 def _first(document: Any, steps: tuple[Step, ...]) -> Any:

@@ -106,13 +106,13 @@ def _has_many_strings(text: str) -> bool:
 
 def parse(text: str) -> Any:
     """The value that `text` is; JsonError when it is none."""
-    is_huge = len(text) > _HUGE
-    if "\\" not in text and not (is_huge and _has_many_strings(text)):
+    size = len(text)
+    if "\\" not in text and not (size > _HUGE and _has_many_strings(text)):
         try:
-            value = (_YIELDING if is_huge else _FAST).decode(text)
+            value, end = (_YIELDING if size > _HUGE else _FAST).raw_decode(text, 0 if text[:1] > " " else _spaces_end(text, 0))
         except (ValueError, RecursionError):
             return parse_carefully(text)
-        if nests_below(text, DEPTH_MAX):
+        if (end == size or _spaces_end(text, end) == size) and (size < 2 * DEPTH_MAX or nests_below(text, DEPTH_MAX)):
             return value
     return parse_carefully(text)
 
@@ -124,6 +124,12 @@ _BAD_ESCAPE = re.compile(r'"(?:[^"\\\x00-\x1f]++|\\(?!u).|\\u[0-9a-fA-F]{4})*+\\
 _BAD_CHARACTER = re.compile(r'"(?:[^"\\\x00-\x1f]++|\\.)*+([\x00-\x1f])', re.DOTALL)
 _ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
 _ESCAPES: Final = {"b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t"}
+
+
+def _spaces_end(text: str, start: int) -> int:
+    match = _SPACE.match(text, start)
+    assert match is not None
+    return match.end()
 
 
 class _Parser:
@@ -141,9 +147,8 @@ class _Parser:
         return value
 
     def skip(self) -> None:
-        match = _SPACE.match(self.text, self.pos)
-        assert match is not None
-        self.pos = match.end()
+        if self.text[self.pos : self.pos + 1] <= " ":
+            self.pos = _spaces_end(self.text, self.pos)
 
     def error(self, ahead: int = 0) -> JsonError:
         if self.pos + ahead >= len(self.text):
@@ -291,6 +296,8 @@ def string_value(text: str) -> str:
 
 def dump(value: Any, comma: str = ", ", colon: str = ": ") -> str:
     """The text of a parsed value, in MariaDB's loose form unless told otherwise."""
+    if not isinstance(value, list):
+        return scalar_text(value)
     parts: list[str] = []
     _write(value, comma, colon, parts.append)
     return "".join(parts)
@@ -488,7 +495,10 @@ def _step(match: re.Match[str]) -> Step:
 
 
 def is_wild(steps: tuple[Step, ...]) -> bool:
-    return any(kind in ("keys", "items", "range", "any") for kind, _ in steps)
+    for kind, _ in steps:  # noqa: SIM110 (it runs for every row, and a generator takes three times as long)
+        if kind in ("keys", "items", "range", "any"):
+            return True
+    return False
 
 
 class _Nothing:

@@ -44,6 +44,8 @@ _HEAP_LIMIT: Final = "(*LIMIT_HEAP=65536)"  # KiB
 _LEADING_OPTIONS: Final = re.compile(r"(?:\(\*(?:U[A-Z]+|NO[A-Z_]+|LIMIT_[A-Z]+=\d+|CR|LF|CRLF|ANY|ANYCRLF|NUL|BSR_[A-Z]+)\))*")
 # The binding reads \x as JavaScript does, so PCRE2's own forms of it are rewritten in octal.
 _ESCAPE: Final = re.compile(r"\\(?:Q.*?(?:\\E|\Z)|x\{([0-9A-Fa-f]{1,8})\}|x([0-9A-Fa-f])(?![0-9A-Fa-f])|.)", re.DOTALL)
+# A pattern that asks nothing about what follows a match: it has no $, assertion, verb, atomic group or possessive quantifier.
+_FORWARD_BLIND: Final = re.compile(r"(?:[^\\$(*+?}]|\\[dDsSwWnrt\W]|\((?![?*])|\(\?:|[*+?}](?!\+))*+", re.ASCII)
 
 
 def regex_flags(variable: str, value: object) -> str:
@@ -72,6 +74,7 @@ class Pattern:
     limited  the same with each limit of `_TIERS`
     first    the first of these, compiled
     repeats  it has a quantifier, so one step may scan the whole subject
+    is_blind it matches every subject whose start it matches
     """
 
     source: Text
@@ -79,6 +82,7 @@ class Pattern:
     first: Any
     groups: int
     repeats: bool
+    is_blind: bool
 
 
 @lru_cache(maxsize=512)
@@ -100,7 +104,8 @@ def compile_pattern(pattern: Text, collation: str, match_type: str = "", flags: 
     source, *limited = texts if isinstance(pattern, str) else [each.encode("latin-1") for each in texts]
     try:
         groups = compiled(source).groups
-        return Pattern(source, tuple(limited), compiled(limited[0]), groups, any(char in text for char in "*+{"))
+        is_blind = "EXTENDED" not in flags and ":>:" not in text and ":<:" not in text and _FORWARD_BLIND.fullmatch(text) is not None
+        return Pattern(source, tuple(limited), compiled(limited[0]), groups, any(char in text for char in "*+{"), is_blind)
     except pcre2.PatternError as failure:
         offset = min(max(failure.pos - len(ours) - (failure.code in _REPORTED_BEHIND), 0), len(text))
         raise error("REGEXP", f"{failure.msg.partition('; ')[2]} at offset {offset}") from None
@@ -140,9 +145,13 @@ def regexp_like(text: Text, pattern: Text, *rest: str, regex_flags: str = "") ->
     """`text REGEXP pattern`: the collation is the last argument."""
     text, pattern = _pair(text, pattern)
     found = compile_pattern(pattern, rest[-1], rest[0] if len(rest) > 1 else "", regex_flags)
-    if len(text) <= _LENGTHS[0]:  # the usual case, without the detours of `_match`
+    is_short = len(text) <= _LENGTHS[0]
+    if is_short or (found.is_blind and len(text) > _LENGTHS[-1 - found.repeats]):  # spare `_match`, or its helper process
         try:
-            return int(found.first.search(text) is not None)
+            if found.first.search(text[: _LENGTHS[0]]) is not None:
+                return 1
+            if is_short:
+                return 0
         except Exception:  # noqa: BLE001, S110 (`_match` meets the same failure, and deals with it)
             pass
     return _match(found, "search", (text,), bool)
