@@ -35,6 +35,7 @@ from fauna.session.account_rules import is_expired, refusal
 from fauna.session.client_info import ClientInfo
 from fauna.session.counters import Counters
 from fauna.session.event_scheduler import EventScheduler
+from fauna.session.long_planning import supervise_planning
 from fauna.session.node import Node
 from fauna.session.seen_changes import SeenChanges
 from fauna.session.session import Session
@@ -187,6 +188,7 @@ def prepare_process(settings: Settings) -> None:
 
 def serve_node(node: Node, settings: Settings, ports: Ports) -> int:
     """Serve an open node on `ports` until SIGTERM or SIGINT, and close it; 0 after a clean end, 1 when it had to end."""
+    supervise_planning()
     failed: list[bool] = []
     try:
         uvloop.run(_serve(node, settings, ports, failed))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from fauna.answer import SqlType, Stored
 from fauna.errors import SqlError
@@ -13,10 +13,11 @@ from fauna.execute.engine import COMPILER
 from fauna.plan.needs import Needs
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
-from fauna.session import reading, system_time
+from fauna.session import long_planning, reading, system_time
 from fauna.session.rights import must_hold_all, refusal_of_failed
 from fauna.session.system_tables import SYSTEM_TABLES
 from fauna.session.table_readers import estimated_rows
+from fauna.shard.supervisor import shielded
 from fauna.sql import ast
 from fauna.sql.bind.context import BindContext, BoundAnew, RowPolicies, SlotTypes
 from fauna.sql.bind.statement import bind_statement
@@ -41,7 +42,7 @@ def planned(
 ) -> Plan:
     """The plan, if the session may run it.  Each run asks that again."""
     try:
-        plan = bind_statement(context, statement)
+        plan = long_planning.bound(session, bind_statement, context, statement)
     except SqlError as problem:
         refused = refusal_of_failed(session, context, statement, problem, ask)
         if refused is not None:
@@ -67,15 +68,15 @@ def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None
         _parse_query,
         SYSTEM_TABLES,
         UserVariables(partial(_variable_type, session)),
-        SystemVariables(session.system_variable),
+        SystemVariables(partial(_SYSTEM_VARIABLE, session)),
         Times(system_time.SessionPastReader(session, past, scope.catalog, args) if past is not None else None),
         COMPILER,
         anew=BoundAnew(session.statement.wide, by_row),
         volatile=by_row or postponed,
         policies=RowPolicies(session.security.reader()),
-        row_count=partial(estimated_rows, session),
+        row_count=partial(_ESTIMATED_ROWS, session),
         program=session.node.functions.by_name,
-        evaluate=partial(_constant_value, session),
+        evaluate=partial(_CONSTANT_VALUE, session),
     )
 
 
@@ -98,3 +99,12 @@ def _parse_query(text: str) -> ast.Query:
 def _variable_type(session: State, name: str) -> SqlType:
     found = session.variables.user_defined.get(name)
     return type_in_variable(found[0]) if found is not None else UNDEFINED
+
+
+def _system_variable(session: State, name: str, scope: str | None) -> object:
+    return session.system_variable(name, scope)
+
+
+_CONSTANT_VALUE: Final = shielded(_constant_value)
+_ESTIMATED_ROWS: Final = shielded(estimated_rows)
+_SYSTEM_VARIABLE: Final = shielded(_system_variable)

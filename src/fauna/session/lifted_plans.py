@@ -11,6 +11,7 @@ from fauna.plan.plan import CachedPlan, Plan, width_of
 from fauna.plan.writing import InsertPlan
 from fauna.session import system_time
 from fauna.session.binding import bind_context, planned
+from fauna.session.long_planning import bound, scanned
 from fauna.session.plan_cache import with_variables
 from fauna.sql import ast
 from fauna.sql.bind.context import ListOutOfPlace, SlotTypes
@@ -55,12 +56,12 @@ def plan_of(session: State, lifted: Lifted, parsed: Parsed | None) -> Plan:
 def _bound(session: State, lifted: Lifted, parsed: Parsed | None = None) -> Plan:
     plans, key = session.node.plans, plan_key(session)
     if parsed is None:
-        parsed = plans.texts.parse(lifted.text, session.scope.flags)
+        parsed = scanned(session, plans.texts.parse, lifted.text, session.scope.flags)
     literals = lifted.literals if lifted.rows == 1 and not lifted.more else _rows(lifted)[0]
     lists = frozenset([i for i, value in enumerate(literals) if type(value) is tuple])
     if not lists.isdisjoint(parsed.naming):
         raise ListOutOfPlace
-    exposed = exposed_literals(parsed.statement)
+    exposed = bound(session, exposed_literals, parsed.statement)
     context = bind_context(session, SlotTypes(lifted=True, lists=lists, exposed=exposed), literals)
     statement = parsed.statement
     free: set[int] = set()

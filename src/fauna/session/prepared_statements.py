@@ -12,6 +12,7 @@ from fauna.errors import SqlError, error
 from fauna.plan.query import QueryPlan
 from fauna.plan.writing import InsertPlan
 from fauna.session.binding import bind_context, planned
+from fauna.session.long_planning import scanned
 from fauna.session.prepared_statement import Home, PreparedStatement
 from fauna.session.state import State
 from fauna.sql import ast
@@ -66,7 +67,7 @@ class PreparedStatements:
     def _parse(self, text: str, number: int) -> PreparedStatement:
         session = self._session
         session.current_scope()
-        parsed = parse_full(text, session.current_scope().flags)
+        parsed = scanned(session, parse_full, text, session.current_scope().flags)
         _must_be_preparable(parsed)
         statement = PreparedStatement(number, text, parsed.statement, parsed.markers)
         statement.home = session.scope.home
@@ -144,7 +145,7 @@ class PreparedStatements:
 
     def once(self, text: str) -> PreparedStatement:
         """EXECUTE IMMEDIATE."""
-        parsed = parse_full(text, self._session.current_scope().flags)
+        parsed = scanned(self._session, parse_full, text, self._session.current_scope().flags)
         _must_be_preparable(parsed)
         return PreparedStatement(0, text, parsed.statement, parsed.markers)
 

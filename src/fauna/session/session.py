@@ -37,6 +37,7 @@ from fauna.session.held_back import must_be_free, must_go_on
 from fauna.session.lent_session import answered_on_loan, lend, text_read
 from fauna.session.lifted_plans import TogetherOnly, insert_plans, literals_at, plan_key, plan_of
 from fauna.session.listed_rows import CHARACTERS_MIN, plain_rows
+from fauna.session.long_planning import LONG_CHARACTERS, preparing, scanned
 from fauna.session.packet_read import ArgumentsOf, PacketRead, answer, packet_read
 from fauna.session.packet_write import packet_write, write
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
@@ -126,7 +127,7 @@ class Session(State):
                 listed = plain_rows(self, text)
                 if listed is not None:
                     return self._run_listed(*listed)
-            lifted = lift(text, scope.flags)
+            lifted = lift(text, scope.flags) if len(text) <= LONG_CHARACTERS else scanned(self, lift, text, scope.flags)
             try:
                 plan = self.node.plans.find(lifted.shape, scope.key, lifted) if lifted is not None else None
                 if lifted is not None and plan is not None:
@@ -220,7 +221,8 @@ class Session(State):
     def _run_unlifted(self) -> Result:
         """Without a plan that is kept."""
         statement = self.statement
-        result = self.run_statement(parse(statement.text, self.scope.flags, markers=False), (), statement.inline)
+        parsed = scanned(self, partial(parse, markers=False), statement.text, self.scope.flags)
+        result = self.run_statement(parsed, (), statement.inline)
         assert isinstance(result, Result)
         return result
 
@@ -233,9 +235,9 @@ class Session(State):
             if lifted.rows > 1 or lifted.more:
                 return self._run_rows(lifted)
             try:
-                parsed = texts.parse(lifted.text, flags)
+                parsed = scanned(self, texts.parse, lifted.text, flags)
             except SqlError:
-                parsed = texts.parse(text, flags)  # whose error quotes the text as it is
+                parsed = scanned(self, texts.parse, text, flags)  # whose error quotes the text as it is
             if isinstance(parsed.statement, CACHED):
                 return self._run_lifted(lifted, parsed)
         if lifted is not None and lifted.text[:3].lower() == "set":
@@ -244,7 +246,7 @@ class Session(State):
                 self.new_context(storing=False)
                 with set_statement.holding(self, settings):
                     return self._run_lifted(statement_settings.shape_for(lifted))
-        return self.run_statement(texts.parse(text, flags).statement, (), inline)
+        return self.run_statement(scanned(self, texts.parse, text, flags).statement, (), inline)
 
     # ── running ──
 
@@ -316,7 +318,8 @@ class Session(State):
         if self.security.held_back:
             must_go_on(self, text, again=True)
         try:
-            return self.prepared.add(text)
+            with preparing(self, text):
+                return self.prepared.add(text)
         except SqlError as problem:
             raise discreet(self, text, problem) from None
 

@@ -12,6 +12,7 @@ from fauna.catalog.schema import Catalog, Table
 from fauna.errors import error
 from fauna.plan.plan import CachedPlan, Moment, Plan
 from fauna.session.as_of import microseconds
+from fauna.shard.supervisor import shielded
 from fauna.txn.past import Past
 
 if TYPE_CHECKING:
@@ -30,11 +31,13 @@ class SessionPastReader:
         self._present = present
         self.times: list[int | None] = []
 
+    @shielded
     def resolve(self, moment: Moment) -> tuple[int, Catalog]:
         if self._args is None:
             return self._past.now_us(), self._present
         return _reached(self._session, self._past, moment, self._taken(moment, self._args))
 
+    @shielded
     def start(self, moment: Moment) -> None:
         if self._args is not None:
             self._taken(moment, self._args)
@@ -45,20 +48,25 @@ class SessionPastReader:
         self.times.append(us)
         return us
 
+    @shielded
     def catalog_at(self, us: int) -> Catalog:
         return self._past.catalog_at(us)
 
+    @shielded
     def fate(self, then: Table) -> Fate:
         return fate_of(self._session, then, self._present)
 
+    @shielded
     def was_database_dropped(self, schema: str, us: int) -> bool:
         if self._session.statement.inline:
             raise MustMove
         return self._past.was_database_dropped(schema, us)
 
+    @shielded
     def layouts(self, table_id: int) -> Sequence[Layout]:
         return self._past.layouts(table_id)
 
+    @shielded
     def check_kept(self, table_id: int, us: int) -> None:
         if self._args is not None:
             self._past.check_kept(table_id, us)

@@ -1,8 +1,8 @@
-"""A supervisor thread that stops a long call of a pure function: for KILL, max_statement_time and max_statement_memory.
+"""A supervisor thread that stops a long pure computation: for KILL, max_statement_time and max_statement_memory.
 
 SQLite's progress handler runs only between two steps, and one call on a value of many megabytes can take a minute.  The
 supervisor raises an exception in the calling thread, at its next bytecode.  That is safe only for code that holds no lock and
-changes nothing outside of its own values, so no other code may be supervised.
+changes nothing outside of its own values, so no other code may be supervised, unless it is `shielded`.
 """
 
 from __future__ import annotations
@@ -15,14 +15,18 @@ import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import wraps
 from operator import length_hint
-from typing import Any, Final
+from typing import Any, Final, ParamSpec, TypeVar
 
+from fauna.answer import MustMove
 from fauna.errors import SqlError
 from fauna.shard.pace import SLICE_BYTES, SMALL_BYTES, pace_of
 from fauna.shard.process_memory import give_back, used_bytes
 from fauna.shard.watch import Watch
 
+Arguments = ParamSpec("Arguments")
+Result = TypeVar("Result")
 _LOOK_S: Final = 0.02
 _GIVEN_BACK_BYTES: Final = 64 << 20
 _IDLE_LOOKS: Final = 50  # after which the thread ends
@@ -34,12 +38,17 @@ class _Stop(BaseException):
 
 @dataclass(slots=True)
 class _Call:
-    """grown: its share of the process's growth.  running: an exception may be raised in its thread."""
+    """grace   looks of the supervisor before which it is not stopped
+    moves   it runs on the event loop, and gets MustMove after its grace
+    grown   its share of the process's growth
+    running an exception may be raised in its thread"""
 
     watch: Watch
+    grace: int = 0
+    moves: bool = False
     grown: int = 0
     running: bool = False
-    reason: SqlError | None = None
+    reason: SqlError | MustMove | None = None
 
 
 def _raise_in(thread: int, exception: type[BaseException]) -> None:
@@ -56,8 +65,11 @@ class _Supervisor:
         self._calls: dict[int, _Call] = {}
         self._is_started = False
 
-    def run(self, watch: Watch, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
-        thread, call = threading.get_ident(), _Call(watch)
+    def run(self, call: _Call, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+        thread = threading.get_ident()
+        outer = self._calls.get(thread)
+        if outer is not None and outer.running:
+            return function(*arguments)
         with self._lock:
             if not self._is_started:
                 self._start()
@@ -75,13 +87,28 @@ class _Supervisor:
         except _Stop:
             call.running = False  # its traceback, and with it all that the function has built, is freed here
         finally:
-            del self._calls[thread]
+            if outer is None:
+                del self._calls[thread]
+            else:
+                self._calls[thread] = outer
             if collects:
                 gc.enable()
             if call.grown > _GIVEN_BACK_BYTES:
                 give_back()
         assert call.reason is not None
         raise call.reason
+
+    def run_shielded(self, function: Callable[..., Any], arguments: tuple[Any, ...], named: dict[str, Any]) -> Any:
+        call = self._calls.get(threading.get_ident())
+        if call is None or not call.running:
+            return function(*arguments, **named)
+        call.running = False
+        if call.reason is not None:
+            self._await_exception()
+        try:
+            return function(*arguments, **named)
+        finally:
+            call.running = True
 
     @staticmethod
     def _await_exception() -> None:
@@ -111,11 +138,13 @@ class _Supervisor:
                     return
             for thread, call in calls:
                 call.grown += (used - before) // len(calls)
-                self._stop_if_due(thread, call)
+                call.grace -= 1
+                if call.grace < 0:
+                    self._stop_if_due(thread, call)
 
     @staticmethod
     def _stop_if_due(thread: int, call: _Call) -> None:
-        reason = call.watch.stop_reason() or call.watch.memory_error(call.grown)
+        reason = call.watch.stop_reason() or call.watch.memory_error(call.grown) or (MustMove() if call.moves else None)
         # No other thread runs between this test and the assignment, so the caller sees `reason` whenever the exception follows.
         if reason is not None and call.reason is None and call.running:
             call.reason = reason
@@ -128,7 +157,23 @@ os.register_at_fork(after_in_child=_SUPERVISOR.forget)
 
 def supervised(watch: Watch, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
     """Call a pure function, and raise the error of `watch` within milliseconds when its statement is to stop."""
-    return _SUPERVISOR.run(watch, function, arguments)
+    return _SUPERVISOR.run(_Call(watch), function, arguments)
+
+
+def supervised_after(grace_s: float, watch: Watch, function: Callable[..., Any], arguments: tuple[Any, ...], moves: bool) -> Any:
+    """Do as `supervised`, but leave a call alone that ends within `grace_s`.  moves: a longer one ends with MustMove."""
+    return _SUPERVISOR.run(_Call(watch, round(grace_s / _LOOK_S), moves), function, arguments)
+
+
+def shielded(function: Callable[Arguments, Result]) -> Callable[Arguments, Result]:
+    """Wrap an impure function that supervised code calls: that code is not stopped before the function has returned."""
+
+    @wraps(function)
+    def run(*arguments: Arguments.args, **named: Arguments.kwargs) -> Result:
+        result: Result = _SUPERVISOR.run_shielded(function, arguments, named)
+        return result
+
+    return run
 
 
 def paced(connection: object, function: Callable[..., Any], cost: int = 1) -> Callable[..., Any]:

@@ -1,0 +1,72 @@
+"""Parsing and binding under the limits of a statement.
+
+A statement of megabytes takes long to parse, and a short one can take long to bind: each level of nested views, subqueries or
+expressions may double the work.  In a server both run under the supervisor, which obeys KILL, max_statement_time and
+max_statement_memory, and moves them off the event loop.  An embedded database starts no thread for this.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+from fauna.session.statement import Statement
+from fauna.shard.supervisor import supervised_after
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+Result = TypeVar("Result")
+LONG_CHARACTERS: Final = 16_384
+"""Of a text whose parsing is supervised."""
+_GRACE_S: Final = 0.06
+_IN_SERVER: Final = threading.Event()
+
+
+def supervise_planning() -> None:
+    """Apply the limits to parsing and binding, in this process from now on."""
+    _IN_SERVER.set()
+
+
+def bound(session: State, bind: Callable[..., Result], *arguments: Any) -> Result:
+    """Call the binder.  Whatever it calls back that takes a lock or changes the session must be `shielded`."""
+    return _limited(session, bind, arguments, session.statement.inline)
+
+
+def scanned(session: State, scan: Callable[..., Result], text: str, *others: Any) -> Result:
+    """Call a pure function that parses `text`, or lifts its literals."""
+    return _limited(session, scan, (text, *others), False) if len(text) > LONG_CHARACTERS else scan(text, *others)
+
+
+def _limited(session: State, function: Callable[..., Result], arguments: tuple[Any, ...], moves: bool) -> Result:
+    if not (_IN_SERVER.is_set() and session.statement.runs):
+        return function(*arguments)
+    result: Result = supervised_after(_GRACE_S, session.watch, function, arguments, moves)
+    return result
+
+
+@contextmanager
+def preparing(session: State, text: str) -> Iterator[None]:
+    """Treat the protocol's PREPARE as a statement with its own time limit.  On the event loop it may raise MustMove."""
+    if not _IN_SERVER.is_set():
+        yield
+        return
+    before = session.statement
+    session.statement = Statement(text, (), _is_on_loop(), time.time())
+    session.watch.clear(max_statement_time_s=session.variables.values["max_statement_time"])
+    try:
+        yield
+    finally:
+        session.statement = before
+
+
+def _is_on_loop() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
