@@ -1,14 +1,16 @@
 """Every registered function, called with extreme arguments.
 
-python -m tests.limits.sweep [--bytes N] [--seconds S] [PATTERN]    prints the calls that exceed a bound, and the worst figures
+python -m tests.limits.sweep [--bytes N] [--every N] [PATTERN]    prints the calls that exceed a bound, and the worst figures
 """
 
 from __future__ import annotations
 
 import argparse
 import re
+import threading
 import time
 from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from typing import Any, NamedTuple
 
 import pymysql
@@ -19,6 +21,7 @@ from tests.limits.capped import CAP_BYTES, Neighbour, capped_server, cpu_clock, 
 from tests.servers import Server
 
 NEIGHBOUR_MAX_S = 0.2
+_SECONDS_PER_CPU_SECOND = 5  # max_statement_time ends what the server's CPU time does not show, such as a helper process
 NUMBERS = ("-1", "60000000", "2147483647", "9223372036854775807", "18446744073709551615", "-9223372036854775808", "1e308")
 _NUMERIC = (Arg.INTEGER, Arg.BITS, Arg.REAL, Arg.DECIMAL)
 _TEMPORAL = (Arg.DATE, Arg.DATETIME, Arg.TIME, Arg.TEMPORAL)
@@ -64,8 +67,8 @@ class Outcome(NamedTuple):
         return self.errno != 1105 and not 2000 <= self.errno < 3000
 
     def is_late(self, limit_s: float) -> bool:
-        """It has outlasted its time limit by a second, or held up the neighbour."""
-        return self.seconds > limit_s + 1 or self.neighbour_s > NEIGHBOUR_MAX_S
+        """It has outlasted its limit by a second of CPU time, or held up the neighbour."""
+        return self.cpu_s > limit_s + 1 or self.neighbour_s > NEIGHBOUR_MAX_S
 
 
 def _long(start: str, part: str, end: str, size: int) -> str:
@@ -115,6 +118,26 @@ def calls(size: int) -> list[str]:
     return list(dict.fromkeys(found))
 
 
+@contextmanager
+def _killed_after(server: Server, killer: Any, victim: int, cpu_s: float) -> Iterator[None]:
+    """Send KILL QUERY once the server has computed for so long: a limit by the clock would end it early on a busy machine."""
+    deadline, ended = cpu_clock(server) + cpu_s, threading.Event()
+
+    def watch() -> None:
+        while not ended.wait(0.02):
+            if cpu_clock(server) > deadline:
+                killer.execute(f"KILL QUERY {victim}")
+                return
+
+    thread = threading.Thread(target=watch)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()
+
+
 def _outcome(server: Server, cursor: Any, neighbour: Neighbour, call: str) -> Outcome:
     began, cpu_s, errno = time.monotonic(), cpu_clock(server), 0
     try:
@@ -126,26 +149,31 @@ def _outcome(server: Server, cursor: Any, neighbour: Neighbour, call: str) -> Ou
 
 
 def outcomes(server: Server, expressions: Iterable[str], limit_s: float, tries: int = 3) -> Iterator[Outcome]:
-    """Run each with that time limit, beside a neighbour.  A late call is repeated, because the machine may have been busy."""
-    with server.connect(autocommit=True, read_timeout=60) as connection, Neighbour(server) as neighbour:
+    """Run each beside a neighbour, for `limit_s` of CPU time at most.  Repeat a late one: the machine may have been busy."""
+    with (
+        server.connect(autocommit=True, read_timeout=120) as connection,
+        server.connect(autocommit=True) as killer,
+        Neighbour(server) as neighbour,
+    ):
         cursor = connection.cursor()
-        cursor.execute(f"SET max_statement_time = {limit_s}")
+        cursor.execute(f"SET max_statement_time = {limit_s * _SECONDS_PER_CPU_SECOND}")
         for call in expressions:
             for _ in range(tries):
-                found = _outcome(server, cursor, neighbour, call)
+                with _killed_after(server, killer.cursor(), connection.thread_id(), limit_s):
+                    found = _outcome(server, cursor, neighbour, call)
                 if not (found.is_late(limit_s) and found.is_clear and found.peak_bytes <= CAP_BYTES):
                     break
             yield found
 
 
 def summary(found: list[Outcome]) -> str:
-    slowest, worst, largest = [max(found, key=lambda each: each[field]) for field in (2, 3, 4)]  # noqa: B023
+    slowest, worst, largest = [max(found, key=lambda each: each[field]) for field in (5, 3, 4)]  # noqa: B023
     late = sum(each.neighbour_s > NEIGHBOUR_MAX_S for each in found)
     late_by_clock = sum(each.neighbour_wall_s > NEIGHBOUR_MAX_S for each in found)
     return (
         f"{len(found)} calls, {sum(not each.is_clear for each in found)} without a result or a clear error, "
         f"{sum(each.cpu_s for each in found):.0f} CPU seconds\n"
-        f"slowest {slowest.seconds:.2f} s: {slowest.call[:120]}\n"
+        f"slowest {slowest.cpu_s:.2f} CPU seconds: {slowest.call[:120]}\n"
         f"the neighbour waited over 200 ms for the server in {late} calls, and by the clock in {late_by_clock}\n"
         f"its longest wait for the server {worst.neighbour_s * 1000:.0f} ms: {worst.call[:120]}\n"
         f"most memory {largest.peak_bytes >> 20} MiB: {largest.call[:120]}"
@@ -156,7 +184,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("pattern", nargs="?", default="", help="a regular expression that chooses calls")
     parser.add_argument("--bytes", type=int, default=16_000_000)
-    parser.add_argument("--seconds", type=float, default=0.5)
+    parser.add_argument("--seconds", type=float, default=0.3, help="CPU time after which a call is killed")
     parser.add_argument("--every", type=int, default=1, metavar="N", help="run only every Nth call")
     parser.add_argument("--tries", type=int, default=3, help="how often a call must be late to count as late")
     parser.add_argument("--all", action="store_true", help="print the calls within the bounds too")

@@ -12,6 +12,7 @@ from typing import Any
 
 import pymysql
 import pytest
+from pymysql.constants import COMMAND
 
 from fauna import native
 from tests.limits import sweep
@@ -19,12 +20,15 @@ from tests.limits.capped import CAP_BYTES, capped_server, peak_bytes
 from tests.servers import Server
 
 MEMORY_MAX = 48 << 20
+DOUBLING = "SELECT " + "(SELECT " * 40 + "i" + " FROM n GROUP BY 1 ORDER BY 1 LIMIT 1)" * 40  # each level doubles the binding
 ENDLESS = {
     "regular expression": "SELECT REPEAT('a', 1000000) REGEXP 'a*a*[bc]'",
     "regular expressions of many rows": "SELECT COUNT(*) FROM n a, n b, n c WHERE REPEAT('a', 30 + c.i % 2) REGEXP '^(a+)+[bc]'",
     "one long call": "SELECT FIND_IN_SET(REPEAT('a', 1000000), REPEAT('b,', 1000000))",
     "JSON_TABLE": "SELECT COUNT(*) FROM JSON_TABLE(CONCAT('[', REPEAT('\"\\\\n\",', 3000000), '1]'), '$[*]' COLUMNS (a JSON PATH '$')) t",
     "LIKE": "SELECT REPEAT('a', 2000000) LIKE CONCAT('%', REPEAT('a_', 5000), 'b%')",
+    "parsing": "SELECT 1 IN (" + ", ".join(["1 + 1"] * 100_000) + ")",
+    "binding": DOUBLING,
     "many medium calls": "SELECT COUNT(*) FROM n a, n b WHERE SOUNDEX(REPEAT('bc', 30000 + a.i + b.i)) = ''",
 }
 
@@ -60,7 +64,7 @@ def test_the_time_limit_ends_it(cursor: Any, kind: str) -> None:
     assert answer(cursor, "SELECT REPEAT('a', 5000) REGEXP '^a+$'") == (1, [])
 
 
-@pytest.mark.parametrize("kind", ["regular expression", "one long call"])
+@pytest.mark.parametrize("kind", ["regular expression", "one long call", "binding"])
 def test_a_neighbour_can_kill_it(server: Server, cursor: Any, kind: str) -> None:
     found: list[Any] = []
     thread = threading.Thread(target=lambda: found.append(answer(cursor, ENDLESS[kind])))
@@ -69,6 +73,30 @@ def test_a_neighbour_can_kill_it(server: Server, cursor: Any, kind: str) -> None
         time.sleep(0.1)
         server.query(f"KILL QUERY {cursor.connection.thread_id()}")
     assert found == [(1317, [])]
+
+
+def test_the_time_limit_ends_a_prepare(cursor: Any) -> None:
+    cursor.execute("SET max_statement_time = 0.1")
+    cursor.connection._execute_command(COMMAND.COM_STMT_PREPARE, DOUBLING)
+    with pytest.raises(pymysql.MySQLError, match="1969"):
+        cursor.connection._read_packet()
+    assert answer(cursor, "SELECT COUNT(*) FROM n") == (300, [])
+
+
+@pytest.mark.parametrize("row", ["(1)", "(1 + 1)"])
+def test_an_insert_of_many_rows_is_stopped_and_undone(cursor: Any, row: str) -> None:
+    cursor.execute("CREATE TABLE IF NOT EXISTS many (i INT)")
+    cursor.execute(f"INSERT INTO many VALUES {row}, {row}")
+    cursor.execute("DELETE FROM many")
+    cursor.execute("SET max_statement_time = 0.001")
+    assert answer(cursor, "INSERT INTO many VALUES " + ", ".join([row] * 20_000)) == (1969, [])
+    cursor.execute("SET max_statement_time = 0")
+    assert answer(cursor, "SELECT COUNT(*) FROM many") == (0, [])
+
+
+def test_common_table_expressions_that_nest_too_deeply_are_a_clear_error(cursor: Any) -> None:
+    levels = ", ".join(f"c{level + 1} AS (SELECT a.i FROM c{level} a, c{level} b)" for level in range(40))
+    assert answer(cursor, f"WITH c0 AS (SELECT 1 i), {levels} SELECT * FROM c40") == (1436, [])
 
 
 @pytest.mark.parametrize(
@@ -93,6 +121,12 @@ def test_a_neighbour_can_kill_it(server: Server, cursor: Any, kind: str) -> None
         ("SUBSTRING_INDEX(CONCAT(REPEAT('a,,', 40000), 'b,,c'), ',,', -2)", ("b,,c", [])),
         ("SUBSTRING_INDEX(CONCAT('b,c,', REPEAT('a,', 40000)), ',', 2)", ("b,c", [])),
         ("SUBSTRING_INDEX(BINARY CONCAT(REPEAT('a,', 40000), 'b,c'), ',', -2)", (b"b,c", [])),
+        ("REPLACE(REPEAT('aaa', 100001), 'aa', 'b') = CONCAT(REPEAT('b', 150001), 'a')", (1, [])),
+        ("BINARY LOWER(REPEAT('ÄΣ ', 100000)) = BINARY REPEAT('äσ ', 100000)", (1, [])),
+        ("LPAD('x', 600003, 'abc') = CONCAT(REPEAT('abc', 200000), 'abx')", (1, [])),
+        ("JSON_UNQUOTE(JSON_QUOTE(REPEAT('a\\n', 140000))) = REPEAT('a\\n', 140000)", (1, [])),
+        ("RIGHT(NATURAL_SORT_KEY(CONCAT(REPEAT('x', 300000), '10')), 4)", ("x110", [])),
+        ("SFORMAT('order 12345: {} {{}}', 'x')", ("order 12345: x {}", [])),
         ("FIND_IN_SET('b', CONCAT(REPEAT('aaaaaaaaa,', 9000), 'b'))", (9001, [])),
         ("DAY(CONCAT(SPACE(20000), '2020-01-31 10:00:00', SPACE(20000), 'x'))", (31, [1292])),
         ("TRIM(BOTH 'ab' FROM CONCAT(REPEAT('ab', 200000), 'c', REPEAT('ab', 200000)))", ("c", [])),
@@ -201,7 +235,7 @@ def test_every_function_with_extreme_arguments(size: int) -> None:
         found = list(sweep.outcomes(server, sweep.calls(size), limit_s))
         assert peak_bytes(server) < CAP_BYTES
     print(sweep.summary(found))
-    assert [each for each in found if not each.is_clear or each.seconds > limit_s + 1 or each.peak_bytes > CAP_BYTES] == []
+    assert [each for each in found if not each.is_clear or each.cpu_s > limit_s + 1 or each.peak_bytes > CAP_BYTES] == []
 
 
 def test_group_concat_keeps_only_its_result(cursor: Any) -> None:

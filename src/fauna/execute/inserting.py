@@ -47,12 +47,23 @@ def _rows(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Itera
             for row in arg_rows:
                 yield row
                 context.row += 1
+                if not context.row % BATCH_ROWS:
+                    _must_go_on(run)
             continue
         programs = [(p.values.build if p.values is not None else None, p) for p in plan.rows]
         for args in arg_rows:
             for build, program in programs:
                 yield build(args, supply) if build is not None else _evaluated(run, plan, program, args)
                 context.row += 1
+                if not context.row % BATCH_ROWS:
+                    _must_go_on(run)
+
+
+def _must_go_on(run: Run) -> None:
+    """Each row is a short statement of the engine's, which its progress handler never sees."""
+    reason = run.stop_reason() if run.stop_reason is not None else None
+    if reason is not None:
+        raise reason
 
 
 def _evaluated(run: Run, plan: InsertPlan, program: RowProgram, args: Args) -> Row:

@@ -57,6 +57,7 @@ class Run:
     explain  turns an engine's complaint into MySQL's error, given the values of the row at fault
     must_be_current  raises NoSuchObject when the plan was made for an older catalog
     encrypted  what a DETERMINISTIC column of that secret name holds for a value
+    stop_reason  the error of KILL or max_statement_time, if the statement is to stop
     fire     carries out triggers, of plans whose rows meet some
     """
 
@@ -77,6 +78,7 @@ class Run:
     auto_increment_offset: int = 1
     forced_id: int = 0  # SET insert_id
     is_repeatable_read: bool = False
+    stop_reason: Callable[[], SqlError | None] | None = None
     fire: Fire = no_triggers
 
 

@@ -457,6 +457,7 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
         values["auto_increment_offset"],
         values["insert_id"],
         session.transactions.opened.isolation is Isolation.REPEATABLE_READ,
+        session.watch.stop_reason,
     )
 
 

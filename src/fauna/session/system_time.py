@@ -137,7 +137,7 @@ def _reached(session: State, past: Past, moment: Moment, us: int | None) -> tupl
     if not past.is_ready(us):
         if session.statement.inline:
             raise MustMove
-        past.catch_up(us)
+        past.catch_up(us, session.watch.stop_reason if session.statement.runs else lambda: None)
     return us, past.catalog_at(us)
 
 

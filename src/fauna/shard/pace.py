@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 import weakref
 from typing import Final
 
@@ -12,6 +13,8 @@ SMALL_BYTES: Final = 256
 """Values up to this size need not be counted: the progress handler comes soon enough."""
 SLICE_BYTES: Final = 128 * 1024
 """What a statement handles between two checks, and at most on the event loop."""
+_PAUSE_BYTES: Final = 8 << 20
+_PAUSE_S: Final = 0.002
 
 
 class Pace:
@@ -33,6 +36,10 @@ class Pace:
             if watch is not None:
                 if self.inline:
                     raise MustMove
+                if spent >= _PAUSE_BYTES:
+                    # Such a value was copied with the interpreter lock held, and will be again.  Another client's statement
+                    # needs that lock several times: without a pause it would wait for one copy each time.
+                    time.sleep(_PAUSE_S)
                 watch.handled(spent)
 
 

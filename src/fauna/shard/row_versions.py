@@ -95,8 +95,8 @@ class Past(Protocol):
         """Whether `know` has nothing to do.  The clock has been shown that time."""
         ...
 
-    def know(self, time_us: int) -> None:
-        """Have the versions of all rows up to `time_us`, which the clock has been shown.  It may take long."""
+    def know(self, time_us: int, stop: Callable[[], bool] = lambda: False) -> None:
+        """Have the versions of all rows up to `time_us`, which the clock has been shown, unless `stop` ends the work."""
         ...
 
     @property

@@ -38,6 +38,7 @@ from fauna.sql.parse.lexer import (
     string_pattern,
 )
 from fauna.sql.parse.long_literals import LongText
+from fauna.sql.pieces import PIECE, split_in_steps
 
 LiteralValue = int | float | str | bytes
 _NAME: Final = NAME_CHAR
@@ -155,6 +156,11 @@ def _splitters(flags: int) -> tuple[_Splitter, _Splitter]:
     return found
 
 
+def _long_splitter(flags: int) -> _Splitter:
+    """Of texts so long that other threads must run meanwhile."""
+    return partial(split_in_steps, _literal_pattern(flags, False))
+
+
 _SCAN_FLAGS: Final = ANSI_QUOTES | NO_BACKSLASH_ESCAPES
 _LEADING_COMMENTS: Final = re.compile(GAP)
 
@@ -196,6 +202,8 @@ _SKIPS_CACHE: Final = re.compile(r"\A(SELECT) /\*!40001 (SQL_NO_CACHE) \*/", re.
 
 def _lift_plain(text: str, flags: int, split: _Splitter | None = None) -> Lifted | None:
     quiet, full = _SPLITTERS.get(flags) or _splitters(flags)
+    if len(text) > PIECE:
+        quiet = full = _long_splitter(flags)
     if split is not None:
         parts = split(text)
     elif "`" in text or "--" in text or "#" in text or "/*" in text:
@@ -250,7 +258,9 @@ def _with_lists(lifted: Lifted, flags: int) -> Lifted:
 
 def _split(text: str, flags: int) -> list[str]:
     flags &= _SCAN_FLAGS
-    return _bytes_splitter(flags)(text) if _QUOTED_BYTES.search(text) else _splitters(flags)[1](text)
+    if _QUOTED_BYTES.search(text):
+        return _bytes_splitter(flags)(text)
+    return _long_splitter(flags)(text) if len(text) > PIECE else _splitters(flags)[1](text)
 
 
 def spelling_of(text: str, flags: int, spans: Sequence[tuple[int, int]]) -> Spelling | None:

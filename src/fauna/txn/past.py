@@ -18,7 +18,7 @@ from fauna.catalog.lineage import Fate, continues, lineage
 from fauna.catalog.row_versions import CURRENT, Layout
 from fauna.catalog.schema import Catalog, Table
 from fauna.clock import HybridClock, shown
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.shard.chained import ChainedShard
 from fauna.shard.full_disk import means_full
 from fauna.txn.commit_gate import CommitGate
@@ -83,12 +83,23 @@ class Past:
             return False
         return all(shard.past.is_known(time_us) for shard in self._shards())
 
-    def catch_up(self, time_us: int) -> None:
-        """Know the versions of all rows at `time_us`.  It may take long; error 1525 as `check`."""
+    def catch_up(self, time_us: int, stop_reason: Callable[[], SqlError | None] = lambda: None) -> None:
+        """Know the versions of all rows at `time_us`; error 1525 as `check`.
+
+        It may take long, so it raises what `stop_reason` returns between two blocks.  The next call goes on from there."""
+        reason: SqlError | None = None
+
+        def stops() -> bool:
+            nonlocal reason
+            reason = reason or stop_reason()
+            return reason is not None
+
         self.check(time_us)
         self.settle(time_us)
         for shard in self._shards():
-            shard.past.know(time_us)
+            shard.past.know(time_us, stops)
+            if reason is not None:
+                raise reason
 
     def settle(self, time_us: int) -> None:
         """Return once all commits of that time and before are visible, on all shards, and none is still to come.

@@ -174,16 +174,18 @@ def _uuid_to_bin(text: str, *swap: int) -> bytes:
 
 def _bin_to_uuid(data: bytes, *swap: int) -> str:
     if len(data) != 16:
-        raise error("TRUNCATED_WRONG_VALUE_FOR_TYPE", "string", data.hex().upper(), "bin_to_uuid")
+        raise error("TRUNCATED_WRONG_VALUE_FOR_TYPE", "string", data[:256].hex().upper(), "bin_to_uuid")
     return str(uuid.UUID(bytes=_unswapped(data) if swap and swap[0] else data))
 
 
 def _is_uuid(text: str) -> int:
+    if len(text) not in (32, 36, 38):
+        return 0
     try:
         uuid.UUID(text)
     except ValueError:
         return 0
-    return int(len(text) in (32, 36, 38))
+    return 1
 
 
 register(

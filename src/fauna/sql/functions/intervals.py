@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from decimal import ROUND_HALF_UP, Decimal
+from itertools import islice
 from typing import Any, Final
 
 from fauna.answer import INT64_MAX, INT64_MIN
@@ -38,7 +39,7 @@ TIME_UNITS: Final = frozenset({*SIMPLE, *COMPOUND} - {"WEEK"})
 
 _SECONDS_DIGITS_MAX: Final = 20
 _INTEGER_DIGITS_MAX: Final = 30
-_DIGITS = re.compile(r"\d+", re.ASCII)
+_DIGITS = re.compile(r"(\d+)|\D{1,65536}", re.ASCII)  # bounded, so that other threads run between matches
 _INTEGER_PREFIX = re.compile(r"\s*[-+]?\d*", re.ASCII)
 _NUMBER_PREFIX = re.compile(r"\s*(?:[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d{1,6})?)?", re.ASCII)
 
@@ -102,7 +103,7 @@ def _seconds_us(value: Any, letter: str) -> int:
 def _parts(text: str, count: int, *, fraction: bool) -> tuple[int, list[int]] | None:
     stripped = text.lstrip()
     sign = -1 if stripped.startswith("-") else 1
-    found = _DIGITS.findall(stripped)
+    found = [*islice((match[1] for match in _DIGITS.finditer(stripped) if match[1]), count + 1)]
     if len(found) > count:
         return None
     numbers = [int(number[:_INTEGER_DIGITS_MAX]) for number in found]

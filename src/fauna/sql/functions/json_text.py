@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from decimal import Decimal, InvalidOperation
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.json_shape import is_plainly_json, nests_below
 from fauna.sql.functions.limits import fits
+from fauna.sql.pieces import PIECE, by_pieces, pieces_of, run_end
 
 DEPTH_MAX: Final = 32
 JSON_COST: Final = 4  # work for each byte of a document, relative to other functions: see `shard.pace`
@@ -83,7 +84,7 @@ _YIELDING: Final = json.JSONDecoder(
     object_pairs_hook=lambda pairs: Obj(pairs),  # noqa: PLW0108
 )  # fmt: skip
 _HUGE: Final = 256 * 1024
-_VALUES_MAX: Final = 1 << 21  # strings and arrays, for which the decoder calls no Python function
+_VALUES_MAX: Final = 1 << 21  # strings, for which the decoder calls no Python function; an array costs as much as three
 
 _LONG: Final = 1024  # characters from which on it pays to ask SQLite first
 
@@ -101,7 +102,7 @@ def is_json(text: str) -> bool:
 
 def _has_many_strings(text: str) -> bool:
     """Tell whether so many strings or arrays may follow each other that the decoder would run long without a pause."""
-    return text.count('"') // 2 + text.count("[") > _VALUES_MAX
+    return text.count('"') // 2 + 3 * text.count("[") > _VALUES_MAX
 
 
 def parse(text: str) -> Any:
@@ -119,10 +120,15 @@ def parse(text: str) -> Any:
 
 _SPACE = re.compile(r"[ \t\r\n]*")
 _NUMBER = re.compile(r"-?(?:0|[1-9]\d*)(?:\.\d*)?(?:[eE][-+]?\d+)?", re.ASCII)
-_STRING = re.compile(r'"((?:[^"\\\x00-\x1f]++|\\(?!u)[^\x00-\x1f]|\\u[0-9a-fA-F]{4})*+)"')
-_BAD_ESCAPE = re.compile(r'"(?:[^"\\\x00-\x1f]++|\\(?!u).|\\u[0-9a-fA-F]{4})*+\\u[0-9a-fA-F]{0,3}(?=(.))', re.DOTALL)
-_BAD_CHARACTER = re.compile(r'"(?:[^"\\\x00-\x1f]++|\\.)*+([\x00-\x1f])', re.DOTALL)
+_STRING = re.compile(r'"((?:[^"\\\x00-\x1f]{1,4096}+|\\(?!u)[^\x00-\x1f]|\\u[0-9a-fA-F]{4}){0,256}+)"')
+# For `run_end`: the inside of a string; the same up to a bad \u; the same up to a control character.
+_INSIDE = re.compile(r'(?:[^"\\\x00-\x1f]{1,256}+|\\(?!u)[^\x00-\x1f]|\\u[0-9a-fA-F]{4}){0,4096}+')
+_TO_BAD_ESCAPE = re.compile(r'(?:[^"\\\x00-\x1f]{1,256}+|\\(?!u).|\\u[0-9a-fA-F]{4}){0,4096}+', re.DOTALL)
+_TO_BAD_CHARACTER = re.compile(r'(?:[^"\\\x00-\x1f]{1,256}+|\\.){0,4096}+', re.DOTALL)
+_ANY_INSIDE = re.compile(r"(?:[^\\]{1,256}+|\\u[0-9a-fA-F]{4}|\\.?){1,4096}+", re.DOTALL)  # a piece that ends between escapes
+_BAD_ESCAPE = re.compile(r"\\u[0-9a-fA-F]{0,3}(?=(.))", re.DOTALL)
 _ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
+_CONTROLS: Final = frozenset(map(chr, range(32)))
 _ESCAPES: Final = {"b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t"}
 
 
@@ -173,21 +179,26 @@ class _Parser:
     def number(self) -> Num:
         match = _NUMBER.match(self.text, self.pos)
         if match is None:
-            word = re.match(r"[a-z]+", self.text[self.pos :])
+            word = re.match(r"[a-z]+", self.text[self.pos : self.pos + len("false")])
             raise self.error(_agreeing(word.group()) if word else 0)
         self.pos = match.end()
         return Num(match.group())
 
     def string(self) -> str:
-        match = _STRING.match(self.text, self.pos)
-        if match is None:
-            escape_ = _BAD_ESCAPE.match(self.text, self.pos)
-            if escape_:
-                raise JsonError("JSON_SYNTAX", escape_.start(1))
-            bad = _BAD_CHARACTER.match(self.text, self.pos)
-            raise JsonError("JSON_BAD_CHARACTER", bad.start(1) + 1) if bad else JsonError("JSON_END")
-        self.pos = match.end()
-        return string_from_raw(match[1])
+        text, start = self.text, self.pos + 1
+        short = _STRING.match(text, self.pos)
+        end = short.end(1) if short else run_end(_INSIDE, text, start)
+        if text[end : end + 1] != '"':
+            raise self.string_error(end)
+        self.pos = end + 1
+        return string_from_raw(text[start:end])
+
+    def string_error(self, valid_end: int) -> JsonError:
+        escape_ = _BAD_ESCAPE.match(self.text, run_end(_TO_BAD_ESCAPE, self.text, valid_end))
+        if escape_:
+            return JsonError("JSON_SYNTAX", escape_.start(1))
+        end = run_end(_TO_BAD_CHARACTER, self.text, valid_end)
+        return JsonError("JSON_BAD_CHARACTER", end + 1) if self.text[end : end + 1] in _CONTROLS else JsonError("JSON_END")
 
     def items(self, depth: int) -> Arr:
         start = self.pos
@@ -264,8 +275,18 @@ def _unescape_one(match: re.Match[str]) -> str:
 def unescape(raw: str) -> str:
     if "\\" not in raw:
         return raw
-    text = _ESCAPE.sub(_unescape_one, raw)
-    return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace") if re.search("[\ud800-\udfff]", text) else text
+    text = _ESCAPE.sub(_unescape_one, raw) if len(raw) <= PIECE else "".join(_unescaped_pieces(raw))
+    has_halves = "\\ud" in raw or "\\uD" in raw  # of characters beyond the BMP
+    return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace") if has_halves else text
+
+
+def _unescaped_pieces(raw: str) -> Iterator[str]:
+    start = 0
+    while start < len(raw):
+        match = _ANY_INSIDE.match(raw, start)
+        assert match is not None
+        yield _ESCAPE.sub(_unescape_one, match.group())
+        start = match.end()
 
 
 def string_from_raw(raw: str) -> str:
@@ -282,12 +303,16 @@ _SHORT: Final = {'"': '\\"', "\\": "\\\\", "\b": "\\b", "\f": "\\f", "\n": "\\n"
 
 def escape(text: str) -> str:
     """`text` as the inside of a JSON string."""
+    return by_pieces(_escaped, text)
+
+
+def _escaped(text: str) -> str:
     return _NEEDS_ESCAPE.sub(lambda match: _SHORT.get(match.group()) or f"\\u{ord(match.group()):04X}", text)
 
 
 def string_value(text: str) -> str:
     """An SQL string as a parsed JSON string."""
-    if not _NEEDS_ESCAPE.search(text):
+    if not (_NEEDS_ESCAPE.search(text) if len(text) <= PIECE else any(map(_NEEDS_ESCAPE.search, pieces_of(text)))):
         return text
     value = Raw(text)
     value.raw = escape(text)

@@ -9,6 +9,7 @@ from fauna.plan.context import current
 from fauna.shard.supervisor import supervised
 from fauna.shard.watch import Watch
 from fauna.sql.convert.modes import report
+from fauna.sql.pieces import PIECE, pieces_of
 
 Result = TypeVar("Result")
 _STEPS_MAX: Final = 1 << 22
@@ -41,7 +42,9 @@ def fits(size: int, name: str) -> bool:
 def size_of(value: object) -> int:
     """Return the bytes of a string; 0 for any other value."""
     if isinstance(value, str):
-        return len(value) if value.isascii() else len(value.encode("utf-8", "surrogatepass"))
+        if value.isascii():
+            return len(value)
+        return len(value.encode("utf-8", "surrogatepass")) if len(value) <= PIECE else sum(map(size_of, pieces_of(value)))
     return len(value) if isinstance(value, bytes) else 0
 
 

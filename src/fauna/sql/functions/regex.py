@@ -45,7 +45,7 @@ _LEADING_OPTIONS: Final = re.compile(r"(?:\(\*(?:U[A-Z]+|NO[A-Z_]+|LIMIT_[A-Z]+=
 # The binding reads \x as JavaScript does, so PCRE2's own forms of it are rewritten in octal.
 _ESCAPE: Final = re.compile(r"\\(?:Q.*?(?:\\E|\Z)|x\{([0-9A-Fa-f]{1,8})\}|x([0-9A-Fa-f])(?![0-9A-Fa-f])|.)", re.DOTALL)
 # A pattern that asks nothing about what follows a match: it has no $, assertion, verb, atomic group or possessive quantifier.
-_FORWARD_BLIND: Final = re.compile(r"(?:[^\\$(*+?}]|\\[dDsSwWnrt\W]|\((?![?*])|\(\?:|[*+?}](?!\+))*+", re.ASCII)
+_FORWARD_BLIND: Final = re.compile(r"(?:(?!:[<>]:)[^\\$(*+?}]|\\[dDsSwWnrt\W]|\((?![?*])|\(\?:|[*+?}](?!\+))*+", re.ASCII)
 
 
 def regex_flags(variable: str, value: object) -> str:
@@ -104,7 +104,7 @@ def compile_pattern(pattern: Text, collation: str, match_type: str = "", flags: 
     source, *limited = texts if isinstance(pattern, str) else [each.encode("latin-1") for each in texts]
     try:
         groups = compiled(source).groups
-        is_blind = "EXTENDED" not in flags and ":>:" not in text and ":<:" not in text and _FORWARD_BLIND.fullmatch(text) is not None
+        is_blind = "EXTENDED" not in flags and _FORWARD_BLIND.fullmatch(text) is not None
         return Pattern(source, tuple(limited), compiled(limited[0]), groups, any(char in text for char in "*+{"), is_blind)
     except pcre2.PatternError as failure:
         offset = min(max(failure.pos - len(ours) - (failure.code in _REPORTED_BEHIND), 0), len(text))

@@ -40,6 +40,7 @@ from fauna.sql.functions.results import (
     text_of,
     width,
 )
+from fauna.sql.pieces import PIECE, by_pieces, replaced
 
 Text = str | bytes
 _S: Final = (Arg.STRING,)
@@ -75,7 +76,7 @@ def _ord(text: Text) -> int:
 
 
 def _ascii(text: Text) -> int:
-    return as_bytes(text)[0] if text else 0
+    return as_bytes(text[:1])[0] if text else 0
 
 
 _ALL_BITS: Final = (1 << 64) - 1
@@ -97,7 +98,7 @@ def _hex(value: Any, letters: str) -> str | None:
 def _unhex(text: Text) -> bytes | None:
     data = as_bytes(text)
     try:
-        return bytes.fromhex(("0" if len(data) % 2 else "") + data.decode("ascii")) if not re.search(rb"\s", data) else None
+        return bytes.fromhex(("0" if len(data) % 2 else "") + data.decode("ascii")) if (not data or data.isalnum()) else None
     except (ValueError, UnicodeDecodeError):
         return None
 
@@ -421,13 +422,14 @@ def _upper_char(char: str) -> str:
 def _cased(simple: Callable[[str], str], one: Callable[[str], str]) -> Callable[[Text], Text]:
     """UPPER or LOWER: one character for one, as MySQL's tables do, so 'ß' stays."""
 
+    def of_piece(text: str) -> str:
+        changed = simple(text)
+        return changed if len(changed) == len(text) and "\u03c2" not in changed else "".join(map(one, text))
+
     def call(text: Text) -> Text:
         if isinstance(text, bytes):
             return text
-        if text.isascii():
-            return simple(text)
-        changed = simple(text)
-        return changed if len(changed) == len(text) and "\u03c2" not in changed else "".join(map(one, text))
+        return simple(text) if text.isascii() else by_pieces(of_piece, text)
 
     return call
 
@@ -439,7 +441,7 @@ def _replace(text: Text, old: Text, new: Text) -> Text | None:
     growth = size_of(new) - size_of(old)
     if growth > 0 and not fits(size_of(text) + text.count(old) * growth, "replace"):  # type: ignore[arg-type]
         return None
-    return text.replace(old, new)  # type: ignore[arg-type]
+    return text.replace(old, new) if len(text) <= PIECE else replaced(text, old, new)  # type: ignore[arg-type, type-var]
 
 
 def _replace_rule(args: Sequence[ArgInfo]) -> SqlType:
@@ -470,7 +472,7 @@ def _count_rule(name: str) -> TypeRule:
 def _repeat(text: Text, count: int) -> Text | None:
     if count <= 0 or not text:
         return text[:0]
-    return text * count if fits(len(as_bytes(text)) * count, "repeat") else None
+    return text * count if fits(size_of(text) * count, "repeat") else None
 
 
 def _padder(name: str, *, left: bool) -> Callable[..., Text | None]:
@@ -485,8 +487,13 @@ def _padder(name: str, *, left: bool) -> Callable[..., Text | None]:
             return text[:size]
         if not fill:
             return None
-        padding = (fill * (missing // len(fill) + 1))[:missing]
-        padded: Text = padding + text if left else text + padding
+        if len(fill) == 1:
+            return text.rjust(size, fill) if left else text.ljust(size, fill)
+        times, rest = divmod(missing, len(fill))
+        block = PIECE // len(fill) + 1  # repetitions; joining blocks writes the result only once
+        padding = [*[fill * min(block, times)] * (times // block), fill * (times % block), fill[:rest]]
+        padding.insert(len(padding) if left else 0, text)
+        padded: Text = fill[:0].join(padding)
         return padded
 
     return call
@@ -771,7 +778,11 @@ register(Function("FORMAT", (Arg.ANY, Arg.INTEGER, Arg.STRING), 2, 3, _format_ru
 
 
 _WIDE_FIELD = re.compile(r"\d{5}")  # a width or a precision that asks for too much memory
-_PLACEHOLDER = re.compile(r"\{\{|\}\}|\{(\d*)(?::([^{}]*))?\}")
+_PLACEHOLDER = re.compile(r"\{\{|\}\}|\{(\d{0,16}+)(?::([^{}]{0,256}+))?\}|[{}]|[^{}]{1,65536}+")
+
+
+class _BadFormat(Exception):  # noqa: N818
+    """A format string has a lone brace, or too wide a field."""
 
 
 def _sformat(pattern: str, *rest: Any) -> str | None:
@@ -783,8 +794,11 @@ def _sformat(pattern: str, *rest: Any) -> str | None:
 
     def fill(match: re.Match[str]) -> str:
         nonlocal size
-        if match.group() in ("{{", "}}"):
-            return match.group()[0]
+        piece = match.group()
+        if piece in ("{", "}") or (match[1] is not None and _WIDE_FIELD.search(piece)):
+            raise _BadFormat
+        if match[1] is None:
+            return piece[0] if piece in ("{{", "}}") else piece
         index = int(match[1]) if match[1] else next(automatic)
         value = values[index]
         if letters[index + 1] in "d":
@@ -793,12 +807,11 @@ def _sformat(pattern: str, *rest: Any) -> str | None:
         size += len(text)
         return text if size <= limit else ""
 
-    if re.search(r"[{}]", _PLACEHOLDER.sub("", pattern)) or _WIDE_FIELD.search(pattern):
-        current().warn("SFORMAT_ERROR", "invalid format string")
-        return None
     try:
         result = _PLACEHOLDER.sub(fill, pattern)
         return result if fits(max(size, size_of(result)), "sformat") else None
+    except _BadFormat:
+        current().warn("SFORMAT_ERROR", "invalid format string")
     except (IndexError, StopIteration):
         current().warn("SFORMAT_ERROR", "argument not found")
     except ValueError:
@@ -813,11 +826,13 @@ def _natural_sort_key(text: str) -> str:
     """Digit runs led by their length, so that 'a10' sorts after 'a9'."""
 
     def key(match: re.Match[str]) -> str:
+        if match.lastgroup:
+            return match.group()
         digits = match.group().lstrip("0") or "0"
         size = len(digits) - 1
         return (str(size) if size < 9 else "9" + str(size)) + digits
 
-    return re.sub(r"\d+", key, text)
+    return re.sub(r"\d+" if len(text) <= PIECE else r"\d+|(?P<pause>\D{1,65536})", key, text)
 
 
 def _natural_sort_key_rule(args: Sequence[ArgInfo]) -> SqlType:

@@ -58,7 +58,15 @@ from fauna.sql.functions.temporal_format import (
     format_width,
     parse_by_format,
 )
-from fauna.sql.functions.temporal_parse import TIME_MAX_US, Fields, datetime_fields, fields_from_number, fields_of, time_fields
+from fauna.sql.functions.temporal_parse import (
+    TIME_MAX_US,
+    Fields,
+    datetime_fields,
+    fields_from_number,
+    fields_of,
+    shortened,
+    time_fields,
+)
 from fauna.sql.functions.time_zone import (
     UNIX_SECONDS_MAX,
     convert,
@@ -782,7 +790,7 @@ def _extract(unit: str, value: Any, now: str, letters: str, week_format: int = 0
     letter = letters[1]
     negative = False
     fields: Fields | None
-    text = as_text(value) if letter in "sxj" else ""
+    text = shortened(as_text(value)) if letter in "sxj" else ""
     looks_like_date = _LOOKS_LIKE_DATE.match(text) or unit.startswith("DAY") and _DIGITS_ALONE.match(text)
     if looks_like_date and unit not in _CALENDAR_UNITS and datetime_fields(text) is None:
         warn_incorrect("interval", value)

@@ -186,7 +186,7 @@ def _delimited_format(reader: _Reader) -> tuple[bool, int]:
     return whole, year_length
 
 
-def _shortened(text: str) -> str:
+def shortened(text: str) -> str:
     """Cut a text that is far too long for a date or a time, keeping its last character: that tells of trailing garbage."""
     if len(text) <= _TEXT_MAX:
         return text
@@ -199,7 +199,7 @@ def datetime_fields(text: str) -> Fields | None:
     fast = _plain(text)
     if fast is not None:
         return fast
-    text = _shortened(text)
+    text = shortened(text)
     reader = _Reader(text)
     reader.spaces()
     start = reader.pos
@@ -284,7 +284,7 @@ def time_fields(text: str, most: int = TIME_MAX_US) -> TimeFields | None:
     """`text` as a time: '[-][D ]HH:MM[:SS[.ffffff]]', 'HHMMSS', or a full datetime, of which the time part is taken.
 
     most  the largest time that is in range"""
-    text = _shortened(text)
+    text = shortened(text)
     stripped = text.strip(_SPACES)
     negative = stripped.startswith("-")
     body = stripped[1:] if negative else stripped

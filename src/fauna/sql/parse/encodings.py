@@ -81,7 +81,8 @@ def codec_of(charset: str, python: str) -> str:
 
 def _one_byte_codec(name: str, table: str) -> codecs.CodecInfo:
     # Where two bytes are one character, the first is meant.
-    places = {ord(char): byte for byte, char in reversed(tuple(enumerate(table))) if char != _NONE}
+    distinct = "".join([char if table.index(char) == byte else _NONE for byte, char in enumerate(table)])
+    places = codecs.charmap_build(distinct)  # ten times as fast as a dictionary
 
     def encode(text: str, errors: str = "strict") -> tuple[bytes, int]:
         return codecs.charmap_encode(text, errors, places)

@@ -35,7 +35,10 @@ _SAID_WHEN_RUN: Final = (
     ("tables in a join", "TOO_MANY_TABLES"),
     ("too many SQL variables", "PS_MANY_PARAM"),
 )
-_TOO_DEEP: Final = ("Expression tree is too large", "parser stack overflow", "Recursion limit", "too many levels")
+_TOO_DEEP: Final = (
+    "Expression tree is too large", "parser stack overflow", "Recursion limit", "too many levels", "VIEWs and/or subqueries",
+    "too many references to",
+)  # fmt: skip
 _DEPTH_MAX: Final = 1000
 _TOO_MANY_ARGUMENTS: Final = "too many arguments on function "
 

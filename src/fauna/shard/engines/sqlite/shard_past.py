@@ -41,11 +41,11 @@ class ShardPast:
         # In this order: a commit that ends between the two looks must not go unseen by both.
         return time_us <= versions.time_us or (not self._writer.showing.locked() and versions.height == self._height())
 
-    def know(self, time_us: int) -> None:
-        """Have the versions of all rows up to `time_us`, which the clock has been shown.  It may take long."""
+    def know(self, time_us: int, stop: Callable[[], bool] = lambda: False) -> None:
+        """Have the versions of all rows up to `time_us`, which the clock has been shown, unless `stop` ends the work."""
         self.settle()
         if self.versions.height != self._height():
-            self.versions.catch_up_to(time_us)
+            self.versions.catch_up_to(time_us, stop)
 
     @property
     def is_asked(self) -> bool:

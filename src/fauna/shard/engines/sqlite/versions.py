@@ -132,12 +132,12 @@ class Versions:
                     except apsw.Error as raised:
                         raise translate(raised) from None
 
-    def catch_up_to(self, time_us: int) -> None:
+    def catch_up_to(self, time_us: int, stop: Callable[[], bool]) -> None:
         """Take in the blocks that were made at `time_us` or before, and are visible."""
         if time_us > self.time_us:
             with self._lock:
                 height = self._chain().height_at(time_us)
-            self.catch_up(height)
+            self.catch_up(height, stop=stop)
 
     def define(self, statements: Iterable[tuple[str, int]]) -> None:
         """Take in DDL statements and the times at which they were run, without the blocks that they were in."""
