@@ -27,7 +27,6 @@ ENDLESS = {
     "one long call": "SELECT FIND_IN_SET(REPEAT('a', 1000000), REPEAT('b,', 1000000))",
     "JSON_TABLE": "SELECT COUNT(*) FROM JSON_TABLE(CONCAT('[', REPEAT('\"\\\\n\",', 3000000), '1]'), '$[*]' COLUMNS (a JSON PATH '$')) t",
     "LIKE": "SELECT REPEAT('a', 2000000) LIKE CONCAT('%', REPEAT('a_', 5000), 'b%')",
-    "parsing": "SELECT 1 IN (" + ", ".join(["1 + 1"] * 100_000) + ")",
     "binding": DOUBLING,
     "many medium calls": "SELECT COUNT(*) FROM n a, n b WHERE SOUNDEX(REPEAT('bc', 30000 + a.i + b.i)) = ''",
 }
@@ -73,6 +72,12 @@ def test_a_neighbour_can_kill_it(server: Server, cursor: Any, kind: str) -> None
         time.sleep(0.1)
         server.query(f"KILL QUERY {cursor.connection.thread_id()}")
     assert found == [(1317, [])]
+
+
+def test_the_time_limit_ends_the_parser(cursor: Any) -> None:
+    """Error 1064 would come at the end."""
+    cursor.execute("SET max_statement_time = 0.01")
+    assert answer(cursor, "DO " + "a+" * 400_000) == (1969, [])
 
 
 def test_the_time_limit_ends_a_prepare(cursor: Any) -> None:
