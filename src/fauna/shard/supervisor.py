@@ -29,6 +29,7 @@ Arguments = ParamSpec("Arguments")
 Result = TypeVar("Result")
 _LOOK_S: Final = 0.02
 _GIVEN_BACK_BYTES: Final = 64 << 20
+_IMPORT_FRAMES_MAX: Final = 100  # between a module's code and the import that runs it
 _IDLE_LOOKS: Final = 50  # after which the thread ends
 
 
@@ -53,6 +54,18 @@ class _Call:
 
 def _raise_in(thread: int, exception: type[BaseException]) -> None:
     ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(exception))
+
+
+def _is_importing(thread: int) -> bool:
+    """Tell whether a module is being loaded: an extension that is interrupted there may never load again."""
+    frame = sys._current_frames().get(thread)
+    for _ in range(_IMPORT_FRAMES_MAX):
+        if frame is None:
+            break
+        if frame.f_code.co_filename.startswith("<frozen importlib"):
+            return True
+        frame = frame.f_back
+    return False
 
 
 class _Supervisor:
@@ -146,7 +159,7 @@ class _Supervisor:
     def _stop_if_due(thread: int, call: _Call) -> None:
         reason = call.watch.stop_reason() or call.watch.memory_error(call.grown) or (MustMove() if call.moves else None)
         # No other thread runs between this test and the assignment, so the caller sees `reason` whenever the exception follows.
-        if reason is not None and call.reason is None and call.running:
+        if reason is not None and not _is_importing(thread) and call.reason is None and call.running:
             call.reason = reason
             _raise_in(thread, _Stop)
 
