@@ -391,3 +391,11 @@ def test_a_dump_needs_no_global_read_lock(_cluster: Cluster, root: pymysql.Conne
     program = shutil.which("mariadb-dump") or pytest.skip("mariadb-dump is not installed")
     command = [program, "--no-defaults", "-h127.0.0.1", f"-P{_cluster.node.port}", "-uroot", f"-p{PASSWORD}", *options, "secret"]
     assert "HIDDEN" in subprocess.run(command, capture_output=True, text=True, check=True, timeout=60).stdout
+
+
+@pytest.mark.usefixtures("root")
+def test_a_reused_connection_does_not_tell_another_clients_row_count(_cluster: Cluster) -> None:
+    for _ in range(3):
+        _cluster.node.query("SELECT SQL_CALC_FOUND_ROWS * FROM app.mine, (SELECT 1 UNION SELECT 2) AS d LIMIT 0", database="app")
+        with connect(_cluster) as connection:
+            assert run(connection, "SELECT FOUND_ROWS()") != ((2,),)

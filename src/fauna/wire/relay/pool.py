@@ -312,6 +312,7 @@ class Pool:
 
     async def _reset(self, door: Door) -> None:
         await door.must(_COM_RESET_CONNECTION)
+        await door.ask("SELECT 1 LIMIT 0")  # the reset leaves the last client's FOUND_ROWS()
         door.used = False
 
     # --- the connections -------------------------------------------------------------------------------------------------
