@@ -214,3 +214,32 @@ SET @@SESSION.SQL_LOG_BIN = @MYSQLDUMP_TEMP_LOG_BIN;
     for told in ("GTID_PURGED", "utf8mb4_sv_0900_as_cs is utf8mb4_nopad_bin here"):
         assert told in err
     assert here.rows("SELECT id FROM shop.o PARTITION (p0)") == [(1,), (2,)]
+
+
+def test_clauses_that_only_mysql_has(here: Here) -> None:
+    dump = """\
+CREATE TABLE `t` (
+  `a` int DEFAULT NULL COMMENT '/*!80023 INVISIBLE */',
+  `h` int DEFAULT NULL /*!80023 INVISIBLE */,
+  `p` point /*!80003 SRID 4326 */ DEFAULT NULL,
+  `g` geomcollection DEFAULT NULL,
+  `j` json DEFAULT NULL,
+  `e` varchar(9) COLLATE utf8mb4_uca1400_swedish_as_ci,
+  UNIQUE KEY `z` ((cast(json_extract(`j`,_utf8mb4'$.a') as unsigned array))),
+  UNIQUE KEY `twice` (((`a` * 2))),
+  KEY `k` (`a`) /*!80000 INVISIBLE */,
+  CONSTRAINT `t_chk_1` CHECK ((`a` > 0)) /*!80016 NOT ENFORCED */
+) ENGINE=InnoDB;
+INSERT INTO `t` VALUES (-2,NULL,NULL,NULL,NULL);
+"""
+    code, err = here.bring(dump, "--into", "shop")
+    assert code == 0 and err.count("left out: ") == 3
+    for told in ("SRID 4326 of the column `p`", "uniqueness is no longer enforced", "is utf8mb4_uca1400_as_ci here"):
+        assert told in err
+    assert "UNIQUE KEY `twice`" in here.rows("SHOW CREATE TABLE shop.t")[0][1]
+
+
+def test_a_table_that_cannot_be_created_is_named(here: Here) -> None:
+    dump = "CREATE TABLE t (a INT, s TIMESTAMP(6) AS ROW START);\nINSERT INTO t (a) VALUES (1);"
+    code, err = here.bring(dump, "--into", "shop")
+    assert code == 1 and "line 1: the table t cannot be created" in err and "with all its rows" in err

@@ -11,6 +11,7 @@ import pytest
 
 from fauna import database
 from fauna.cli import main
+from fauna.importing import mysql_server
 from tests.importing import sample
 from tests.servers import Server
 
@@ -29,7 +30,8 @@ def source(server: Server) -> Iterator[Server]:
 
 def test_everything_arrives(source: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["import", uri(source, "old_shop"), "--path", str(tmp_path / "data"), "--into", "shop"]) == 0
-    assert "shop.person: 3 rows" in capsys.readouterr().out
+    out, err = capsys.readouterr()
+    assert "shop.person: 3 rows" in out and "verified: " in out and "left out" not in err and "note" not in err
     with database.connect(uri=uri(source)) as there, database.connect(path=tmp_path / "data") as here:
         expected, found = sample.content(there._link, "old_shop"), sample.content(here._link, "shop")
     assert found.keys() == expected.keys()
@@ -110,3 +112,42 @@ def test_refusals(mariadb_server: Server, tmp_path: Path, capsys: pytest.Capture
     assert "which database?" in err and mariadb_server.password not in err
     assert main(["import", uri(mariadb_server, "nowhere"), "--path", str(tmp_path / "data")]) == 1
     assert re.search("Unknown database 'nowhere'", capsys.readouterr().err)
+
+
+def test_a_changed_value_stops_the_import(
+    faunadb_server: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(mysql_server, "_literal", lambda value: "'other'")
+    faunadb_server.query("CREATE DATABASE changed")
+    with database.connect(uri=uri(faunadb_server, "changed")) as db:
+        db.execute("CREATE TABLE t (id INT, v TEXT)")
+        db.execute("INSERT INTO t VALUES (1, 'a')")
+        assert main(["import", uri(faunadb_server, "changed"), "--path", str(tmp_path / "data")]) == 1
+        db.execute("DROP DATABASE changed")
+    assert "t: the values of v differ from the source's" in capsys.readouterr().err
+    with database.connect(path=tmp_path / "data") as here:
+        assert not here.query("SHOW DATABASES LIKE 'changed'")
+
+
+def test_what_the_account_cannot_see_is_told(server: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    for sql in (
+        "CREATE DATABASE un_seen",
+        "CREATE TABLE un_seen.t (a INT, v INT AS (a * 2) VIRTUAL INVISIBLE)",
+        "INSERT INTO un_seen.t (a) VALUES (1)",
+        "CREATE FUNCTION un_seen.f() RETURNS INT RETURN 1",
+        f"CREATE USER un_seen IDENTIFIED BY '{server.password}'",
+        "GRANT SELECT, TRIGGER ON un_seen.* TO un_seen",
+    ):
+        server.query(sql)
+    command = ["import", uri(server, "un_seen").replace("root:", "un_seen:"), "--path", str(tmp_path / "data")]
+    try:
+        assert main(command) == 0
+        err = capsys.readouterr().err
+        assert err.startswith("warning: this import will leave out events") and "procedures and functions" in err
+        assert "triggers" not in err
+        server.query("GRANT ALL ON un_seen.* TO un_seen")
+        assert main([*command, "--into", "again"]) == 0
+        assert "left out: the function f: the source account cannot read its definition" in capsys.readouterr().err
+    finally:
+        server.query("DROP USER un_seen")
+        server.query("DROP DATABASE un_seen")

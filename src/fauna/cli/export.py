@@ -25,6 +25,7 @@ from fauna.errors import StartError
 from fauna.exporting import delimited, sqlite_file, statements, tables
 from fauna.exporting.output import complete, text_output
 from fauna.exporting.snapshot import Snapshot
+from fauna.exporting.visibility import hidden_objects
 from fauna.printable import printable, printable_json
 from fauna.progress import Progress
 
@@ -66,7 +67,8 @@ def run(args: argparse.Namespace) -> int:
             progress(min(sum(counts.values()) / total, 1.0), f"{table}: {count:,} rows")
 
         try:
-            left_out = _export(source, form, args, told)
+            left_out = [] if args.tables or args.query is not None else hidden_objects(source, programs=form != "sqlite")
+            left_out += _export(source, form, args, told)
         finally:
             progress.end()
     _tell(args, str(database), counts, left_out)
@@ -107,17 +109,18 @@ def _export(source: Snapshot, form: str, args: argparse.Namespace, told: tables.
     if form == "sqlite" and path is not None:
         with complete(path, replace=args.replace) as partial:
             return sqlite_file.write_database(source, partial, told)
+    left_out: list[str] = []
     if form == "sql":
         with text_output(path, replace=args.replace) as out:
-            for text in statements.statements(source, args.tables or None, progress=told):
+            for text in statements.statements(source, args.tables or None, progress=told, left_out=left_out):
                 out.write(text)
     elif args.query is not None:
         tables.write_answer(source, args.query, path, _text_form(form, args), told)
     elif path is not None and args.output.endswith("/"):
-        tables.write_tables(source, args.tables, path, _text_form(form, args), told)
+        left_out = tables.write_tables(source, args.tables, path, _text_form(form, args), told)
     else:
         tables.write_table(source, args.tables[0], path, _text_form(form, args), told)
-    return []
+    return left_out
 
 
 def _tell(args: argparse.Namespace, database: str, counts: dict[str, int], left_out: list[str]) -> None:

@@ -124,7 +124,13 @@ def _server(args: argparse.Namespace, progress: Told) -> Report:
         raise StartError(f"which database? {shown.rstrip('/')}/NAME tells")
     with closing(_connected(args.source)) as source, closing(linked(args)) as link:
         into = _into_database(args) or database
-        return mysql_server.import_server(link, source, shown.rsplit("/", 1)[0], database, into, add=args.add, progress=progress)
+        return mysql_server.import_server(
+            link, source, shown.rsplit("/", 1)[0], database, into, add=args.add, progress=progress, warn=_warn
+        )
+
+
+def _warn(hidden: str) -> None:
+    print(f"warning: this import will leave out {printable_lines(hidden)}", file=sys.stderr, flush=True)
 
 
 def _connected(uri: str) -> Link:
@@ -227,6 +233,8 @@ def _tell(report: Report) -> None:
         print(printable(f"{report.database}.{table.name}: {table.rows:,} {'row' if table.rows == 1 else 'rows'}"))
         if table.columns:
             print("  " + printable(", ".join(f"{name} {sql_type}" for name, sql_type in table.columns)))
+    if any(table.verified for table in report.tables):
+        print("verified: row counts and the checksum of every column were compared with the source's snapshot")
     for note in report.notes:
         print(f"note: {printable_lines(note)}", file=sys.stderr)
     for left_out in report.left_out:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.exporting.snapshot import Snapshot
+from fauna.exporting.snapshot import HiddenDefinition, Snapshot
 
 
 class Program(NamedTuple):
@@ -19,15 +19,18 @@ class Program(NamedTuple):
     time_zone: str = ""
 
 
-def programs(source: Snapshot) -> Iterator[Program]:
-    """In an order in which they can be made, once the tables are there and filled."""
+def programs(source: Snapshot, left_out: list[str]) -> Iterator[Program]:
+    """Yield them in an order in which they can be created after the tables; add unreadable routines to `left_out`."""
     schema = quote_for_any_mode(source.database)
     for kind in ("FUNCTION", "PROCEDURE"):
         names = source.strings(
             f"SELECT routine_name FROM information_schema.routines WHERE routine_schema = {schema} AND routine_type = '{kind}'"
         )
         for name in names:
-            yield Program(f"the {kind.lower()}", name, source.definition(kind, name, 2), source.shown(kind, name, 1))
+            try:
+                yield Program(f"the {kind.lower()}", name, source.definition(kind, name, 2), source.shown(kind, name, 1))
+            except HiddenDefinition as hidden:
+                left_out.append(hidden.message)
     yield from _triggers(source, schema)
     for name in source.strings(f"SELECT event_name FROM information_schema.events WHERE event_schema = {schema}"):
         mode, zone = source.shown("EVENT", name, 1), source.shown("EVENT", name, 2)

@@ -5,33 +5,49 @@ from __future__ import annotations
 import contextlib
 import re
 import struct
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.link.exceptions import Error
+from fauna.exporting.portable import portable_table
+from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
 _WRITE_TIMEOUT_S: Final = 3600
-_BINARY: Final = frozenset("binary varbinary tinyblob blob mediumblob longblob geometry point linestring polygon vector".split())
+_BINARY: Final = frozenset("binary varbinary tinyblob blob mediumblob longblob vector".split())
+_SHAPES: Final = frozenset({"geometry", "point", "linestring", "polygon"})
 NUMBERS: Final = frozenset("tinyint smallint mediumint int bigint decimal double year float bit".split())
+_GENERATED: Final = re.compile(r"\b(?:GENERATED|VIRTUAL|PERSISTENT)\b", re.IGNORECASE)
+READ_ROUTINES: Final = "SHOW_ROUTINE ON *.* (MySQL) or SELECT ON mysql.proc (MariaDB)"
+_DENIED: Final = frozenset({1142, 1143, 1227, 1370})
 _DEFINER: Final = re.compile(
     r"\s(?:/\*!\d+\s+)?DEFINER\s*=\s*(?:`(?:[^`]|``)*`|\"[^\"]*\"|'[^']*'|\w+)@(?:`(?:[^`]|``)*`|\"[^\"]*\"|'[^']*'|[\w%.]+)",
     re.I,
 )
 
 
+class HiddenDefinition(InterfaceError):
+    """The account may list an object, but not read its definition."""
+
+
+def is_generated(extra: str) -> bool:
+    """Tell a generated column by information_schema's EXTRA, where MySQL's DEFAULT_GENERATED marks an ordinary one."""
+    return _GENERATED.search(extra) is not None
+
+
 @dataclass(frozen=True, slots=True)
 class Column:
     """data_type    MySQL's word, in small letters
     column_type  with sizes and the like
-    is_json      which MariaDB keeps as a text with a check"""
+    is_json      which MariaDB keeps as a text with a check
+    generated    the table computes its values"""
 
     name: str
     data_type: str
     column_type: str
     is_json: bool = False
+    generated: bool = False
 
     @property
     def selected(self) -> str:
@@ -44,8 +60,21 @@ class Column:
         return self.data_type in NUMBERS
 
     @property
+    def is_floating(self) -> bool:
+        return self.data_type in ("float", "double")
+
+    @property
+    def is_geometry(self) -> bool:
+        return self.data_type in _SHAPES or self.data_type.startswith("multi") or "collection" in self.data_type
+
+    @property
     def is_binary(self) -> bool:
-        return self.data_type in _BINARY or self.data_type.startswith("multi") or "collection" in self.data_type
+        return self.data_type in _BINARY or self.is_geometry
+
+
+def is_mariadb(link: Link) -> bool:
+    """Tell MariaDB and FaunaDB from MySQL."""
+    return "MariaDB" in str(next(iter(link.run("SELECT VERSION()").rows))[0])
 
 
 def _is_json(data_type: str, checked: bool) -> bool:
@@ -58,6 +87,7 @@ class Snapshot:
     def __init__(self, link: Link, database: str) -> None:
         self.link = link
         self.database = database
+        self.is_mariadb = is_mariadb(link)
         link.run("SET sql_mode = '', time_zone = '+00:00'")
         with contextlib.suppress(Error):
             link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # it waits for whoever takes the rows
@@ -70,13 +100,36 @@ class Snapshot:
         return {str(name): str(kind) for name, kind in self.link.run("SHOW FULL TABLES").rows}
 
     def shown(self, what: str, name: str, place: int = 1) -> str:
-        """How a thing was made, by SHOW CREATE."""
-        found = next(iter(self.link.run(f"SHOW CREATE {what} {quote_name(name)}").rows))[place]
+        """Return a column of SHOW CREATE.  Raises HiddenDefinition if the account may not read a view's or routine's."""
+        try:
+            found = next(iter(self.link.run(f"SHOW CREATE {what} {quote_name(name)}").rows))[place]
+        except Error as problem:
+            if what != "VIEW" or problem.errno not in _DENIED:
+                raise
+            found = None
+        if found is None:
+            grant = "SELECT and SHOW VIEW" if what == "VIEW" else READ_ROUTINES
+            raise HiddenDefinition(0, f"the {what.lower()} {name}: the source account cannot read its definition without {grant}")
         return found.decode() if isinstance(found, bytes) else str(found)
 
     def definition(self, what: str, name: str, place: int = 1) -> str:
         """The same without who has made it: whoever runs it does."""
         return _DEFINER.sub("", self.shown(what, name, place), count=1)
+
+    def table_definition(self, table: str) -> str:
+        """Return a CREATE TABLE that the server's own kind and MySQL 8 accept."""
+        shown = self.shown("TABLE", table)
+        return portable_table(shown) if self.is_mariadb else shown
+
+    def views(self, names: Iterable[str], left_out: list[str]) -> dict[str, str]:
+        """Return the definitions that the account may read, and add the other views to `left_out`."""
+        found = {}
+        for name in names:
+            try:
+                found[name] = self.definition("VIEW", name)
+            except HiddenDefinition as hidden:
+                left_out.append(hidden.message)
+        return found
 
     def strings(self, sql: str) -> list[str]:
         """The first column of an answer."""
@@ -91,10 +144,9 @@ class Snapshot:
 
     def columns(self, table: str, *, computed: bool = False) -> list[Column]:
         """computed: also those that are computed from others"""
-        stored = "" if computed else "AND extra NOT LIKE '%GENERATED' "
         rows = self.link.run(
-            "SELECT column_name, data_type, column_type FROM information_schema.columns WHERE table_schema = DATABASE() "
-            f"AND table_name = {quote_for_any_mode(table)} {stored}ORDER BY ordinal_position"
+            "SELECT column_name, data_type, column_type, extra FROM information_schema.columns WHERE table_schema = DATABASE() "
+            f"AND table_name = {quote_for_any_mode(table)} ORDER BY ordinal_position"
         ).rows
         checks = self.shown("TABLE", table) if computed else ""
         return [
@@ -103,8 +155,10 @@ class Snapshot:
                 str(data_type).lower(),
                 str(column_type),
                 _is_json(str(data_type), f"json_valid({quote_name(str(name))})" in checks),
+                is_generated(str(extra)),
             )
-            for name, data_type, column_type in rows
+            for name, data_type, column_type, extra in rows
+            if computed or not is_generated(str(extra))
         ]
 
     def next_number(self, sequence: str) -> int:

@@ -34,7 +34,8 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
                 left_out.append(f"{name}: a sequence")
             elif kind != "VIEW":
                 _write_table(source, file, name, progress)
-        views = {name: _view(source, name) for name, kind in objects.items() if kind == "VIEW"}
+        readable = source.views([name for name, kind in objects.items() if kind == "VIEW"], left_out)
+        views = {name: _view(source, name) for name in readable}
         for _ in range(len(views)):
             views = {name: sql for name, sql in views.items() if not _takes(file, name, sql)}
         left_out += [f"{name}: a view that SQLite does not understand" for name in views]

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
+from fauna.exporting.portable import set_sql_mode
 from fauna.exporting.programs import programs
 from fauna.exporting.snapshot import Column, Snapshot, short_float
 
@@ -26,9 +27,13 @@ SET foreign_key_checks = @old_foreign_key_checks, time_zone = @old_time_zone, sq
 
 
 def statements(
-    source: Snapshot, tables: Sequence[str] | None, *, rows: bool = True, progress: Callable[[str, int], None]
-) -> Iterator[str]:
-    """All of the database, or these tables; without rows their definitions alone."""
+    source: Snapshot, tables: Sequence[str] | None, *, rows: bool = True, progress: Callable[[str, int], None],
+    left_out: list[str] | None = None,
+) -> Iterator[str]:  # fmt: skip
+    """All of the database, or these tables; without rows their definitions alone.
+
+    left_out  receives the views and routines whose definitions the account may not read"""
+    left_out = [] if left_out is None else left_out
     objects = source.objects()
     yield f"-- {_one_line(source.database)}, by faunadb export\n" + _HEAD
     for name, kind in objects.items():
@@ -36,14 +41,15 @@ def statements(
             yield f"\n{source.shown('SEQUENCE', name)};\nSELECT SETVAL({quote_name(name)}, {source.next_number(name)}, 0);\n"
     for name, kind in objects.items():
         if kind not in ("SEQUENCE", "VIEW") and (tables is None or name in tables):
-            yield f"\n{source.shown('TABLE', name)};\n"
+            yield f"\n{source.table_definition(name)};\n"
             if rows:
                 columns = source.columns(name)
                 with source.rows(name, columns) as found:
                     yield from _inserts(name, columns, found, progress)
     if tables is None:
-        yield from _programs(source)
-    yield from _views(source, [name for name, kind in objects.items() if kind == "VIEW" and (tables is None or name in tables)])
+        yield from _programs(source, left_out)
+    views = [name for name, kind in objects.items() if kind == "VIEW" and (tables is None or name in tables)]
+    yield from _views(source.views(views, left_out))
     yield _TAIL
 
 
@@ -81,19 +87,18 @@ def _literal(value: Any, column: Column) -> str:
     return f"X'{value.encode().hex()}'" if column.is_binary else f"'{value.translate(_ESCAPES)}'"
 
 
-def _programs(source: Snapshot) -> Iterator[str]:
+def _programs(source: Snapshot, left_out: list[str]) -> Iterator[str]:
     any_ = False
-    for program in programs(source):
+    for program in programs(source, left_out):
         any_ = True
         zone = f"SET time_zone = {quote_plain(program.time_zone)};\n" if program.time_zone else ""
-        yield f"\nSET sql_mode = {quote_plain(program.sql_mode)};\n{zone}DELIMITER ;;\n{program.text} ;;\nDELIMITER ;\n"
+        yield f"\n{set_sql_mode(program.sql_mode)};\n{zone}DELIMITER ;;\n{program.text} ;;\nDELIMITER ;\n"
     if any_:
         yield "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00';\n"
 
 
-def _views(source: Snapshot, names: Iterable[str]) -> Iterator[str]:
+def _views(waiting: dict[str, str]) -> Iterator[str]:
     """Those first that others read."""
-    waiting = {name: source.definition("VIEW", name) for name in names}
     while waiting:
         ready = {
             name: text for name, text in waiting.items() if not any(other != name and _mentions(text, other) for other in waiting)

@@ -56,8 +56,9 @@ def write_table(source: Snapshot, table: str, path: Path | None, form: Form, tol
         _write(form, path, columns, rows, table, told)
 
 
-def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form: Form, told: Told) -> None:
-    """Each into a file of its name; all of the database when `tables` names none."""
+def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form: Form, told: Told) -> list[str]:
+    """Write each table to a file of its name, all tables if `tables` is empty; return the definitions that are left out."""
+    left_out: list[str] = []
     directory.mkdir(0o700, parents=True, exist_ok=True)
     if any(directory.iterdir()) and not form.replace:
         raise InterfaceError(0, f"{directory} is there already, and has files; --replace writes over them")
@@ -65,8 +66,9 @@ def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form:
     for table in tables or [name for name, kind in kinds.items() if kind not in ("VIEW", "SEQUENCE")]:
         write_table(source, table, directory / f"{file_name(table)}.{form.name}", form, told)
     with text_output(directory / SCHEMA, replace=form.replace) as out:
-        for text in statements(source, tables or None, rows=False, progress=told):
+        for text in statements(source, tables or None, rows=False, progress=told, left_out=left_out):
             out.write(text)
+    return left_out
 
 
 def file_name(table: str) -> str:

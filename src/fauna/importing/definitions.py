@@ -1,4 +1,4 @@
-"""Definitions of other servers: what FaunaDB has not is taken out, and told."""
+"""Definitions from other servers: each feature that the target lacks is replaced or removed, and reported."""
 
 from __future__ import annotations
 
@@ -6,49 +6,140 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Final
 
+from fauna.exporting.portable import INVISIBLE_INDEX
+from fauna.exporting.sql_text import masked, replaced
 from fauna.link.exceptions import Error
 
+SYNTAX_ERROR: Final = 1064
 NOT_SUPPORTED: Final = 1235
 UNKNOWN_COLLATION: Final = 1273
-KNOWN_COLLATIONS: Final = ("utf8mb4_nopad_bin", "utf8mb4_0900_ai_ci")
-"""By characters, and by letters."""
-# By the word that the refusal has: what a table does without, though slower.
+INVISIBLE_WITHOUT_DEFAULT: Final = 4108
+FLAT_GEOMETRY: Final = (
+    "the stored bytes are the same, but the target computes on a plane: distances are in degrees instead of metres, and "
+    "texts such as POINT(x y) have the longitude first"
+)
+# Clauses that a table works without, by the word in the server's refusal.
 _OPTIONAL: Final = {
     "SPATIAL": re.compile(r",\s*\n\s*SPATIAL\s+(?:KEY|INDEX)\b[^\n]*?(?=,?\s*\n)", re.IGNORECASE),
     "PARTITION": re.compile(r"\s*(?:/\*!\d+\s*)?PARTITION\s+BY\s(?!\s*KEY\b)[\s\S]*\Z", re.IGNORECASE),
 }
+_UNENFORCED_CHECK: Final = re.compile(r",\s*\n\s*CONSTRAINT\b[^\n]*\bNOT ENFORCED *(?=,?\s*\n)")
+_FUNCTIONAL_INDEX: Final = re.compile(r",\s*\n\s*((?:UNIQUE )?KEY `_*` \((?:[^\n]*,)?\([^\n]*?)(?=,?\s*\n)")
+_TABLE_NAME: Final = re.compile(r"CREATE\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?((?:`_*`\.)?`_*`)", re.IGNORECASE)
+# MariaDB and FaunaDB skip comments with the versions 5.7.0 to 9.99.99.
+_MYSQL_ONLY: Final = re.compile(
+    rf"{re.escape(INVISIBLE_INDEX)}|/\*!(?:50[7-9]\d\d|[6-9]\d{{4}})\s(?P<clause>.*?)\*/|(?<=` )geomcollection\b", re.DOTALL
+)
+_UNICODE_COLLATION: Final = re.compile(
+    r"(?P<charset>[a-z0-9]+)_(?:\w+_)?(?P<family>0900|uca1400)_(?:\w+?_)??(?P<pad>nopad_)?(?P<level>a[is]_c[is]|bin)(?:_ks)?"
+)
+Run = Callable[[str], object]
 
 
-def make(run: Callable[[str], object], definition: str) -> list[str]:
-    """Run a CREATE or ALTER, if need be without what there is not; returns what was taken out or changed."""
+def from_mysql(definition: str) -> tuple[str, list[str]]:
+    """Respell MySQL 8's versioned comments for MariaDB and FaunaDB; return the statement and the clauses that are lost."""
+    lost: list[str] = []
+
+    def respelled(found: re.Match[str]) -> str:
+        if found["clause"] is None:
+            return "geometrycollection" if found[0] == "geomcollection" else "IGNORED"
+        clause = definition[found.start("clause") : found.end("clause")].strip()
+        line = definition[definition.rfind("\n", 0, found.start()) + 1 : found.start()].strip()
+        if clause == "INVISIBLE":
+            return "IGNORED" if re.match(r"(?:\w+ )?KEY ", line) else clause
+        if clause == "NOT ENFORCED":
+            return clause
+        if not clause.endswith("ENCRYPTION='N'"):
+            column = re.match(r"`(?:[^`]|``)*`", line)
+            effect = f": {FLAT_GEOMETRY}" if re.fullmatch(r"SRID [1-9]\d*", clause) else ""
+            lost.append(f"{clause[:80]}{f' of the column {column[0]}' if column else ''}{effect}")
+        return ""
+
+    return replaced(definition, _MYSQL_ONLY, respelled), lost
+
+
+def make(run: Run, definition: str) -> list[str]:
+    """Run a CREATE or ALTER, if necessary without the features that the server lacks; return what was removed or changed."""
     told: list[str] = []
+    tried = {definition}
     while True:
         try:
             run(definition)
             return told
         except Error as problem:
             changed = _with_known_collation(definition, problem) or _without_option(definition, problem)
-            if changed is None:
-                raise
+            if changed is None or changed[0] in tried:
+                return told + _with_indexes_added_later(run, definition, problem)
             definition, what = changed
+            tried.add(definition)
             told.append(what)
 
 
 def _with_known_collation(definition: str, problem: Error) -> tuple[str, str] | None:
-    """MySQL 8 has a collation for each language: here they are the general one, or the one by characters."""
     found = re.search(r"'(\w+)'", problem.message) if problem.errno == UNKNOWN_COLLATION else None
-    if found is None or "0900" not in found[1] or found[1] in KNOWN_COLLATIONS:
+    known = _nearest_collation(found[1]) if found else None
+    if found is None or known is None:
         return None
-    known = KNOWN_COLLATIONS[found[1].endswith("_ci")]
     return re.sub(rf"\b{found[1]}\b", known, definition), f"{found[1]} is {known} here"
 
 
+def _nearest_collation(name: str) -> str | None:
+    """Replace a language's collation by the general one, and a general one by the other server family's."""
+    found = _UNICODE_COLLATION.fullmatch(name)
+    if found is None:
+        return None
+    charset, level = found["charset"], found["level"]
+    if found["family"] == "0900":
+        if not level.endswith("_ci"):
+            return "utf8mb4_nopad_bin"
+        general, other = f"utf8mb4_0900_{level}", f"utf8mb4_uca1400_nopad_{level}"
+    else:
+        general = f"{charset}_uca1400_{found['pad'] or ''}{level}"
+        other = f"utf8mb4_0900_{level.replace('ai_cs', 'as_cs')}"
+        if charset != "utf8mb4":
+            other = f"{charset}_unicode_520_ci" if level == "ai_ci" else f"{charset}_bin"
+    return other if name == general else general
+
+
 def _without_option(definition: str, problem: Error) -> tuple[str, str] | None:
-    word = next((word for word in _OPTIONAL if word in problem.message.upper()), None)
-    found = _OPTIONAL[word].search(definition) if word and problem.errno == NOT_SUPPORTED else None
+    if problem.errno == INVISIBLE_WITHOUT_DEFAULT:
+        return _with_visible_column(definition, problem)
+    found = None
+    if problem.errno == SYNTAX_ERROR and re.search(r"near '(?:NOT )?ENFORCED", problem.message):
+        found = _UNENFORCED_CHECK.search(definition)
+    elif problem.errno == NOT_SUPPORTED:
+        found = next((clause.search(definition) for word, clause in _OPTIONAL.items() if word in problem.message.upper()), None)
     if found is None:
         return None
     return definition[: found.start()] + definition[found.end() :], " ".join(found[0].strip(", \n").split())[:80]
+
+
+def _with_visible_column(definition: str, problem: Error) -> tuple[str, str] | None:
+    for found in re.finditer(r"\n\s*(`_*`)[^\n]*( INVISIBLE)\b", masked(definition)):
+        name = definition[found.start(1) : found.end(1)]
+        if name in problem.message.replace("'", "`"):
+            return definition[: found.start(2)] + definition[found.end(2) :], f"INVISIBLE of the column {name}: it has no default"
+    return None
+
+
+def _with_indexes_added_later(run: Run, definition: str, problem: Error) -> list[str]:
+    """Create the table without its functional indexes, then add each one that the server accepts.
+
+    Raises `problem` if the table has no such index."""
+    mask = masked(definition)
+    indexes = [definition[found.start(1) : found.end(1)] for found in _FUNCTIONAL_INDEX.finditer(mask)]
+    table = _TABLE_NAME.search(mask)
+    if table is None or not indexes:
+        raise problem
+    told = make(run, replaced(definition, _FUNCTIONAL_INDEX, lambda found: ""))
+    for index in indexes:
+        try:
+            told += make(run, f"ALTER TABLE {definition[table.start(1) : table.end(1)]} ADD {index}")
+        except Error as refusal:
+            why = "multi-valued indexes are not supported" if " array)" in masked(index).lower() else refusal.message
+            effect = "; uniqueness is no longer enforced" if index.startswith("UNIQUE") else ""
+            told.append(f"{index[:120]}: {why}{effect}")
+    return told
 
 
 def in_any_order(statements: Mapping[str, str], run: Callable[[str], str]) -> dict[str, str]:

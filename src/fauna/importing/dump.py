@@ -11,7 +11,8 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
-from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, make
+from fauna.exporting.snapshot import is_mariadb
+from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, from_mysql, make
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
 from fauna.importing.fresh import Databases
 from fauna.importing.report import Report, Table
@@ -20,6 +21,7 @@ from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
 HEAD_BYTES: Final = 4096
+NO_SUCH_TABLE: Final = 1146
 COMMIT_BYTES: Final = 16 << 20
 # Of MySQL's warnings those that say that a value was changed.
 _CHANGED_VALUES: Final = frozenset({1264, 1265, 1292, 1300, 1366, 1406})
@@ -33,6 +35,7 @@ _INSERT: Final = re.compile(_BEFORE + rb"(?:INSERT|REPLACE)\s+(?:IGNORE\s+)?(?:I
 _ABOUT_TABLES: Final = re.compile(
     _BEFORE + rb"(?:CREATE|ALTER|DROP|TRUNCATE|RENAME|LOCK|INSERT|REPLACE|UPDATE|DELETE|LOAD)\s", re.IGNORECASE
 )
+_TABLE: Final = re.compile(_BEFORE + rb"(?P<verb>CREATE|ALTER)\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
 _SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
 # About the old server's log, not about data; only whoever replicates may set it.
 _REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
@@ -67,6 +70,7 @@ class _Run:
     database: str = ""
     rows: dict[str, int] = field(default_factory=dict)
     size: int = 0
+    not_created: dict[str, str] = field(default_factory=dict)  # by table: the reason
 
     def statement(self, piece: Piece, splitter: Splitter) -> None:
         if _REPLICATION.match(piece.sql):
@@ -80,7 +84,11 @@ class _Run:
         insert = _INSERT.match(piece.sql)
         if insert is not None and not self.link.in_transaction:
             self.link.run("START TRANSACTION")  # a row alone is not worth a commit
-        self._run(piece, insert)
+        table = _TABLE.match(piece.sql)
+        if table is not None:
+            self._define(piece, _name(table), creates=table["verb"].upper() == b"CREATE")
+        else:
+            self._run(piece, insert)
         if _SET.match(piece.sql):
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
 
@@ -94,7 +102,7 @@ class _Run:
 
     def _choose(self, chosen: re.Match[bytes], piece: Piece) -> bool:
         """Whether the statement, which names a database, is to be run."""
-        name = (chosen["quoted"] or chosen["plain"]).replace(b"``", b"`").decode("utf-8", "replace")
+        name = _name(chosen)
         if self.options.into is not None:
             if self.renamed not in (None, name):
                 raise InterfaceError(
@@ -108,6 +116,24 @@ class _Run:
             self.database = name
         return True
 
+    def _define(self, piece: Piece, table: str, *, creates: bool) -> None:
+        """Run CREATE TABLE or ALTER TABLE, and report the clauses that do not take effect."""
+        text, lost = piece.sql.decode("utf-8", "surrogateescape"), list[str]()
+        if "/*!" in text or "geomcollection" in text:
+            text, lost = from_mysql(text) if is_mariadb(self.link) else (text, [])
+        try:
+            lost += make(self._run_text, text)
+        except Error as problem:
+            if creates:
+                problem = Error(problem.errno, f"the table {table} cannot be created: {problem.message}")
+                self.not_created[table] = f"line {piece.line}: {problem.message}"
+            self._failed(problem, piece)
+            return
+        self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
+
+    def _run_text(self, sql: str) -> None:
+        self.link.run_bytes(sql.encode("utf-8", "surrogateescape")).must_end_well()
+
     def _run(self, piece: Piece, insert: re.Match[bytes] | None) -> None:
         try:
             answer = self.link.run_bytes(piece.sql).must_end_well()
@@ -118,7 +144,7 @@ class _Run:
                 self._failed(problem, piece)
             return
         if insert is not None:
-            table = (insert["quoted"] or insert["plain"]).decode("utf-8", "replace")
+            table = _name(insert)
             self.rows[table] = self.rows.get(table, 0) + answer.affected_rows
             self.size += len(piece.sql)
             if self.size > COMMIT_BYTES and self.link.in_transaction:
@@ -126,10 +152,10 @@ class _Run:
                 self.size = 0
 
     def _made_without(self, piece: Piece) -> bool:
-        """Whether it could be made without an index or partitions of a kind that there is not, or with another collation."""
+        """Retry a statement with another collation, or without an unsupported clause; return whether that worked."""
         text = piece.sql.decode("utf-8", "surrogateescape")
         try:
-            left_out = make(lambda sql: self.link.run_bytes(sql.encode("utf-8", "surrogateescape")), text)
+            left_out = make(self._run_text, text)
         except Error:
             return False
         self.report.left_out += [f"line {piece.line}: {what}" for what in left_out]
@@ -147,8 +173,17 @@ class _Run:
             self.report.left_out.append(f"{message} ({_shown(piece)})")
             return
         hint = _other_encoding(piece) or "--skip-bad goes on behind such statements"
+        cause = next((why for table, why in self.not_created.items() if f".{table}'" in problem.message), None)
+        if problem.errno == NO_SUCH_TABLE and cause is not None:
+            message = cause
+        if message in self.not_created.values():
+            hint = _other_encoding(piece) or "change its definition; --skip-bad leaves out the table with all its rows"
         hint = f" ({hint})" if self.options.add else f"; nothing is imported ({hint})"
         raise InterfaceError(0, f"{self.name}, {message}{hint}") from None
+
+
+def _name(found: re.Match[bytes]) -> str:
+    return (found["quoted"] or found["plain"]).replace(b"``", b"`").decode("utf-8", "replace")
 
 
 def import_dump(link: Link, path: Path, name: str, options: Options, progress: Callable[[float, str], None]) -> Report:

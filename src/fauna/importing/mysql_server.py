@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
+from fauna.exporting.portable import set_sql_mode
 from fauna.exporting.programs import programs
-from fauna.exporting.snapshot import Snapshot
-from fauna.importing.definitions import in_any_order, make
+from fauna.exporting.snapshot import Column, Snapshot, is_mariadb
+from fauna.exporting.visibility import hidden_objects
+from fauna.importing.checksums import Checksums
+from fauna.importing.definitions import FLAT_GEOMETRY, from_mysql, in_any_order, make
 from fauna.importing.fresh import Databases
 from fauna.importing.report import Report, Table
 from fauna.importing.target import RefusedRow, Row, insert, set_modes, value_of
@@ -20,15 +24,21 @@ _CHANGED: Final = 1412  # a table was altered behind the moment
 
 
 def import_server(
-    link: Link, source: Link, name: str, database: str, into: str, *, add: bool, progress: Callable[[float, str], None]
-) -> Report:
-    """All of `database` there into the database `into` here, which is new or empty.
+    link: Link, source: Link, name: str, database: str, into: str, *, add: bool, progress: Callable[[float, str], None],
+    warn: Callable[[str], None] | None = None,
+) -> Report:  # fmt: skip
+    """Copy all of `database` on `source` into the database `into`, which is new or empty, and verify every table.
 
-    name  what messages call the old server"""
+    name  what messages call the source server
+    warn  is told, before anything is copied, what the source account cannot see"""
     report = Report(f"{name}/{database}", "a server's database", into)
     databases = Databases(link, add=add)
     try:
         old = Snapshot(source, database)
+        report.left_out += hidden_objects(old)
+        if warn is not None:
+            for hidden in report.left_out:
+                warn(hidden)
         databases.enter(into)
         set_modes(link)
         _make_database(link, old, into)
@@ -62,14 +72,17 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
     for name in tables:
         if sizes[name][1] not in _TRANSACTIONAL:
             report.notes.append(f"{name}: not of the same moment as the rest, for {sizes[name][1]} has no transactions")
+        if objects[name] == "SYSTEM VERSIONED":
+            report.left_out.append(f"{name}: the history of its rows; the current rows are imported")
 
         def told(count: int, done: int = done, name: str = name) -> None:
             progress(min((done + count) / total, 1.0), f"{name}: {count:,} rows")
 
-        report.tables.append(_bring_table(link, old, name, report, told))
+        _create_table(link, old, name, report)
+        report.tables.append(_copy_rows(link, old, name, report, told, stable=sizes[name][1] in _TRANSACTIONAL))
         done += sizes[name][0]
     _bring_programs(link, old, report)
-    views = {name: old.definition("VIEW", name) for name, kind in objects.items() if kind == "VIEW"}
+    views = old.views([name for name, kind in objects.items() if kind == "VIEW"], report.left_out)
     report.left_out += [f"the view {name}: {why}" for name, why in in_any_order(views, lambda sql: _tried(link, sql)).items()]
 
 
@@ -81,26 +94,89 @@ def _tried(link: Link, sql: str) -> str:
         return problem.message
 
 
-def _bring_table(link: Link, old: Snapshot, name: str, report: Report, progress: Callable[[int], None]) -> Table:
-    report.left_out += [f"{name}: {what}" for what in make(link.run, old.shown("TABLE", name))]
-    columns = old.columns(name)
-    table = Table(name)
-    head = f"INSERT INTO {quote_name(name)} ({', '.join(quote_name(column.name) for column in columns)}) VALUES"
+def _create_table(link: Link, old: Snapshot, name: str, report: Report) -> None:
+    definition, lost = old.table_definition(name), list[str]()
+    if not old.is_mariadb and is_mariadb(link):
+        definition, lost = from_mysql(definition)
+        if not any(FLAT_GEOMETRY in each for each in lost):
+            report.notes += _spatial_notes(old, name)
+    try:
+        lost += make(link.run, definition)
+    except Error as problem:
+        raise InterfaceError(
+            problem.errno, f"{report.source}: the table {name} cannot be created: {problem.message}; nothing is imported"
+        ) from None
+    report.left_out += [f"{name}: {what}" for what in lost]
+
+
+def _spatial_notes(old: Snapshot, table: str) -> list[str]:
+    return [
+        f"{table}.{column.name} has values with a spatial reference system: {FLAT_GEOMETRY}"
+        for column in old.columns(table)
+        if column.is_geometry
+        and old.strings(f"SELECT 1 FROM {quote_name(table)} WHERE ST_SRID({quote_name(column.name)}) <> 0 LIMIT 1")
+    ]
+
+
+def _copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Callable[[int], None], *, stable: bool) -> Table:
+    """stable: the table has transactions, so that a second read of the snapshot finds the same rows"""
+    columns = sorted(old.columns(name, computed=True), key=lambda column: column.generated)
+    stored = [column for column in columns if not column.generated]
+    table, read = Table(name), Checksums(columns)
+    head = f"INSERT INTO {quote_name(name)} ({', '.join(quote_name(column.name) for column in stored)}) VALUES"
     try:
         with old.rows(name, columns) as rows:
-            for table.rows in insert(link, head, _literals(rows, [column.is_number for column in columns])):
+            for table.rows in insert(link, head, _literals(read.passing(rows), stored)):
                 progress(table.rows)
     except RefusedRow as row:
         raise InterfaceError(0, f"{report.source}, {name}, row {row.place}: {row.problem.message}; nothing is imported") from None
+    count = int(old.strings(f"SELECT COUNT(*) FROM {quote_name(name)}")[0]) if stable else read.rows
+    _verify(_written(link, name, columns), read, count, name, report)
+    table.verified = True
     return table
 
 
-def _literals(rows: Iterator[tuple[Any, ...]], plain: list[bool]) -> Iterator[Row]:
+def _written(link: Link, table: str, columns: list[Column]) -> Checksums:
+    found = Checksums(columns)
+    selected = ", ".join(column.selected for column in columns)
+    answer = link.run(f"SELECT {selected} FROM {quote_name(table)}", stream=True, as_text=True)
+    try:
+        deque(found.passing(answer.rows), maxlen=0)
+    finally:
+        answer.close()
+    return found
+
+
+def _verify(written: Checksums, read: Checksums, count: int, table: str, report: Report) -> None:
+    """Stop if stored values differ from the source's; generated columns that differ are reported."""
+    differing = written.differing(read)
+    stored = ", ".join(column.name for column in differing if not column.generated)
+    if written.rows != count:
+        problem = f"the source has {count:,} rows, but {written.rows:,} arrived"
+    elif stored:
+        problem = f"the values of {stored} differ from the source's after the copy"
+    else:
+        report.notes += [
+            f"{table}.{column.name}: this generated column has other values than in the source" for column in differing
+        ]
+        return
+    raise InterfaceError(0, f"{report.source}, {table}: {problem}; nothing is imported")
+
+
+def _literals(rows: Iterator[tuple[Any, ...]], columns: list[Column]) -> Iterator[Row]:
+    """Yield the literals of `columns`, with which each row begins."""
+    writers = [_floating if column.is_floating else _number if column.is_number else _literal for column in columns]
     for number, row in enumerate(rows, 1):
-        yield number, ",".join([
-            "NULL" if value is None else value if number_like and isinstance(value, str) else _literal(value)
-            for value, number_like in zip(row, plain, strict=True)
-        ])  # fmt: skip
+        yield number, ",".join(["NULL" if value is None else write(value) for value, write in zip(row, writers, strict=False)])
+
+
+def _number(value: str | bytes) -> str:
+    return value if isinstance(value, str) else _literal(value)
+
+
+def _floating(value: str | bytes) -> str:
+    """Without an exponent, a literal is a DECIMAL, which has a limited number of digits."""
+    return f"{value}e0" if isinstance(value, str) and "e" not in value else _number(value)
 
 
 def _literal(value: str | bytes) -> str:
@@ -110,7 +186,7 @@ def _literal(value: str | bytes) -> str:
 def _bring_programs(link: Link, old: Snapshot, report: Report) -> None:
     """Functions, procedures, triggers and events, which are the importing user's from now on."""
     before = value_of(link, "SELECT @@sql_mode") or "", value_of(link, "SELECT @@time_zone") or "SYSTEM"
-    for program in programs(old):
+    for program in programs(old, report.left_out):
         _set(link, program.sql_mode, program.time_zone or before[1])
         why = _tried(link, program.text)
         if why:
@@ -119,4 +195,4 @@ def _bring_programs(link: Link, old: Snapshot, report: Report) -> None:
 
 
 def _set(link: Link, sql_mode: str, time_zone: str) -> None:
-    link.run(f"SET sql_mode = {quote_plain(sql_mode)}, time_zone = {quote_plain(time_zone)}")
+    link.run(f"{set_sql_mode(sql_mode)}, time_zone = {quote_plain(time_zone)}")

@@ -8,11 +8,13 @@ from typing import Any
 
 @dataclass(slots=True)
 class Table:
-    """columns: name and type of each"""
+    """columns   name and type of each
+    verified  its row count and the checksum of each column were compared with the source's"""
 
     name: str
     rows: int = 0
     columns: list[tuple[str, str]] = field(default_factory=list)
+    verified: bool = False
 
 
 @dataclass(slots=True)

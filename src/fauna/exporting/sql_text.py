@@ -1,0 +1,40 @@
+"""Search and replacement in SQL text that skip strings, quoted names and plain comments."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from typing import Final
+
+_MYSQL_QUOTED: Final = re.compile(
+    r"""'(?:[^'\\]++|\\.|'')*+'|"(?:[^"\\]++|\\.|"")*+"|`(?:[^`]++|``)*+`|--\s[^\n]*|/\*(?!M?!).*?\*/""", re.DOTALL
+)
+
+
+def masked(sql: str, quoted: re.Pattern[str] = _MYSQL_QUOTED) -> str:
+    """Return a text of the same length, with underscores inside quotes and spaces in place of comments."""
+
+    def mask(found: re.Match[str]) -> str:
+        text = found[0]
+        return " " * len(text) if text[0] in "-/" else text[0] + "_" * (len(text) - 2) + text[-1]
+
+    return quoted.sub(mask, sql)
+
+
+def replaced(sql: str, pattern: re.Pattern[str], replacement: Callable[[re.Match[str]], str]) -> str:
+    """Like `re.sub`, but `pattern` and `replacement` see the masked text; `sql[found.start() : found.end()]` is the original."""
+    parts, at = [], 0
+    for found in pattern.finditer(masked(sql)):
+        parts += [sql[at : found.start()], replacement(found)]
+        at = found.end()
+    return "".join(parts) + sql[at:]
+
+
+def group_end(mask: str, start: int) -> int:
+    """Return the position after the parenthesis that closes the first one from `start` on."""
+    depth = 0
+    for found in re.compile(r"[()]").finditer(mask, start):
+        depth += 1 if found[0] == "(" else -1
+        if not depth:
+            return found.end()
+    return len(mask)

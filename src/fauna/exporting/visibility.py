@@ -1,0 +1,65 @@
+"""The objects of a database that an account cannot see.
+
+information_schema lists only objects on which the account has a privilege, so an empty list proves nothing.  The account's
+grants show whether a list is complete.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from fauna.catalog.literals import quote_name
+from fauna.exporting.snapshot import READ_ROUTINES, Snapshot
+from fauna.link.exceptions import Error
+
+_NAME: Final = r"\*|`(?:[^`]|``)*`"
+_GRANT: Final = re.compile(
+    rf"(?P<verb>GRANT|REVOKE) (?P<privileges>.+?) ON (?P<database>{_NAME})\.(?P<table>{_NAME}) (?:TO|FROM) ", re.DOTALL
+)
+_ALL: Final = "ALL PRIVILEGES"
+_LISTS_ROUTINES: Final = frozenset({"EXECUTE", "ALTER ROUTINE", "CREATE ROUTINE", "SHOW_ROUTINE", "SHOW CREATE ROUTINE"})
+
+
+def hidden_objects(source: Snapshot, *, programs: bool = True) -> list[str]:
+    """Describe each kind of object that may exist unseen, with the grant that shows it.
+
+    programs: also triggers, events and routines"""
+    try:
+        grants = [found for line in source.strings("SHOW GRANTS") if (found := _GRANT.match(line))]
+    except Error as problem:
+        return [f"any objects that the account cannot see; its grants are unknown: {problem.message}"]
+    held = _privileges(grants, source.database)
+    if _ALL in held:
+        return []
+    scope = f"ON {quote_name(source.database)}.*"
+    needed = {"SELECT": "other tables and views"} | ({"TRIGGER": "triggers", "EVENT": "events"} if programs else {})
+    missing = {what: f"{privilege} {scope}" for privilege, what in needed.items() if privilege not in held}
+    if programs and not held & _LISTS_ROUTINES and not _reads_routine_table(source, grants):
+        missing["procedures and functions"] = READ_ROUTINES
+    return [f"{what}, if there are any: the source account cannot see them without {grant}" for what, grant in missing.items()]
+
+
+def _reads_routine_table(source: Snapshot, grants: list[re.Match[str]]) -> bool:
+    if {"SELECT", _ALL} & _privileges([grant for grant in grants if grant["database"] == "*"], source.database):
+        return True
+    return source.is_mariadb and bool({"SELECT", _ALL} & _privileges(grants, "mysql", "`proc`"))
+
+
+def _privileges(grants: list[re.Match[str]], database: str, table: str = "*") -> set[str]:
+    """Return the privileges on all of `database`, or on the quoted `table` in it."""
+    held: set[str] = set()
+    for grant in grants:
+        if grant["table"] in ("*", table) and _covers(grant["database"], database):
+            named = {each.strip() for each in grant["privileges"].split(",")}
+            held = held | named if grant["verb"] == "GRANT" else held - named - {_ALL}
+    return held
+
+
+def _covers(granted: str, database: str) -> bool:
+    """Match a database against the name in a grant, which is a LIKE pattern."""
+    if granted == "*":
+        return True
+    parts = re.findall(r"\\.|.", granted[1:-1].replace("``", "`"), re.DOTALL)
+    pattern = "".join({"%": ".*", "_": "."}.get(part) or re.escape(part[-1]) for part in parts)
+    return re.fullmatch(pattern, database, re.DOTALL) is not None
