@@ -166,6 +166,7 @@ class Table:
     temporary: bool = False
     row_format: str = ""  # as written: 'DYNAMIC' …
     origin: int = 0  # its id before ALTER or TRUNCATE first changed it, to which its encrypted values are bound; 0: its own
+    dropped_secrets: tuple[int, ...] = ()  # numbers of the columns that were secret when dropped: their past stays masked
     retention: str = ""  # how long its changes are kept: '90 days', see catalog.retention; '' for good
     row_security: RowSecurity = RowSecurity()
     triggers: Triggers = ()

@@ -177,7 +177,7 @@ def _brief(value: object, names: Iterable[str]) -> dict[str, Any]:
 def _table_json(table: Table) -> dict[str, Any]:
     return {
         **_fields(table, _TABLE_FIELDS),
-        **_brief(table, ("retention", "origin")),
+        **_brief(table, ("retention", "origin", "dropped_secrets")),
         **policies.saved(table.row_security),
         **triggers.saved(table.triggers),
         **partitioning.saved(table.partitioning),
@@ -289,6 +289,7 @@ def _table(schema: str, name: str, saved: dict[str, Any]) -> Table:
         foreign_keys=tuple(_foreign_key(key) for key in saved.pop("foreign_keys")),
         checks=tuple(Check(**check) for check in saved["checks"]),
         shard_key=tuple(saved.pop("shard_key", ())),
+        dropped_secrets=tuple(saved.pop("dropped_secrets", ())),
         row_security=policies.loaded(saved),
         triggers=triggers.loaded(saved),
         partitioning=partitioning.loaded(saved),

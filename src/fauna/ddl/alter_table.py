@@ -401,6 +401,8 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     if alteration.placement is not None:
         place_again(alteration.draft, alteration.placement)
     new = finish(alteration.draft, without, work.context, work.notes)
+    secrets = [column.number for column in alteration.dropped_columns if column.secret]
+    new = replace(new, dropped_secrets=(*old.dropped_secrets, *secrets))
     encrypted_columns.must_decrypt_for_alter(old, new, work.context)
     schema, name = alteration.new_name or (old.schema, old.name)
     encrypted_columns.must_decrypt_for_rename(old, replace(new, schema=schema, name=name), work.context)

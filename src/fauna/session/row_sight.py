@@ -108,6 +108,7 @@ class RowSight:
             fate = fate_of(session, table, session.scope.catalog)
         now, may_decrypt = fate.table, session.security.may_decrypt
         hidden = {each.number for each in now.columns if each.secret and not may_decrypt(now.schema, now.name, each.name)}
+        hidden.update(() if may_decrypt(now.schema, now.name, "") else now.dropped_secrets)
         masked = frozenset([each.name for each in table.columns if each.number in hidden and not each.secret])
         plan = sight_plan(bind_context(session, SlotTypes()), table, now)
         return _Visible(table, not rights.lacks(need_of_past(fate)), plan, masked)

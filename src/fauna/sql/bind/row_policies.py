@@ -14,7 +14,7 @@ from typing import Final, Literal
 from fauna.access.readers import Reader
 from fauna.answer import BOOL_TYPE
 from fauna.catalog.policies import Policy
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Column, Table
 from fauna.errors import CONDITIONS, SqlError, error
 from fauna.shard.typed import ColumnRef, Const, Typed
 from fauna.sql import ast
@@ -22,10 +22,11 @@ from fauna.sql.bind.binder import BindQuery
 from fauna.sql.bind.coerce import to_boolean
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.operators import all_of, any_of
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.security import in_policy
-from fauna.sql.bind.system_time import known_to_policies
+from fauna.sql.bind.system_time import in_later_type, known_to_policies
 from fauna.sql.parse.trees import replaced, walk
 
 Command = Literal["SELECT", "INSERT", "UPDATE", "DELETE"]
@@ -37,6 +38,7 @@ CHANGES: Final = ("fauna", "changes")
 _RECURSION: Final = CONDITIONS["POLICY_RECURSION"][0]
 _UNSUPPORTED: Final = CONDITIONS["NOT_SUPPORTED_YET"][0]
 _NOTHING: Final = Const(BOOL_TYPE, False, 0)
+_NO_COLUMNS: Final[Mapping[int, Typed]] = {}
 _OWN: Final = frozenset({"CURRENT_USER", "CURRENT_ROLE"})
 
 
@@ -159,25 +161,30 @@ def must_pass_by_all(context: BindContext) -> None:
             raise error("POLICY_HOLDS", "fauna.changes", table.schema, table.name)
 
 
-def as_now(context: BindContext, now: Table, columns: Columns) -> tuple[Table, Columns]:
+def as_now(
+    context: BindContext, now: Table, columns: Columns, computed: Mapping[int, Typed] = _NO_COLUMNS
+) -> tuple[Table, Columns]:
     """Return the table whose policies hold for rows of the past, and its columns in such a row.
 
-    now: the latest definition of their table.  A dropped table without policies has those of the table that took its name."""
+    now: the latest definition of their table.  A dropped table without policies has those of the table that took its name.
+    computed: those of `columns` that are expressions, by their numbers."""
     named = context.catalog.relation(now.schema, now.name)
     home = named if not now.row_security.enabled and isinstance(named, Table) and named.row_security.enabled else now
     if not home.row_security.enabled:
         return home, columns
     if context.scope.reader is None:  # no table has policies today, so that plans are not kept by reader
         context.volatile = True
-    return home, [(c.name, _column_then(c.number if home is now else 0, c.name, columns)) for c in home.columns]
+    numbers = {**computed, **{node.column.number: node for _, node in columns if isinstance(node, ColumnRef) and node.column}}
+    names = {name.lower(): node for name, node in columns}
+    found = [numbers.get(c.number) if home is now else names.get(c.name.lower()) for c in home.columns]
+    return home, [(c.name, _column_then(context, c, node, columns)) for c, node in zip(home.columns, found, strict=True)]
 
 
-def _column_then(number: int, name: str, columns: Columns) -> Typed:
-    """What a column has in a row of then; NULL in one that is older than the column."""
-    by_name: Mapping[str, Typed] = {each.lower(): node for each, node in columns}
-    if not number:
-        found = by_name.get(name.lower())
-    else:
-        then = [node for _, node in columns if isinstance(node, ColumnRef) and node.column is not None]
-        found = next((node for node in then if node.column is not None and node.column.number == number), None)
-    return known_to_policies(found, columns) if found is not None else Const(BOOL_TYPE, True, None)
+def _column_then(context: BindContext, column: Column, found: Typed | None, columns: Columns) -> Typed:
+    """Return a column's value in a row of then, in today's type and collation; NULL in a row that is older than the column."""
+    if found is None:
+        return Const(column.sql_type, True, None)
+    found = known_to_policies(found, columns)
+    if found.type != column.sql_type:
+        found = in_later_type(replace(found, unwritten=True, unmasked=True) if isinstance(found, ColumnRef) else found, column)
+    return found if isinstance(found, ColumnRef) else in_session_zone(context, found)

@@ -13,6 +13,8 @@ from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.operators import is_test
 from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import allowed, as_now
+from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
+from fauna.sql.bind.system_time import generated_value
 
 
 def sight_plan(context: BindContext, table: Table, now: Table) -> QueryPlan | None:
@@ -24,10 +26,9 @@ def sight_plan(context: BindContext, table: Table, now: Table) -> QueryPlan | No
         OutputColumn(column.name, column.physical, Slot(column.sql_type, True, place, literal=False))
         for place, column in enumerate(table.columns)
     ]
-    columns: list[tuple[str, Typed]] = [
-        (c.name, ColumnRef(c.sql_type, True, alias, c.physical, c.name, table.name, table, c)) for c in table.columns
-    ]
-    home, known = as_now(context, now, columns)
+    columns = _columns(context, table, alias)
+    computed = {column.number: node for column, (_, node) in zip(table.columns, columns, strict=True) if column.generated}
+    home, known = as_now(context, now, columns, computed)
     asked = allowed(context, home, known, "SELECT", subqueries)
     if asked is None:
         return None
@@ -40,3 +41,14 @@ def sight_plan(context: BindContext, table: Table, now: Table) -> QueryPlan | No
         context.compiler.statement(query), result_columns(query.outputs), accesses(rules), tables,
         distribution=distribute(context, query), needs=context.needed.found(),
     )  # fmt: skip
+
+
+def _columns(context: BindContext, table: Table, alias: str) -> list[tuple[str, Typed]]:
+    """Return the columns of a row that is given as arguments: these have no collation, and no values of VIRTUAL columns."""
+    columns: list[tuple[str, Typed]] = []
+    scope = Scope(clause=STORED_CLAUSE)
+    scope.add(ScopeSource(table.name, table.schema, "", columns))
+    for c in table.columns:
+        given = ColumnRef(c.sql_type, True, alias, c.physical, c.name, table.name, table, c, unmasked=True, unwritten=True)
+        columns.append((c.name, generated_value(context, table, c, scope) if c.generated and not c.stored else given))
+    return columns

@@ -117,9 +117,11 @@ def past_table(context: BindContext, table: Table, period: Period, now: Table) -
     ]
     if at_once:
         _note_read(context, past, table, period)
-    secret = _encrypted_now(now) | {column.number for column in table.columns if column.is_encrypted}
+    special = _masked_now(now) | {column.number for column in table.columns if column.is_encrypted}
+    if not at_once and now.row_security.enabled:
+        special |= _younger_than_rows(past, table, period)
     asked = context.policies.reader is not None and not context.policies.reader.holds_everything
-    known = [_known(column) for column in table.columns if asked and column.number in secret]
+    known = [_known(column) for column in table.columns if asked and column.number in special]
     versions = tuple(_versions(context, table, now, period, pseudo, known))
     # Of a range there may be several versions of a row: no key holds.  And there are no other indexes than those of unique keys.
     indexes = tuple([index for index in table.indexes if index.unique]) if at_once else ()
@@ -133,13 +135,24 @@ def past_table(context: BindContext, table: Table, period: Period, now: Table) -
     return seen, PastRows(period.kind, period.times, versions, period.catalog.slots if at_once else None)
 
 
-def _encrypted_now(now: Table) -> set[int]:
-    return {column.number for column in now.columns if column.is_encrypted}
+def _masked_now(now: Table) -> set[int]:
+    return {column.number for column in now.columns if column.is_encrypted} | {*now.dropped_secrets}
+
+
+def _younger_than_rows(past: PastReader, table: Table, period: Period) -> set[int]:
+    """Return the numbers of the columns that some versions lack."""
+    held = [_numbers_in(known, layout) for known in _with_earlier_ids(past, table, period) for layout in past.layouts(known.id)]
+    ordinary = [column for column in table.columns if not column.generated or column.stored]
+    return {column.number for column in ordinary if any(column.number not in numbers for numbers in held)}
+
+
+def _numbers_in(table: Table, layout: Layout) -> set[int]:
+    return {column.number for column in table.columns if column.physical in layout.columns}
 
 
 def _known(column: Column) -> Column:
-    """What row policies are told of an ENCRYPTED column of the past, beside what its reader sees.  No statement can name it."""
-    return replace(column, name="", number=column.number + _KNOWN_NUMBER, secret="", invisible=True)
+    """A column that no statement can name, for row policies: it has no mask, and no default in versions older than itself."""
+    return replace(column, name="", number=column.number + _KNOWN_NUMBER, secret="", invisible=True, nullable=True)
 
 
 def known_to_policies(node: Typed, columns: Sequence[tuple[str, Typed]]) -> Typed:
@@ -173,8 +186,12 @@ def _versions(
                 continue
             values = _values(context, table, replace(known, schema=now.schema, name=now.name), now, layout)
             rowid = known.rowid_column.physical if known.rowid_column is not None else ROWID
-            by_number = {column.number + _KNOWN_NUMBER: node for column, node in values}
-            told = [(column, _unmasked(by_number[column.number])) for column in to_policies]
+            held = _numbers_in(known, layout)
+            by_number = {
+                column.number + _KNOWN_NUMBER: _unmasked(node)
+                for column, node in values if period.kind == "AS OF" or column.generated or column.number in held
+            }  # fmt: skip
+            told = [(column, by_number.get(column.number) or Const(column.sql_type, True, None)) for column in to_policies]
             yield PastVersions(layout.table, (*values, *times, *told), rowid)
 
 
@@ -226,7 +243,7 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
     nodes: list[tuple[str, Typed]] = []
     scope = Scope(clause=STORED_CLAUSE)
     scope.add(ScopeSource(table.name, table.schema, "", nodes))
-    secret = _encrypted_now(now)
+    secret = _masked_now(now)
     for column in table.columns:
         was, name = numbers.get(column.number), names.get(column.number, column.name)
         if column.generated and not column.stored:
@@ -235,7 +252,7 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
             node = _before_it_was(column)
         else:
             ref = ColumnRef(was.sql_type, True, "", was.physical, name, table.name, known, replace(was, name=name))
-            node = _as_now(ref, column)
+            node = in_later_type(ref, column)
             if column.number in secret and not was.is_encrypted:  # it was plain then
                 place = (int(column.sql_type.kind in CHARS), now.schema, now.name, name)
                 node = Op(column.sql_type, True, _SHOWN, (node,), Ours("shown_", place))
@@ -250,13 +267,15 @@ def _before_it_was(column: Column) -> Const:
     return Const(column.sql_type, column.nullable, column.default if known else implicit_default(column))
 
 
-def _as_now(node: ColumnRef, column: Column) -> Typed:
-    """A value of an earlier column as one of what it has become; NULL where that cannot be told."""
-    if keeps_values(node.type, column.sql_type):
-        return replace(node, type=column.sql_type)
-    if column.sql_type.kind in _NO_TARGETS:
-        return Const(column.sql_type, True, None)
-    return converted(node, column.sql_type)
+def in_later_type(node: Typed, column: Column) -> Typed:
+    """Return a value of an earlier column as one of what that column has become."""
+    target = column.sql_type
+    if isinstance(node, ColumnRef) and keeps_values(node.type, target):
+        return replace(node, type=target)
+    if target.kind not in _NO_TARGETS or node.type == target:
+        return converted(node, target)
+    rule = spec(node.type, target, Mode.STORE, StoreLabel("", "", column.name))
+    return Op(target, True, "GENERATED", (node,), Generated(rule))
 
 
 def generated_value(context: BindContext, table: Table, column: Column, scope: Scope) -> Typed:

@@ -124,3 +124,76 @@ def test_shredding(story: Story) -> None:
         FLASHBACK TABLE t TO TIMESTAMP @then
         SELECT s FROM t ORDER BY id => [(None,), ('kept',)]
     """)
+
+
+# The column as it was, its values in an allowed and a hidden row, the column today, and the policy.
+LATER_DEFINITIONS = [
+    ("VARCHAR(9)", "'public'", "'Secret'", None, "c <> 'secret'"),
+    ("VARCHAR(9)", "'ANN '", "'bob'", None, "c IN (SELECT 'ann') AND c BETWEEN 'a' AND 'b' AND CASE c WHEN 'ann' THEN 1 END"),
+    ("VARCHAR(9)", "'ann'", "'ANN'", "VARCHAR(9) COLLATE utf8mb4_bin", "c = 'ann'"),
+    ("VARCHAR(9) COLLATE utf8mb4_bin", "'x'", "'ANN'", "VARCHAR(9)", "c NOT IN ('ann', 'bob')"),
+    ("INT", "0", "1", "BIT(1)", "COALESCE(c, 0) = 0"),
+    ("VARCHAR(9)", "'a'", "'b'", "ENUM('b', 'a')", "c IS NULL OR c = 'a'"),
+    ("VARCHAR(9)", "'01'", "'2'", "INT", "c = '1'"),
+    ("VARCHAR(9)", "'ann'", "'ANN'", "VARCHAR(9) COLLATE utf8mb4_bin ENCRYPTED", "c = 'ann'"),
+    ("JSON", "'{}'", "'{\"hold\": 1}'", "JSON", "v IS NULL"),
+    ("DATETIME", "'2020-01-01'", "'2030-01-01'", "TIMESTAMP NULL", "c < '2025-01-01'"),
+]
+
+
+def assert_only_first_row(story: Story, table: str, moment: str) -> None:
+    story.tell(f"""
+        ann: SELECT id FROM {table} FOR SYSTEM_TIME AS OF '{moment}' => [(1,)]
+        ann: SELECT DISTINCT id FROM {table} FOR SYSTEM_TIME ALL => [(1,)]
+        ann: CALL fauna.history('{table}', 1)
+        ann: CALL fauna.history('{table}', 2) => 1032
+    """)
+    assert [row["id"] for row in changed_rows(story, "ann", f"d.{table}")] == [1]
+
+
+def test_a_policy_reads_old_rows_by_todays_definition(story: Story) -> None:
+    for number, (before, allowed, hidden, after, condition) in enumerate(LATER_DEFINITIONS):
+        table = f"t{number}"
+        virtual = ", v VARCHAR(9) AS (JSON_VALUE(c, '$.hold'))" if before == "JSON" else ""
+        story.tell(f"""
+            CREATE TABLE {table} (id INT PRIMARY KEY, c {before}{virtual})
+            INSERT INTO {table} (id, c) VALUES (1, {allowed}), (2, {hidden})
+        """)
+        moment = story.rows("root", "SELECT NOW(6)")[0][0]
+        story.tell(f"""
+            ALTER TABLE {table} MODIFY c {after or before}
+            CREATE POLICY p ON {table} USING ({condition})
+            ALTER TABLE {table} ENABLE ROW LEVEL SECURITY
+        """)
+        assert_only_first_row(story, table, moment)
+
+
+def test_a_policy_finds_null_in_a_younger_column(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY)
+        INSERT INTO t VALUES (1), (2)
+        DELETE FROM t WHERE id = 2
+        ALTER TABLE t ADD owner VARCHAR(9) NOT NULL DEFAULT 'ann'
+        CREATE POLICY p ON t USING (owner = 'ann')
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: SELECT DISTINCT id, owner FROM t FOR SYSTEM_TIME ALL => [(1, 'ann')]
+        ann: SELECT id FROM t FOR SYSTEM_TIME AS OF NOW(6) => [(1,)]
+    """)
+
+
+def test_a_dropped_secret_column_stays_masked(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, pw VARCHAR(128), card VARCHAR(9), note VARCHAR(9))
+        INSERT INTO t VALUES (1, 'hunter2', '4242', 'plain')
+        GRANT SELECT ON d.* TO u
+    """)
+    moment = story.rows("root", "SELECT NOW(6)")[0][0]
+    story.tell(f"""
+        ALTER TABLE t MODIFY pw VARCHAR(128) HASHED, MODIFY card VARCHAR(9) ENCRYPTED
+        ALTER TABLE t DROP pw, DROP note
+        ALTER TABLE t DROP card, FORCE
+        u: SELECT * FROM d.t FOR SYSTEM_TIME AS OF '{moment}' => [(1, '<secret>', '<secret>', 'plain')]
+        SELECT * FROM t FOR SYSTEM_TIME AS OF '{moment}' => [(1, 'hunter2', '4242', 'plain')]
+    """)
+    told = repr((changed_rows(story, "u", "d.t"), story.rows("u", "CALL fauna.history('d.t', 1)")))
+    assert "plain" in told and "hunter2" not in told and "'4242'" not in told
