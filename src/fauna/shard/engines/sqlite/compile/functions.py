@@ -9,6 +9,7 @@ from fauna.catalog.literals import sqlite_literal
 from fauna.shard.engines.sqlite.compile.text import called, collated
 from fauna.shard.operations import Case, Named, Native, Ours, Outermost, Position, Window
 
+# Each text is a call, a CASE or in parentheses: it becomes an operand of any operator as it is.
 NATIVE: Final[dict[str, str]] = {
     "IF": "iif({0}, {1}, {2})",
     "NULLIF": "CASE WHEN {0} THEN NULL ELSE {1} END",
@@ -18,7 +19,7 @@ NATIVE: Final[dict[str, str]] = {
     "FLOOR": "floor({0})",
     "PI": "3.141592653589793",
     "LENGTH": "octet_length({0})",
-    "BIT_LENGTH": "octet_length({0})*8",
+    "BIT_LENGTH": "(octet_length({0})*8)",
     # Its first operand is mentioned because each parameter of a statement must be.
     "NAME_CONST": "iif(1, {1}, {0})",
     # The share of rows that a filter is expected to keep.
@@ -31,7 +32,7 @@ NATIVE: Final[dict[str, str]] = {
     # Of a DATE or a DATETIME, which are text:
     "DATE": "substr({0},1,10)",
     "YEAR": "CAST(substr({0},1,4) AS INTEGER)",
-    "QUARTER": "(CAST(substr({0},6,2) AS INTEGER)+2)/3",
+    "QUARTER": "((CAST(substr({0},6,2) AS INTEGER)+2)/3)",
     "MONTH": "CAST(substr({0},6,2) AS INTEGER)",
     "DAYOFMONTH": "CAST(substr({0},9,2) AS INTEGER)",
     "HOUR": "CAST(substr({0},12,2) AS INTEGER)",
@@ -42,9 +43,9 @@ NATIVE: Final[dict[str, str]] = {
 }
 # A TIME is microseconds.
 OF_TIME: Final[dict[str, str]] = {
-    "HOUR": "abs({0})/3600000000%1073741824",
-    "MINUTE": "abs({0})/60000000%60",
-    "SECOND": "abs({0})/1000000%60",
+    "HOUR": "(abs({0})/3600000000%1073741824)",
+    "MINUTE": "(abs({0})/60000000%60)",
+    "SECOND": "(abs({0})/1000000%60)",
 }
 
 
