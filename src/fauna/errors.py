@@ -453,6 +453,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "Got error 'connection to the primary lost' during COMMIT: the change may have been done, or not; look before it is "
         "tried again",
     ),
+    "STOPPED_WITH_TRANSACTION": (
+        1213, "40001", "{}, and the transaction had to be rolled back; try restarting transaction",
+    ),
     "TRANSACTION_LOST": (
         1213, "40001", "The primary was replaced, and the transaction is rolled back; try restarting transaction",
     ),
@@ -797,7 +800,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "TOO_MANY_PARTITION_FIELDS": (1655, "HY000", "Too many fields in '{}'"),
 }
 
-_RETRYABLE: Final = frozenset({"LOCK_WAIT_TIMEOUT", "LOCK_DEADLOCK", "SNAPSHOT_CONFLICT", "TRANSACTION_LOST", "CHECKREAD"})
+_RETRYABLE: Final = frozenset({
+    "LOCK_WAIT_TIMEOUT", "LOCK_DEADLOCK", "SNAPSHOT_CONFLICT", "STOPPED_WITH_TRANSACTION", "TRANSACTION_LOST", "CHECKREAD",
+})  # fmt: skip
 _FATAL: Final = frozenset(
     {
         "CON_COUNT",

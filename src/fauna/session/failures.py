@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 UNKNOWN_ERROR: Final = 1105
 PARSE_ERROR: Final = 1064
 _DEADLOCK: Final = 1213
+_INTERRUPTED: Final = frozenset({1317, 1969})
 _OF_LIMITS: Final = frozenset({1041, 1317, 1969})
 _NEAR: Final = re.compile(r"(?<= near ').*(?=' at line \d+\Z)", re.S)
 
@@ -64,6 +65,8 @@ def failed(
             problem = session.watch.stop_reason() or problem  # which may be that its time was up while it waited
         if problem.errno == _DEADLOCK and undoes:
             session.tally["Innodb_deadlocks"] += 1
+        if problem.errno in _INTERRUPTED and explicit and not session.transactions.explicit:
+            problem = error("STOPPED_WITH_TRANSACTION", problem.message)  # the client must not go on as if it were open
         problem = with_arguments(problem, args, types)
         session.diagnostics.row_count = -1
         if not session.statement.has_context:  # it failed before it had a list of warnings of its own

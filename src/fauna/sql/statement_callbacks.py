@@ -12,7 +12,7 @@ tsl(text, zone, digits)     TIMESTAMP as stored (UTC) to the session's zone; ts_
 seq_next(id), seq_last(id), seq_set(id, value, used), seq_read(id, which)   sequences
 routine_(schema, name, text, signature, …)   a stored function's value; a_group_rows(…) what one that aggregates is given
 variable_(slot)             what a variable of the running body holds now
-refuse_row(schema, table, what), refuse_auto(schema, table), refuse_changing(column)   errors of row policies
+refuse_row(schema, table, what), refuse_auto(schema, table)   errors of row policies
 json_(value, name, schema, table)   the value of an encrypted column, which must be JSON
 json_number, json_integer, json_real(text)  what JSON_EXTRACT has found, as a number
 fk_checks()                 foreign_key_checks
@@ -180,10 +180,6 @@ def _refuse_row(schema: str, table: str, what: str) -> Any:
 
 def _refuse_auto(schema: str, table: str) -> Any:
     raise unsupported(f"a row policy that asks for the AUTO_INCREMENT value of a new row of {schema}.{table}; give one")
-
-
-def _refuse_changing(column: str) -> Any:
-    raise unsupported(f"a value for '{column}' that a row policy asks for, and that may differ each time it is computed")
 
 
 def _declared(value: Any, word: str, schema: str, table: str, column: str) -> Any:
@@ -358,7 +354,6 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("instant_", _ts_utc, 5, True),  # for generated columns, which may call deterministic functions only
     ("refuse_row", _refuse_row, 3, False),
     ("refuse_auto", _refuse_auto, 2, False),
-    ("refuse_changing", _refuse_changing, 1, False),
     ("recursion_ended", _recursion_ended, 1, False),
     ("shape_bound", bound, 2, True),
     (READ, _rows_read, -1, False),

@@ -41,8 +41,9 @@ Invariants
     - After a failed sync the shard refuses to write until it is opened again.
 
 Known limits
-    - SQLite undoes a whole transaction when it interrupts a statement that writes.  What may be long calls `fauna_tick()` for
-      each row and is stopped there; else KILL QUERY and time-outs take the transaction with them.
+    - SQLite undoes a whole transaction when it interrupts a statement that writes.  A small transaction is then done again.
+      A large or serializable one is spared by the C module (see `connection.Guard`); without that, a long write that is
+      stopped takes the transaction with it.
     - A transaction that changes more than 10,000 rows counts as having changed all of its tables; a snapshot that is more than
       100,000 changed rows behind cannot write any more (1213).
     - A reader that stays open for long keeps the log from starting over.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable
 from enum import IntEnum
 from pathlib import Path
@@ -42,6 +43,8 @@ _BUSY_TIMEOUT_MS: Final = 10_000
 _INLINE_LOOKS: Final = 2
 # Likewise of the looks that come every 20 ms, however few steps were made: the first may come at once.
 _INLINE_TIMED_LOOKS: Final = 4
+# CPU time in which a LATER_WRITE may still end by itself.  A write of one row has no journal, so it cannot be undone alone.
+_WRITE_GRACE_S: Final = 0.05
 
 
 class Mode(IntEnum):
@@ -58,13 +61,16 @@ class Guard:
     An inline statement must also move when it meets a large value: SQLite fails with `TooBigError` when one is read, bound or
     made, which undoes that statement alone.  A DELETE reads none, and asks `fauna_long()`.
 
-    A long UPDATE or DELETE that calls `fauna_tick()` in its WHERE is stopped there, by an ordinary error, which
-    undoes that statement alone.  Any other writing statement is stopped by SQLite's interrupt, see `Mode`.
+    A FIRST_WRITE is stopped by SQLite's interrupt.  A LATER_WRITE is not, for that would cost its transaction: the progress
+    handler in C fails it with SQLITE_NOMEM, and a statement that calls `fauna_tick()` is stopped there by an ordinary error.
+
+    interrupted  the progress handler has raised
+    stop         why the LATER_WRITE is to be stopped
     """
 
     __slots__ = (
-        "_limit", "_pending", "_ticked", "_timed_looks", "_value_bytes", "inline", "looks_left", "mode", "overran", "pace",
-        "replaying", "timed", "watch",
+        "_fails_writes", "_limit", "_pending", "_stop_at_s", "_ticked", "_timed_looks", "_value_bytes", "inline", "interrupted",
+        "looks_left", "mode", "overran", "pace", "replaying", "stop", "timed", "watch",
     )  # fmt: skip
 
     def __init__(self, connection: apsw.Connection | None = None) -> None:
@@ -82,6 +88,10 @@ class Guard:
         self._ticked = False
         self._timed_looks = 0
         self._pending: Exception | None = None
+        self.interrupted = False
+        self.stop: Exception | None = None
+        self._stop_at_s = 0.0
+        self._fails_writes = False
 
     def start(self, watch: Watch | None, *, inline: bool, mode: Mode = Mode.READ) -> None:
         self.watch = self.pace.watch = watch
@@ -95,7 +105,8 @@ class Guard:
         self.mode = mode
         self._ticked = False
         self._timed_looks = 0
-        self._pending = None
+        self._pending = self.stop = None
+        self.interrupted = False
 
     def install(self, connection: apsw.Connection, steps: int) -> None:
         """Be the connection's progress handler; where C is compiled, it is also called by the clock."""
@@ -104,9 +115,10 @@ class Guard:
         library = native.library(connection)
         if library is not None:
             library.watch_progress(connection, look, steps)
+            self._fails_writes = True
 
     def look(self, by_clock: bool = False) -> bool:
-        """SQLite's progress handler: raising stops the statement."""
+        """SQLite's progress handler: raising interrupts the statement, and True fails a write."""
         watch = self.watch
         reason: Exception | None = watch.stop_reason() if watch is not None else None
         if by_clock and not self.timed:
@@ -121,6 +133,14 @@ class Guard:
         if self._ticked and self.mode is not Mode.READ:
             self._pending = reason
             return False
+        if self.mode is Mode.LATER_WRITE:
+            if self.stop is None:
+                self.stop, self._stop_at_s = reason, time.thread_time() + _WRITE_GRACE_S
+            if time.thread_time() < self._stop_at_s:
+                return False
+            if self._fails_writes:
+                return True
+        self.interrupted = True
         raise reason
 
     def _uses_up_budget(self, by_clock: bool) -> bool:

@@ -352,6 +352,11 @@ class Writer:
             noted.undo_statement(mark)
             if self.sealer is not None:
                 self.sealer.captured.cut_back(sealed)
+            stop = handle.guard.stop
+            if handle.guard.interrupted:
+                self.rollback()  # SQLite has done so, unless the interrupt came after the last step: then the rows are written
+            if stop is not None and isinstance(failed, (apsw.NoMemError, MemoryError)):
+                raise stop from None
             if isinstance(failed, apsw.Error):
                 if inline and isinstance(failed, apsw.TooBigError):
                     raise MustMove from None

@@ -1,0 +1,102 @@
+"""KILL and max_statement_time undo their statement, all of it, and nothing else of its transaction."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from fauna import database, native
+from fauna.client.database import Database
+from fauna.settings import Settings
+
+ROWS = 300
+ENDLESS = "(SELECT COUNT(*) FROM n a, n b, n c, n d WHERE a.id + b.id + c.id + d.id > {} - 5000)"
+STATEMENTS = (
+    "UPDATE parent JOIN child ON child.parent = parent.id SET parent.v = parent.v + 1, child.v = child.v + 1",
+    "DELETE child, plain FROM child JOIN plain USING (id)",
+    "UPDATE plain SET v = v + 1",
+    "UPDATE plain SET id = id + 1000",
+    "UPDATE plain SET v = v + 1 ORDER BY id DESC LIMIT 200",
+    "DELETE FROM plain WHERE v >= 0",
+    "DELETE FROM parent",
+    "UPDATE parent SET id = id + 1000",
+    "INSERT INTO plain SELECT id + 1000, id FROM n",
+    "INSERT INTO plain SELECT id, id FROM n ON DUPLICATE KEY UPDATE v = plain.v + 1",
+    "REPLACE INTO plain SELECT id, -id FROM n",
+    "INSERT INTO logged SELECT id FROM n",
+)
+ENDLESS_WRITES = (
+    f"UPDATE plain SET v = v + 1 WHERE id < 9 OR {ENDLESS.format('v')}",
+    f"UPDATE plain SET v = IF(id < 9, 7, {ENDLESS.format('v')})",
+    f"UPDATE plain SET v = {ENDLESS.format('v')} WHERE id = 9",
+    f"DELETE FROM plain WHERE id < 9 OR {ENDLESS.format('v')}",
+    f"DELETE FROM plain WHERE id = 9 AND {ENDLESS.format('v')}",
+    f"INSERT INTO plain VALUES (1000, 1), (1001, {ENDLESS.format(0)})",
+)
+# The first can be done again from its write set; the others cannot.
+BEGINNINGS = {
+    "small": ("BEGIN", "INSERT INTO mark VALUES (1)"),
+    "large": ("BEGIN", "INSERT INTO mark SELECT id FROM n"),
+    "serializable": ("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", "BEGIN", "INSERT INTO mark VALUES (1), (2), (3), (4)"),
+}
+
+
+@pytest.fixture(scope="module", params=[1, 4], ids=["1 shard", "4 shards"])
+def db(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Database]:
+    path = tmp_path_factory.mktemp("stopped") / "data"
+    with database.connect(path=path, database="d", settings=Settings(data=path, shards=request.param)) as found:
+        for text in (
+            "CREATE TABLE n (id INT PRIMARY KEY)",
+            "INSERT INTO n VALUES " + ", ".join(f"({number})" for number in range(ROWS)),
+            "CREATE TABLE mark (id INT PRIMARY KEY)",
+            "CREATE TABLE plain (id INT PRIMARY KEY, v INT)",
+            "CREATE TABLE parent (id INT PRIMARY KEY, v INT)",
+            "CREATE TABLE child (id INT PRIMARY KEY, parent INT, v INT, "
+            "FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE ON UPDATE CASCADE)",
+            "CREATE TABLE logged (id INT PRIMARY KEY)",
+            "CREATE TRIGGER logs AFTER INSERT ON logged FOR EACH ROW UPDATE plain SET v = v + 1 WHERE id = NEW.id",
+            "INSERT INTO plain SELECT id, id FROM n",
+            "INSERT INTO parent SELECT id, id FROM n",
+            "INSERT INTO child SELECT id, id, id FROM n",
+        ):
+            found.execute(text)
+        yield found
+
+
+def state(db: Database) -> list[Any]:
+    sums = [f"(SELECT CONCAT(COUNT(*), ' ', SUM(id + v)) FROM {table})" for table in ("plain", "parent", "child")]
+    counts = [f"(SELECT COUNT(*) FROM {table})" for table in ("mark", "logged")]
+    return [tuple(row) for row in db.query(f"SELECT @@in_transaction, {', '.join([*sums, *counts])}")]
+
+
+def is_stopped_alone(db: Database, beginning: str, text: str, limit_s: float) -> bool:
+    """Return False if the statement has ended in time."""
+    for each in BEGINNINGS[beginning]:
+        db.execute(each)
+    before = state(db)
+    try:
+        db.execute(f"SET STATEMENT max_statement_time = {limit_s:.6f} FOR {text}")
+    except database.Error as problem:
+        assert (problem.errno, state(db)) == (1969, before), (text, limit_s)  # noqa: PT017
+        return True
+    else:
+        return False
+    finally:
+        db.execute("ROLLBACK")
+
+
+@pytest.mark.parametrize("rounds", [1, pytest.param(40, marks=pytest.mark.long)])
+@pytest.mark.parametrize("beginning", BEGINNINGS)
+def test_a_statement_that_is_stopped_anywhere(db: Database, beginning: str, rounds: int) -> None:
+    chance = random.Random(beginning)
+    stopped = [is_stopped_alone(db, beginning, text, 10 ** chance.uniform(-4, -1.8)) for text in STATEMENTS * rounds]
+    assert any(stopped)
+
+
+@pytest.mark.skipif(native.compiled() is None, reason="only the progress handler in C can fail a write alone")
+@pytest.mark.parametrize("text", ENDLESS_WRITES, ids=range(len(ENDLESS_WRITES)))
+def test_a_long_write_in_a_large_transaction(db: Database, text: str) -> None:
+    assert is_stopped_alone(db, "large", text, 0.02)
