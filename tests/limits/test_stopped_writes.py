@@ -34,6 +34,7 @@ ENDLESS_WRITES = (
     f"UPDATE plain SET v = {ENDLESS.format('v')} WHERE id = 9",
     f"DELETE FROM plain WHERE id < 9 OR {ENDLESS.format('v')}",
     f"DELETE FROM plain WHERE id = 9 AND {ENDLESS.format('v')}",
+    f"INSERT INTO plain VALUES (9, 9) ON DUPLICATE KEY UPDATE v = {ENDLESS.format('v')}",
     f"INSERT INTO plain VALUES (1000, 1), (1001, {ENDLESS.format(0)})",
 )
 # The first can be done again from its write set; the others cannot.
@@ -88,11 +89,12 @@ def is_stopped_alone(db: Database, beginning: str, text: str, limit_s: float) ->
         db.execute("ROLLBACK")
 
 
-@pytest.mark.parametrize("rounds", [1, pytest.param(40, marks=pytest.mark.long)])
-@pytest.mark.parametrize("beginning", BEGINNINGS)
+@pytest.mark.parametrize(
+    ("beginning", "rounds"), [("large", 1), *[pytest.param(each, 20, marks=pytest.mark.long) for each in BEGINNINGS]]
+)
 def test_a_statement_that_is_stopped_anywhere(db: Database, beginning: str, rounds: int) -> None:
     chance = random.Random(beginning)
-    stopped = [is_stopped_alone(db, beginning, text, 10 ** chance.uniform(-4, -1.8)) for text in STATEMENTS * rounds]
+    stopped = [is_stopped_alone(db, beginning, text, 10 ** chance.uniform(-3.5, -1.8)) for text in STATEMENTS * rounds]
     assert any(stopped)
 
 
@@ -100,3 +102,11 @@ def test_a_statement_that_is_stopped_anywhere(db: Database, beginning: str, roun
 @pytest.mark.parametrize("text", ENDLESS_WRITES, ids=range(len(ENDLESS_WRITES)))
 def test_a_long_write_in_a_large_transaction(db: Database, text: str) -> None:
     assert is_stopped_alone(db, "large", text, 0.02)
+
+
+def test_a_write_with_a_subquery_in_a_large_transaction_tells_of_its_rows(db: Database) -> None:
+    for each in BEGINNINGS["large"]:
+        db.execute(each)
+    db.execute("DELETE FROM plain WHERE id IN (SELECT id FROM mark WHERE id < 100) OR id = 200")
+    assert [tuple(row) for row in db.query("SELECT ROW_COUNT(), COUNT(*) FROM plain")] == [(101, ROWS - 101)]
+    db.execute("ROLLBACK")

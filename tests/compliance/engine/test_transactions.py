@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from fauna import native
 from fauna.answer import MustMove, MustWait
 from fauna.shard.engine_errors import UniqueViolation
 from fauna.shard.engines.sqlite.settings import EngineSettings
@@ -459,14 +460,19 @@ class TestLimits:
         t1.commit()
         assert latest_one(shard) == 11
 
-    def test_interrupted_later_write_takes_a_serializable_transaction_with_it(self, shard: SqliteShard) -> None:
-        """The known limit of statements that do not tick: `is_open` tells, and nothing is half done."""
+    def test_a_long_later_write_is_stopped_without_its_serializable_transaction(self, shard: SqliteShard) -> None:
+        """Without the C module the transaction goes with it: `is_open` tells, and nothing is half done."""
         watch = Watch()
         t1 = Actor(shard, Isolation.SERIALIZABLE, watch=watch)
         t1.put(1, 11)
         watch.interrupt()
-        assert refused(lambda: t1.branch.statements.write("UPDATE t1 SET c1 = 0", ())) == 1317
-        assert not t1.branch.is_open
+        endless = "UPDATE t1 SET c1 = abs(c0) WHERE c0 < 100 OR (SELECT count(*) FROM t1 a, t1 b WHERE a.c0 + b.c0 > t1.c0)"
+        assert refused(lambda: t1.branch.statements.write(endless, ())) == 1317
+        watch.clear()
+        assert t1.branch.is_open == (native.compiled() is not None)
+        if t1.branch.is_open:
+            assert t1.all("c0 < 100") == [(1, 11), (2, 20)]
+            t1.branch.rollback()
         assert latest_one(shard) == 10
         assert not shard.queue.held
 

@@ -25,6 +25,7 @@ from fauna.shard.engines.sqlite.readers import run_inline
 from fauna.shard.engines.sqlite.recent_commits import RecentCommits
 from fauna.shard.engines.sqlite.rows_met import RowsMet
 from fauna.shard.engines.sqlite.settings import EngineSettings
+from fauna.shard.engines.sqlite.statement_journals import journaled
 from fauna.shard.engines.sqlite.wal_checkpoint import WalCheckpointer
 from fauna.shard.engines.sqlite.write_set import STATEMENT, Change, EqualKey, Shapes
 from fauna.shard.shard import Params, Written
@@ -340,13 +341,16 @@ class Writer:
             self.relied_on.clear()
         if self.left_alone.rows:
             self.left_alone.clear()
+        text, is_padded = sql, False
+        if mode is Mode.LATER_WRITE and watch is not None:
+            text, is_padded = journaled(sql)
         try:
             if large:
-                rows = handle.cursor.execute(sql, params, can_cache=False).fetchall()
+                rows = _rows_of(handle.cursor.execute(text, params, can_cache=False), is_padded)
             elif inline or self._noting is None or sql[:1] not in _CHANGES_MANY:
-                rows = handle.execute(sql, params).fetchall()
+                rows = _rows_of(handle.execute(text, params), is_padded)
             else:
-                rows = self._change_many(sql, params, images_max)
+                rows = self._change_many(text, params, images_max, is_padded)
         except BaseException as failed:
             handle.guard.timed = False
             noted.undo_statement(mark)
@@ -373,13 +377,13 @@ class Writer:
         connection = self._connection
         return Written(connection.changes(), connection.last_insert_rowid(), rows)
 
-    def _change_many(self, sql: str, params: Params, images_max: int) -> list[Any]:
+    def _change_many(self, sql: str, params: Params, images_max: int, is_padded: bool) -> list[Any]:
         """Run an UPDATE or DELETE: from some rows on their changes are noted by `fauna.native`."""
         kept = False
         self._noted_here = min(_MANY_FROM - images_max, 0)
         self._connection.preupdate_hook(self._noting.note)
         try:
-            rows = self.handle.execute(sql, params).fetchall()
+            rows = _rows_of(self.handle.execute(sql, params), is_padded)
             kept = True
         finally:
             self._connection.preupdate_hook(self.noted.note)
@@ -494,6 +498,14 @@ class Writer:
         if new is not None:
             new = (*new[: shape.rowid], rowid, *new[shape.rowid + 1 :])
         self.noted.changes[index] = (name, op, rowid, rowid, None, new)
+
+
+def _rows_of(cursor: apsw.Cursor, is_padded: bool) -> list[Any]:
+    if not is_padded:
+        return cursor.fetchall()
+    for _ in cursor:
+        pass
+    return []
 
 
 def has_large(params: Params) -> bool:
