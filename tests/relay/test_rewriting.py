@@ -16,6 +16,7 @@ from tests.relay.test_statements import run
 POLICIES = {
     "o": "USING (EXISTS (SELECT 1 FROM mem WHERE mem.t = o.t AND login = CURRENT_USER()))",
     "city": "USING (name <> '秘密' AND CONCAT(id, 'X') LIKE '%x')",
+    "called": "USING (id = one())",
     "stamped": "USING (at < '2020-01-01')",
     "typed": "USING (city <> 'no' AND uu IS NOT NULL)",
 }
@@ -27,13 +28,16 @@ SETUP = (
     "CREATE TABLE city (id INT, name VARCHAR(9)) PARTITION BY HASH (id) PARTITIONS 2", "INSERT INTO city VALUES (1, 'a'), (2, '秘密')",
     "CREATE TABLE stamped (n INT, at TIMESTAMP NULL ON UPDATE NOW())", "INSERT INTO stamped VALUES (1, '2010-01-01')",
     "CREATE TABLE typed (city VARCHAR(9), uu UUID)", "INSERT INTO typed VALUES ('a', UUID())",
+    "CREATE TABLE called (id INT PRIMARY KEY) AS SELECT id FROM o", "CREATE FUNCTION one() RETURNS INT RETURN 1",
+    "CREATE SQL SECURITY INVOKER VIEW ranked AS SELECT id, RANK() OVER (ORDER BY id) AS r FROM called WHERE id = 3",
     *[f"CREATE POLICY p ON {name} {condition}" for name, condition in POLICIES.items()],
     *[f"ALTER TABLE {name} ENABLE ROW LEVEL SECURITY" for name in POLICIES],
     "CREATE SQL SECURITY INVOKER VIEW down AS SELECT id FROM o ORDER BY id DESC",
     "CREATE SQL SECURITY INVOKER VIEW top AS SELECT id FROM o ORDER BY id DESC LIMIT 1",
     "CREATE SQL SECURITY INVOKER VIEW listed AS SELECT table_name FROM information_schema.tables",
     "CREATE SQL SECURITY INVOKER VIEW members AS SELECT * FROM mem", "CREATE TABLE acct (id INT, admin INT DEFAULT 0)",
-    *[f"GRANT SELECT, INSERT, UPDATE, DELETE ON {name} TO reader" for name in (*POLICIES, "pub", "down", "top", "members", "listed")],
+    *[f"GRANT SELECT, INSERT, UPDATE, DELETE ON {name} TO reader" for name in (*POLICIES, "pub", "down", "top", "members", "listed", "ranked")],
+    "GRANT EXECUTE ON FUNCTION one TO reader",
     "GRANT SELECT ON mem TO reader", "GRANT ALL ON rw2.* TO reader", "GRANT INSERT (id) ON acct TO reader",
 )  # fmt: skip
 
@@ -86,6 +90,8 @@ def test_refused(reader: pymysql.Connection, expected: int, text: str) -> None:
         (["WITH o AS (SELECT 1) SELECT COUNT(*) FROM rw.o"], [(2,)]),
         (["USE rw2", "WITH a AS (SELECT 1), b AS (WITH c AS (SELECT * FROM a) SELECT * FROM c) SELECT * FROM b"], [(1,)]),
         (["SELECT rw.o.id FROM rw.o WHERE id IN (SELECT x.id FROM rw2.o x)"], [(1,)]),
+        (["SELECT id, RANK() OVER (ORDER BY id) FROM called WHERE id = 3"], []),
+        (["SELECT * FROM ranked"], []),
         (["SELECT * FROM down"], [(2,), (1,)]),
         (["SELECT * FROM top WHERE 1 / id"], [(2,)]),
         (["UPDATE o JOIN pub ON o.id = pub.id SET o.s = pub.s", "SELECT ROW_COUNT()"], [(2,)]),

@@ -62,7 +62,9 @@ def _findings(node: object, kinds: Kinds, conditions: int) -> Iterator[bool]:
     """conditions: how many the whole statement has; those outside of a derived table may be pushed into it."""
     if isinstance(node, (ast.Select, ast.Update, ast.Delete)):
         yield is_quiet(node.where, kinds)
-    if isinstance(node, ast.Select) and node.having is not None:
+    if isinstance(node, ast.WindowCall):  # if keys fix all rows, MariaDB then skips conditions that call stored functions
+        yield False
+    elif isinstance(node, ast.Select) and node.having is not None:
         yield is_quiet(node.having, kinds) and _keeps_names(node)
     elif isinstance(node, ast.Join):
         yield is_quiet(node.on, kinds) and not kinds.differ(None if node.natural else node.using)

@@ -23,6 +23,7 @@ from fauna.wire.relay.settings import is_stored_call
 from fauna.wire.relay.used import OF_THE_CLIENT
 
 _NOTHING: Final = ast.Literal(ast.LiteralKind.INTEGER, 0)
+_NO_LIMIT: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 2**63 - 1))
 _ALL: Final = (ast.SelectItem(ast.Star(), None, "*"),)
 _OF_DEFINITIONS: Final = ("utf8mb4", "utf8mb4_general_ci")  # the character set and collation of a policy's strings
 READ: Final[tuple[Command, ...]] = ("SELECT",)
@@ -94,6 +95,7 @@ class RowConditions:
         """A tree of a text that belongs to a database, whose tables have the rows alone that may be seen."""
         common = {each.name.lower() for each in walk(node) if isinstance(each, ast.Cte)}
         gone: set[tuple[str, str]] = set()
+        has_windows = any(isinstance(each, ast.WindowCall) for each in walk(node))
 
         def change(each: object) -> object:
             if isinstance(each, ast.Call) and is_stored_call(each):  # not a function of the client's current database
@@ -104,7 +106,10 @@ class RowConditions:
             if not self.hold_on(relation):
                 return replace(each, table=ast.TableName(each.table.name, each.table.schema or schema))
             gone.add((each.table.schema or schema, each.table.name))
-            return ast.DerivedTable(self.derived(relation), each.alias or each.table.name)
+            query = self.derived(relation)
+            if has_windows and isinstance(query, (ast.Select, ast.SetOperation)) and query.limit is None:
+                query = replace(query, limit=_NO_LIMIT)  # see `quiet`
+            return ast.DerivedTable(query, each.alias or each.table.name)
 
         def shorter(each: object) -> object:
             return ast.Name(each.parts[1:]) if isinstance(each, ast.Name) and each.parts[:2] in gone else each
