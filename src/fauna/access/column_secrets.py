@@ -18,6 +18,8 @@ from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap
 
 from fauna.access import key_lines
 from fauna.access.master_key import MasterKey
+from fauna.access.privileges import Need
+from fauna.access.roster import NO_RIGHTS, Roster
 from fauna.access.row_keys import FILE, RowKeys, WrappedKey
 from fauna.access.value_ciphers import (
     CIPHERS,
@@ -331,17 +333,32 @@ class ColumnSecrets:
 
     # -- the engine
 
-    def register(self, connection: apsw.Connection, may_decrypt: Callable[[str, str, str], bool]) -> None:
+    def register(
+        self, connection: apsw.Connection, may_decrypt: Callable[[str, str, str], bool], may_mask: Callable[[], bool],
+        roster: Callable[[], Roster],
+    ) -> None:  # fmt: skip
         """Make the functions known to a connection; may_decrypt: whether who runs the statement may see a column,
         given its database, table and name."""
+
+        def masked(mask: Stored) -> Stored:
+            if not may_mask():
+                raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
+            return mask
 
         def reveal(stored: Any, mask: Stored, database: str, table: str, name: str, column: str, *row: Stored) -> Stored:
             if stored is None:
                 return None
-            return self.decrypt(stored, column, *row) if may_decrypt(database, table, name) else mask
+            return self.decrypt(stored, column, *row) if may_decrypt(database, table, name) else masked(mask)
 
         def show(value: Any, is_text: int, database: str, table: str, name: str) -> Stored:
-            return value if value is None or may_decrypt(database, table, name) else MASK if is_text else None
+            return value if value is None or may_decrypt(database, table, name) else masked(MASK if is_text else None)
+
+        def grant(value: Stored, authority: str, database: str, table: str, name: str) -> Stored:
+            if not may_decrypt(database, table, name):
+                rights = roster().rights_of_definer(authority) if "@" in authority else NO_RIGHTS
+                if rights is not None and rights.lacks(Need("DECRYPT", database, table, (name,))):
+                    raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
+            return value
 
         functions: tuple[tuple[str, Callable[..., Any], bool], ...] = (
             ("encrypt_", self.encrypt, False), ("encrypt_again_", self.encrypt_again, False),
@@ -349,7 +366,7 @@ class ColumnSecrets:
             ("encrypt_same_", self.encrypt_same, True), ("find_", self.find, True),
             ("refer_", self.refer, True),
             ("decrypt_", self.decrypt, False), ("reveal_", reveal, False),
-            ("shown_", show, False),
+            ("shown_", show, False), ("granted_", grant, False),
         )  # fmt: skip
         for name, function, fixed in functions:
             connection.create_scalar_function(name, function, -1, deterministic=fixed)

@@ -23,6 +23,8 @@ COMPARED_MAX: Final = 100
 """Hashes that one statement compares with a text: each costs as much as a login."""
 WANTED_MAX: Final = 10_000
 """Texts that are hashed before the statement is asked for more."""
+_ROUNDS_MAX: Final = 4
+"""Runs of a statement that hash ahead.  One that wants still more has new texts each time, as of UUID(), and hashes itself."""
 
 _KEY: Final = secrets.token_bytes(32)
 
@@ -104,7 +106,7 @@ class Hashes:
 
     __slots__ = (
         "_ahead", "_asked", "_batch", "_hashing", "_made", "_may_take_long", "_same", "_taken", "_wanted", "alone", "goes_on",
-        "_unsure", "used",
+        "_rounds", "_unsure", "used",
     )  # fmt: skip
 
     def __init__(self, hashing: Hashing, may_take_long: Callable[[], None]) -> None:
@@ -124,6 +126,7 @@ class Hashes:
         self._asked: dict[tuple[str, bytes], str] = {}
         self._batch: Batch | None = None
         self._unsure = False
+        self._rounds = 0
 
     @contextmanager
     def at_once(self) -> Iterator[None]:
@@ -143,6 +146,10 @@ class Hashes:
             yield
             return
         self._taken = {}
+        if self._rounds >= _ROUNDS_MAX:
+            with self.at_once():
+                yield
+            return
         self._wanted, self._asked, self._unsure = [], {}, False
         self._ahead = True
         try:
@@ -158,6 +165,8 @@ class Hashes:
     def begin(self, stopped: Callable[[], SqlError | None]) -> Batch:
         """Have done what was noted."""
         made, same, cost = self._made, self._same, self._hashing.cost
+        if len(self._wanted) < WANTED_MAX or any(self._taken.get(key, 0) < len(each) for key, each in made.items()):
+            self._rounds += 1  # a full batch after which all earlier hashes were used is progress
         work = [partial(_make, made, text, cost) for text in self._wanted]
         work += [partial(_compare, same, pair, text) for pair, text in self._asked.items()]
         self._wanted, self._asked = [], {}

@@ -24,6 +24,8 @@ class Reader:
         document = roster.document(name)
         granted = roster.reached(document) if document is not None else []
         taken = [role, *roster.reached(roster.roles[role])] if role in granted else []
+        if not name.host:  # a role as a definer has the roles that are granted to it
+            taken = granted
         self._taken = {name, *[Name(each) for each in taken]}
         self._granted = {*self._taken, *[Name(each) for each in granted]}
 

@@ -165,6 +165,8 @@ class Roster:
         """Of `user@host`, as it was written down with a view or a procedure; nothing, when there is no such account any more.
 
         A database that only programs open has no accounts, and what is made there is root's."""
+        if self.is_role(definer):
+            return self.rights(Name(definer[:-1]))
         account = self.definer(definer)
         if account is None:
             return None if definer.rpartition("@")[0] == ROOT else NO_RIGHTS
@@ -173,14 +175,18 @@ class Roster:
     def definer(self, definer: str) -> StoredAccount | None:
         """The account that `user@host` was written down for, or who has taken its place."""
         user, _, host = definer.rpartition("@")
-        return self.accounts.get(Name(user, host)) or self.find(user, host)
+        return None if self.is_role(definer) else self.accounts.get(Name(user, host)) or self.find(user, host)
+
+    def is_role(self, definer: str) -> bool:
+        """Tell whether a definer is a role, which is written `role@`."""
+        return definer.endswith("@") and definer[:-1] in self.roles
 
     def _rights_of(self, name: Name, role: str) -> Rights | None:
         account = self.accounts.get(name)
-        if account is None:
+        if account is None and (name.host or name.user not in self.roles):
             return NO_RIGHTS
-        grants = [account.document.grants]
-        if role and role in self.reached(account.document):
+        grants = [self.of_role(name.user) if account is None else account.document.grants]
+        if role and account is not None and role in self.reached(account.document):
             grants.append(self.of_role(role))
         if PUBLIC in self.roles:
             grants.append(self.of_role(PUBLIC))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Final
 
 from fauna.answer import BYTES, FLOATS, INTEGERS, Kind, SqlType, Stored, from_unsigned
@@ -78,3 +79,8 @@ def sqlite_literal(value: Stored) -> str:
 
 def sqlite_name(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
+
+
+def definer_clause(user: str, host: str, quote: Callable[[str], str] = quote_name) -> str:
+    """Return DEFINER=…; a role has no host."""
+    return f"DEFINER={quote(user)}@{quote(host)}" if host else f"DEFINER={quote(user)}"

@@ -11,7 +11,8 @@ from fauna.sql.ast.policies import Command
 @dataclass(frozen=True, slots=True)
 class Policy:
     """using, check: MariaDB's normalised text; "" when the statement has none
-    to: users and hosts, the host of a role is ""; (): everybody"""
+    to: users and hosts, the host of a role is ""; (): everybody
+    author: `user@host` of who last gave it a condition, whose DECRYPT right its subqueries have; "" in older catalogs"""
 
     name: str
     command: Command = "ALL"
@@ -19,6 +20,7 @@ class Policy:
     using: str = ""
     check: str = ""
     restrictive: bool = False
+    author: str = ""
 
     @property
     def texts(self) -> tuple[str, ...]:

@@ -9,6 +9,7 @@
     refer_(stored, column, other)      what `other` holds for the value that a DETERMINISTIC column holds
     reveal_(value, mask, database, table, name, column, key…)   decrypted, for whoever may see it
     shown_(value, is_text, database, table, name)   what was plain when it was written, likewise
+    granted_(value, authority, database, table, name)   the value, if the session or that account may see it; else error 1227
     json_(value, name, schema, table)  the value, which must be JSON: no CHECK could see it later
 
 The functions are those of `access.column_secrets` and `sql.statement_callbacks`.
@@ -74,6 +75,12 @@ def revealed(table: Table, column: Column, source: str) -> str:
     mask = MASK if column.sql_type.kind in CHARS else None
     shown = ", ".join([str(sqlite_literal(value)) for value in (mask, table.schema, table.name, column.name)])
     return f"reveal_({source}{column.physical}, {shown}, {bound}){collate_clause(column.sql_type)}"
+
+
+def granted(table: Table, column: Column, source: str, authority: str) -> str:
+    """Return the same for a condition that reads the column on the authority of that account."""
+    whose = ", ".join([str(sqlite_literal(value)) for value in (authority, table.schema, table.name, column.name)])
+    return f"granted_({decrypted(table, column, source)}, {whose}){collate_clause(column.sql_type)}"
 
 
 def looked_for(table: Table, column: Column, value: str) -> str:

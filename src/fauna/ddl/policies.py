@@ -61,6 +61,7 @@ def alter_policy(work: DdlWork, statement: AlterPolicy) -> None:
             to=before.to if statement.to is None else _grantees(work, statement.to),
             using=_text(table, statement.using, work.context) or before.using,
             check=_text(table, statement.check, work.context) or before.check,
+            author=before.author if statement.using is None and statement.check is None else "@".join(work.context.user),
         )
         _must_be_usable(work, table, changed)
         (changed,) = _with_qualified_names(work, table, [changed])
@@ -163,7 +164,7 @@ def _defined(table: Table, statement: CreatePolicy, to: tuple[tuple[str, str], .
     if statement.command in ("SELECT", "DELETE") and statement.check is not None:
         raise error("WRONG_USAGE", f"FOR {statement.command}", "WITH CHECK: it writes no new row")
     using, check = _text(table, statement.using, context), _text(table, statement.check, context)
-    policy = Policy(statement.name, statement.command, to, using, check, statement.restrictive)
+    policy = Policy(statement.name, statement.command, to, using, check, statement.restrictive, "@".join(context.user))
     if not fits_comment(policy):
         raise unsupported("a row policy with the marks of a comment in a name")
     return policy

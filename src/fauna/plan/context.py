@@ -70,7 +70,8 @@ class SessionCalls:
     hashes       for HASHED columns; None where no statement can have them
     function     runs a stored function: its database and name, the call's text and signature, and its arguments
     variable     what the variable in this slot of the running body holds
-    may_decrypt  whether the values of a HASHED or ENCRYPTED column are shown, given its database, table and name"""
+    may_decrypt  whether the values of a HASHED or ENCRYPTED column are shown, given its database, table and name
+    may_mask     whether an ENCRYPTED column that is not shown gives the mask; otherwise it is an error"""
 
     now: Callable[[], str] = lambda: ""
     interrupted: Callable[[], SqlError | None] | None = None
@@ -80,6 +81,7 @@ class SessionCalls:
     may_decrypt: Callable[[str, str, str], bool] = lambda database, table, column: True
     function: Callable[[str, str, str, str, tuple[Any, ...]], Any] | None = None
     variable: Callable[[int], Any] = lambda slot: None
+    may_mask: Callable[[], bool] = lambda: True
 
 
 ROW_VALUE: Final = "#row:"

@@ -30,19 +30,21 @@ class Needs:
     columns  then what is asked of columns, in the order in which they are named
     hashes   texts are hashed, to be stored or compared
     calls    stored functions run in the middle of it
+    copies   for each hash that is copied, DECRYPT on the target and on the source: the first requires the second
     held_by  the rights that were found last to have all of it.  None are those of an account that holds every privilege; a plan
              that reads views is always asked for, for its definers may lose theirs
     """
 
     def __init__(
         self, tables: tuple[Need, ...], views: tuple[ViewNeeds, ...], columns: tuple[Need, ...], *, hashes: bool = False,
-        calls: bool = False,
+        calls: bool = False, copies: tuple[tuple[Need, Need], ...] = (),
     ) -> None:  # fmt: skip
         self.tables = tables
         self.views = views
         self.columns = columns
         self.hashes = hashes
         self.calls = calls
+        self.copies = copies
         self.held_by: object = self if views else None
 
     def each(self) -> list[Need]:

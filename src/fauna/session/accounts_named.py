@@ -46,6 +46,11 @@ def account_or_role(session: State, roster: Roster, name: AccountName) -> Name:
     return Name(*name) if name == (PUBLIC, "") else account_of(session, name)
 
 
+def definer_named(session: State, name: AccountName) -> Name:
+    """Return the account or role that DEFINER = names."""
+    return account_of(session, name) if name == CURRENT_ROLE else account_or_role(session, session.node.accounts.roster, name)
+
+
 def lacks(session: State, need: Need) -> bool:
     return session.security.rights is not None and session.security.rights.lacks(need)
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from fauna.access.roster import NO_RIGHTS, ROOT, Roster
 from fauna.errors import SqlError, error
-from fauna.session.accounts_named import account_of, current_account
+from fauna.session.accounts_named import current_account, definer_named
 from fauna.session.security_context import Principal
 
 if TYPE_CHECKING:
@@ -19,8 +19,8 @@ def definer_of(session: State, given: tuple[str, str] | None) -> tuple[str, str]
     """User and host that are kept with a view or a procedure.  given: by DEFINER =
 
     root is written as every MySQL and MariaDB has it: a dump can be loaded there."""
-    user, host = current_account(session) if given is None else account_of(session, given)
-    return user, "localhost" if user == ROOT else host
+    user, host = current_account(session) if given is None else definer_named(session, given)
+    return user, "localhost" if user == ROOT and host else host
 
 
 def must_exist(roster: Roster, definer: str) -> None:

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.catalog.literals import quote_name
+from fauna.catalog.literals import definer_clause, quote_name
 from fauna.catalog.schema import is_reserved
 from fauna.errors import SqlError
 from fauna.sql.parse import parse
@@ -47,7 +47,7 @@ def _make(session: State, row: Mapping[str, Any]) -> None:
     returns = f" RETURNS {_text(row['returns'])}" if row["type"] == "FUNCTION" else ""
     kind = "AGGREGATE FUNCTION" if row.get("aggregate") == "GROUP" else row["type"]
     text = (
-        f"CREATE OR REPLACE DEFINER={quote_name(user)}@{quote_name(host)} "
+        f"CREATE OR REPLACE {definer_clause(user, host)} "
         f"{kind} {quote_name(row['db'])}.{quote_name(row['name'])}"
         f"({_text(row['param_list'])}){returns} {data_access} {'' if row['is_deterministic'] == 'YES' else 'NOT '}DETERMINISTIC "
         f"SQL SECURITY {row['security_type']}\n{_text(row['body'])}"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
@@ -19,7 +20,9 @@ from fauna.shard.shard import TableAccess
 from fauna.sql import ast
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.query import find_relation
+from fauna.sql.bind.row_policies import policies_for
 from fauna.sql.bind.statement import bind_statement
+from fauna.sql.parse.trees import walk
 
 _ALL_COLUMNS: Final = (ast.SelectItem(ast.Star(), None, "*"),)
 
@@ -77,18 +80,45 @@ def _named_tables(session: State, statement: ast.LockTables) -> dict[TableKey, b
         if (schema, named.alias or name) in aliases:
             raise error("NONUNIQ_TABLE", named.alias or name)
         aliases.add((schema, named.alias or name))
-        keys = [(schema, name)]
         relation = None if (schema.lower(), name.lower()) in SYSTEM_TABLES else find_relation(session.catalog, schema, name)
         if isinstance(relation, Table) and relation.temporary:
             continue
-        if isinstance(relation, View):
-            query = ast.QueryStatement(ast.Select(_ALL_COLUMNS, ast.NamedTable(named.table)))
-            plan = bind_statement(bind_context(session, SlotTypes()), query)
-            assert isinstance(plan, QueryPlan)
-            keys += table_access.accesses(session, plan.needs.each())
-        for key in keys:
+        for key in _with_base_tables(session, (schema, name), relation):
             wanted[key] = wanted.get(key, False) or kind == "WRITE"
+    _add_policy_tables(session, wanted)
     return wanted
+
+
+def _with_base_tables(session: State, key: TableKey, relation: object) -> list[TableKey]:
+    if not isinstance(relation, View):
+        return [key]
+    query = ast.QueryStatement(ast.Select(_ALL_COLUMNS, ast.NamedTable(ast.TableName(schema=key[0], name=key[1]))))
+    plan = bind_statement(bind_context(session, SlotTypes()), query)
+    assert isinstance(plan, QueryPlan)
+    return [key, *table_access.accesses(session, plan.needs.each())]
+
+
+def _add_policy_tables(session: State, wanted: dict[TableKey, bool]) -> None:
+    """Add READ locks on what the row policies of the wanted tables read."""
+    catalog, pending = session.storage.catalog, list(wanted)
+    while pending:
+        table = catalog.relation(*pending.pop())
+        if not isinstance(table, Table) or not table.row_security.enabled:
+            continue
+        for named in _read_by_policies(session, table):
+            for key in _with_base_tables(session, named, catalog.relation(*named)):
+                if key not in wanted and catalog.relation(*key) is not None:
+                    wanted[key] = False
+                    pending.append(key)
+
+
+def _read_by_policies(session: State, table: Table) -> Iterator[TableKey]:
+    """Yield the tables and views in the policies that hold for the session."""
+    reader, parse = session.security.reader(), bind_context(session, SlotTypes()).parse_view
+    for command in ("SELECT", "INSERT", "UPDATE", "DELETE"):
+        for text in [text for policy in policies_for(reader, table, command) or () for text in policy.texts]:
+            named = [node.table for node in walk(parse(f"SELECT {text}")) if isinstance(node, ast.NamedTable)]
+            yield from [(each.schema or table.schema, each.name) for each in named]
 
 
 def _acquire(session: State, wanted: Accesses, wait_s: float | None) -> None:

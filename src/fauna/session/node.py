@@ -182,7 +182,12 @@ class Node:
 
     def _configure(self, connection: apsw.Connection) -> None:
         configure(connection)
-        self.secrets.register(connection, lambda *column: current().session.may_decrypt(*column))
+        self.secrets.register(
+            connection,
+            lambda *column: current().session.may_decrypt(*column),
+            lambda: current().session.may_mask(),
+            lambda: self.accounts.roster,
+        )
         chain_rows.register(connection, lambda: self.chain.changes if self.chain is not None else None)
 
     def close(self) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from fauna.access import refusals
@@ -44,6 +44,7 @@ def must_hold_all(session: State, needs: Needs) -> None:
             raise error("VIEW_INVALID", view.schema, view.name)
     if rights is not None:
         must_hold(session, needs.columns)
+        must_keep_masks(session, needs.copies)
     if not needs.views:
         needs.held_by = rights
         if rights is not None:
@@ -52,13 +53,18 @@ def must_hold_all(session: State, needs: Needs) -> None:
             rights.allowed.add(needs)
 
 
+def must_keep_masks(session: State, copies: Iterable[tuple[Need, Need]]) -> None:
+    """Raise error 1143 if a hash would be copied from a column that is masked for the session to one that is not."""
+    must_hold(session, [source for target, source in copies if not lacks(session, target)])
+
+
 def _must_have_definer(session: State, definer: str) -> None:
     """Error 1449, for who may know of other accounts."""
     try:
         must_exist(session.node.accounts.roster, definer)
     except SqlError:
         if lacks(session, Need("SUPER")):
-            raise error("ACCESS_DENIED", *session.security.effective, "YES") from None
+            raise error("ACCESS_DENIED_GLOBALLY", *session.security.effective) from None
         raise
 
 
@@ -72,7 +78,7 @@ def may_explain(session: State, needs: Needs) -> None:
 def may_name(session: State, needs: Needs) -> None:
     """Less than `must_hold_all`: any privilege on the rows will do."""
     for asked in needs.tables, needs.columns:
-        must_hold(session, [need._replace(privilege="ANY", instead=ANY_OF_ROWS) for need in asked])
+        must_hold(session, [need if need.routine else need._replace(privilege="ANY", instead=ANY_OF_ROWS) for need in asked])
 
 
 def must_hold(session: State, needs: Sequence[Need]) -> None:

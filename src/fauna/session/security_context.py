@@ -31,6 +31,7 @@ class SecurityContext:
     rights       what the principal may do now; None: everything, and nothing need be asked
     audited      its reads and writes may have to be recorded
     may_decrypt  whether it sees what a column holds, given its database, table and name
+    policy_for   the principal for which a row policy is calling a stored function; None outside of such a call
     """
 
     def __init__(self, accounts: Accounts, client: ClientInfo, is_audited: Callable[[], bool]) -> None:
@@ -46,6 +47,7 @@ class SecurityContext:
         self.held_back = False
         self.audited = False
         self.may_decrypt: Callable[[str, str, str], bool]
+        self.policy_for: Principal | None = None
 
     def begin(self) -> float:
         """The session is as at its start.  Returns how long its account's statements may run, in seconds; 0: as others'."""
@@ -53,6 +55,10 @@ class SecurityContext:
         account = roster.accounts.get(self.account) if self._client.account is not None else None
         self.role = roster.default_role(account) if account is not None else ""
         return float(account.document.options.get("max_statement_time", 0)) if account is not None else 0.0
+
+    def may_mask(self) -> bool:
+        """Tell whether a mask may stand for a value.  It may not in a policy's function that runs with the reader's rights."""
+        return self.policy_for is None or self.policy_for != self.principal
 
     @property
     def principal(self) -> Principal:

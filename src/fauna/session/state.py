@@ -292,7 +292,7 @@ class State:
             limits=SizeLimits(values["group_concat_max_len"], values["max_allowed_packet"]),
             session=SessionCalls(
                 self.now, self.watch.stop_reason, lambda: not self.statement.inline, self.sequences, self.hashes,
-                self.security.may_decrypt, self.stored_function, self.bodies.variable,
+                self.security.may_decrypt, self.stored_function, self.bodies.variable, self.security.may_mask,
             ),  # fmt: skip
         )
         context.warnings_max = values["max_error_count"]

@@ -13,7 +13,7 @@ from fauna.access.readers import GOVERNING
 from fauna.access.sight import sees_database
 from fauna.catalog.schema import Table
 from fauna.errors import error
-from fauna.session.accounts_named import account_of, current_account, lacks
+from fauna.session.accounts_named import current_account, definer_named, lacks
 from fauna.sql import ast
 from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.sql.ast.partitions import DropPartitions, TruncatePartitions
@@ -104,9 +104,9 @@ def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableNa
     for before, after in moves:
         old, new = (_schema(session, before), before.name), (_schema(session, after), after.name)
         table = moved[new] = moved.pop(old, None) or session.catalog.relation(*old)
-        if not isinstance(table, Table) or table.temporary:
+        if not isinstance(table, Table):
             continue
-        if table.row_security.enabled and not any(lacks(session, Need(name, *new)) for name in GOVERNING):
+        if table.row_security.enabled and not table.temporary and not any(lacks(session, Need(name, *new)) for name in GOVERNING):
             yield from [Need(name, *old) for name in GOVERNING]
         for column in table.columns:
             if column.secret and not lacks(session, Need(DECRYPT, *new, (column.name,))):
@@ -175,7 +175,7 @@ def create_routine(session: State, statement: ast.CreateProcedure) -> Iterator[N
 
 def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[Need]:
     """What is made in another's name has his rights."""
-    if definer is not None and account_of(session, definer) != current_account(session):
+    if definer is not None and definer_named(session, definer) != current_account(session):
         yield Need("SUPER", instead=("SET USER",))
 
 
@@ -238,7 +238,7 @@ def lock_tables(session: State, statement: ast.LockTables) -> Iterator[Need]:
 def load_data(session: State, statement: ast.LoadData) -> Iterator[Need]:
     """Its columns and assignments are an INSERT's, which has a plan."""
     if not statement.local and lacks(session, Need("FILE")):
-        raise error("ACCESS_DENIED", *session.security.effective, "YES")
+        raise error("ACCESS_DENIED_GLOBALLY", *session.security.effective)
     yield from on_table(session, statement.table, "INSERT", *(("DELETE",) if statement.duplicates == "REPLACE" else ()))
 
 

@@ -113,6 +113,7 @@ class ColumnRef(Typed):
     """source: the SQL alias of the row source; physical: the column's name there.  table, column: the base table's,
     when the reference goes straight to one.  source_name, name: as the user sees them.  form: see `bind.forms`, where no
     column tells.  unmasked: a row policy asks, which knows what an ENCRYPTED column holds, whoever reads.
+    authority: the `user@host` whose DECRYPT right counts beside the reader's; without either the column is an error, not a mask.
     unwritten: it is the column's value in a row that is not in the table yet, so the engine does not know its collation."""
 
     source: str
@@ -129,6 +130,7 @@ class ColumnRef(Typed):
     implicit: bool = False
     boolean: bool = False  # a derived column that JSON takes for true or false
     shown_as: SqlType | None = None  # of a derived column that holds an unrounded quotient: its displayed type
+    authority: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -49,6 +49,14 @@ def _marked_hash(value: Any) -> Any:
     return None if value is None else _MARK + value
 
 
+def _marked_if_hash(value: Any) -> Any:
+    return _MARK + value if isinstance(value, str) and is_hash(value) else value
+
+
+def _masked_hash(value: Any) -> Any:
+    return None if value is None else MASK
+
+
 def _shown_hash(value: Any, database: str, table: str, column: str) -> Any:
     return value if value is None or current().session.may_decrypt(database, table, column) else MASK
 
@@ -64,15 +72,14 @@ def _is_no_hash_of(stored: Any, value: Any, column: str, advice: str) -> Any:
     return None if same is None else not same
 
 
-def _will_be_hash_of(value: Any, other: Any, safe: int, made: int) -> Any:
-    """value: what a column is to get: a text, or the hash that it is already; made: it is always one."""
+def _is_choice_of(value: Any, other: Any, safe: int) -> Any:
+    """Compare a text with `value`, which is a marked hash or another text."""
     if value is None or other is None:
         return int(value is None and other is None) if safe else None
     text = _text(value)
-    stored = text[len(_MARK) :] if text.startswith(_MARK) else text
-    if not (made or is_hash(stored)):
-        return stored == _text(other)
-    return _hashes().is_of(stored, _text(other), "the new value", "set fewer rows")
+    if not text.startswith(_MARK):
+        return text == _text(other)
+    return _hashes().is_of(text[len(_MARK) :], _text(other), "an expression", "add a condition that leaves fewer rows")
 
 
 def _hash_of(value: Any, column: str, loads: int) -> Any:
@@ -82,10 +89,12 @@ def _hash_of(value: Any, column: str, loads: int) -> Any:
 _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int], ...] = (
     ("hash_of", _hash_of, 3),
     ("marked_hash", _marked_hash, 1),
+    ("marked_if_hash", _marked_if_hash, 1),
+    ("masked_hash", _masked_hash, 1),
     ("shown_hash", _shown_hash, 4),
     ("is_hash_of", _is_hash_of, 5),
     ("is_no_hash_of", _is_no_hash_of, 4),
-    ("will_be_hash_of", _will_be_hash_of, 4),
+    ("is_choice_of", _is_choice_of, 3),
 )
 
 

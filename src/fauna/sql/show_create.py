@@ -16,7 +16,7 @@ from typing import Final
 from fauna.answer import CHARS, Kind
 from fauna.catalog import foreign_keys
 from fauna.catalog.charsets import charset_of
-from fauna.catalog.literals import quote_name, quote_text
+from fauna.catalog.literals import definer_clause, quote_name, quote_text
 from fauna.catalog.partitions import clause
 from fauna.catalog.schema import Catalog, Column, Database, Index, IndexPart, Sequence, Table, View
 from fauna.catalog.values import column_type_text
@@ -164,7 +164,7 @@ def show_create_view(view: View, catalog: Catalog, database: str | None) -> str:
     columns = f" ({','.join(quote_name(name) for name in view.columns)})" if view.columns else ""
     name = quote_name(view.name) if database == view.schema else f"{quote_name(view.schema)}.{quote_name(view.name)}"
     text = (
-        f"CREATE ALGORITHM={view.algorithm} DEFINER={quote_name(user)}@{quote_name(host)} SQL SECURITY {view.security} "
+        f"CREATE ALGORITHM={view.algorithm} {definer_clause(user, host)} SQL SECURITY {view.security} "
         f"VIEW {name}{columns} AS {view_text(view, catalog, database)}"
     )
     return text + (f" WITH {view.check_option} CHECK OPTION" if view.check_option else "")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fauna.answer import CHARS
 from fauna.catalog.charsets import charset_of
-from fauna.catalog.literals import quote_name, quote_text
+from fauna.catalog.literals import definer_clause, quote_name, quote_text
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.catalog.values import type_text
 from fauna.sql.routines.stored import is_aggregate
@@ -18,7 +18,7 @@ def show_create_routine(procedure: Procedure, name: str) -> str:
     returns = f" RETURNS {returns_text(procedure.returns)}" if procedure.returns is not None else ""
     parameters = parameters_text(procedure)
     kind = "AGGREGATE FUNCTION" if is_aggregate(procedure) else procedure.kind
-    lines = [f"CREATE DEFINER={quote(user)}@{quote(host)} {kind} {quote(name)}({parameters}){returns}"]
+    lines = [f"CREATE {definer_clause(user, host, quote)} {kind} {quote(name)}({parameters}){returns}"]
     lines += [f"    {procedure.data_access}"] if procedure.data_access != "CONTAINS SQL" else []
     lines += ["    DETERMINISTIC"] if procedure.deterministic else []
     lines += ["    SQL SECURITY INVOKER"] if procedure.security == "INVOKER" else []

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fauna.catalog.events import Event
-from fauna.catalog.literals import quote_name, quote_text
+from fauna.catalog.literals import definer_clause, quote_name, quote_text
 from fauna.catalog.triggers import Trigger
 from fauna.sql.event_times import local
 
@@ -23,7 +23,7 @@ def show_create_event(event: Event) -> str:
 
 def _definer(definer: str) -> str:
     user, _, host = definer.rpartition("@")
-    return f"DEFINER={quote_name(user)}@{quote_name(host)}"
+    return definer_clause(user, host)
 
 
 def _schedule(event: Event) -> str:

@@ -11,6 +11,7 @@ from fauna.answer import ResultColumn, SqlType
 from fauna.catalog.schema import Catalog, Secret, Table
 from fauna.ddl.planned import DdlContext, DefinerRights, SelectedColumn
 from fauna.errors import error
+from fauna.plan.needs import Needs
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.session.accounts_named import account_or_role
@@ -100,9 +101,16 @@ def select_columns(session: State, query: ast.Query) -> list[SelectedColumn]:
     ]
 
 
-def view_columns(session: State, query: ast.Query) -> list[SelectedColumn]:
-    """Likewise of a view that is made: who may only write its tables may name them, too."""
-    return _columns(session, planned(session, fresh_context(session), ast.QueryStatement(query), may_name))
+def view_columns(session: State, statement: ast.Statement, query: ast.Query) -> list[SelectedColumn]:
+    """Likewise of a view that is made: who may only write its tables may name them, too.
+
+    A query other than the statement's own only lists the columns of its tables, which requires no privilege on each of them."""
+    is_probe = isinstance(statement, ast.CreateView) and query is not statement.query
+
+    def ask(session: State, needs: Needs) -> None:
+        may_name(session, Needs(needs.tables, (), ()) if is_probe else needs)
+
+    return _columns(session, planned(session, fresh_context(session), ast.QueryStatement(query), ask))
 
 
 def _columns(session: State, plan: Plan) -> list[SelectedColumn]:

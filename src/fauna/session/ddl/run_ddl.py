@@ -29,7 +29,7 @@ from fauna.session.ddl import keys_over_shards, lost_temporary_tables
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
 from fauna.session.ddl.on_shards import run_on_shards
 from fauna.session.definers import definer_of, note_missing
-from fauna.session.rights import must_hold
+from fauna.session.rights import must_hold, must_keep_masks
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Transaction, lock_now
 from fauna.sql import ast
@@ -148,7 +148,7 @@ def _plan(session: State, transaction: Transaction, statement: ast.Statement, co
         planning = replace(planning, sql_mode=planning.sql_mode - STRICT_MODES)
     context.null_fails = context.strict
     if isinstance(statement, (ast.CreateView, ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)):
-        columns_of = partial(view_columns, session)
+        columns_of = partial(view_columns, session, statement)
         planning = replace(planning, user=definer_of(session, statement.definer), select_columns=columns_of)
     plan = plan_ddl(statement, session.storage.catalog, planning)
     if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent)) and statement.definer is not None:
@@ -264,6 +264,7 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
     assert isinstance(insert, InsertPlan)
     insert = replace(insert, needs=Needs((), (), (), calls=bool(context.needed.functions)))
     must_hold(session, [need for need in context.needed.columns if need.privilege == DECRYPT])
+    must_keep_masks(session, context.needed.hashes.copies)
     statement = session.new_context(storing=True)
     for condition, *parts in insert.notes:
         statement.warn(condition, *parts)

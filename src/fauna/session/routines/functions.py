@@ -66,7 +66,10 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
     call = _signature(signature)
     if not schema:
         return program.value_of(session.node.functions.by_name[name.upper()], list(zip(call.types, values, strict=True)))
+    security, before = session.security, session.security.policy_for
     try:
+        if call.in_policy:
+            security.policy_for = security.principal_of(call.view[2] if call.view is not None else "")
         if call.view is None and not call.in_policy:
             return _stored_value(session, schema, name, label, call, values)
         with isolated(session, in_policy=call.in_policy):
@@ -75,6 +78,8 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
         if call.view is not None and problem.errno in _HIDDEN_BY_VIEWS:
             raise error("VIEW_INVALID", *call.view[:2]) from None
         raise
+    finally:
+        security.policy_for = before
 
 
 def _stored_value(session: State, schema: str, name: str, label: str, call: _Signature, values: tuple[Any, ...]) -> Stored:

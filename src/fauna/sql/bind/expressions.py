@@ -19,7 +19,7 @@ from fauna.sql.bind.expression_text import told_apart
 from fauna.sql.bind.fulltext import match
 from fauna.sql.bind.functional_indexes import SEARCHING_CLAUSES, indexed_expression
 from fauna.sql.bind.grouping import grouping
-from fauna.sql.bind.hashed import check_call, hidden, must_not_have
+from fauna.sql.bind.hashed import check_call, check_uses, hidden, must_not_have
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literals import known, literal, marker
 from fauna.sql.bind.names import inserted_value, name
@@ -69,6 +69,8 @@ class ExpressionBinder:
         if bind is None:
             raise unsupported(type(node).__name__)
         bound = bind(self, node)
+        if self.context.needed.hashes.named and not isinstance(node, ast.Name):
+            check_uses(bound)
         return indexed_expression(self, node, bound) if self.scope.clause in SEARCHING_CLAUSES else bound
 
     def constant(self, node: ast.Expr) -> Stored:

@@ -28,7 +28,7 @@ _CHOOSERS: Final = frozenset({
 })  # fmt: skip
 """They give one of their arguments as it is."""
 _UNIFIERS: Final = frozenset({"COALESCE", "IF", "CASE"})
-_IN_FORM: Final = "FORM "
+IN_FORM: Final = "FORM "
 
 
 HASHED: Final = "hashed"
@@ -64,7 +64,7 @@ def in_form(node: Typed, form: str) -> Typed:
     own = exact_form(node)
     if own in (HASH, HASHED) or not own and not form:
         return node
-    return Op(node.type, node.nullable, _IN_FORM + form, (node,), SAME)
+    return Op(node.type, node.nullable, IN_FORM + form, (node,), SAME)
 
 
 def _is_shown(node: Typed) -> bool:
@@ -82,13 +82,17 @@ def _form_of(node: Typed) -> str:
         return exact_form(node.function)
     if not isinstance(node, (Op, AggregateOp)):
         return ""
-    if node.name.startswith(_IN_FORM):
-        return node.name.removeprefix(_IN_FORM)
+    if node.name.startswith(IN_FORM):
+        return node.name.removeprefix(IN_FORM)
+    if node.name == ":=":
+        return HASH if exact_form(node.args[0]) in (HASH, HASHED) else ""
     if node.name in JSON_RESULTS:
         return "" if node.type.kind not in CHARS else JSON_TYPED if node.name == JSON_TYPED else "json"
     if node.name in _CHOOSERS:
         values = node.args[1:] if node.name == "NVL2" else node.args
         forms = _one_json({exact_form(each) for each in values if each.type.kind == node.type.kind})
+        if HASHED in forms or HASH in forms:
+            return HASH
         if len(forms) > 1 and node.name in _UNIFIERS:
             forms = _one_geometry(forms) or forms & TEXTUAL  # the others have been made such values
         return forms.pop() if len(forms) == 1 else ""
@@ -113,7 +117,8 @@ _OF_COLUMNS: Final = frozenset({"MAX", "MIN"})
 
 
 def output_form(output: OutputColumn) -> str:
-    return output.form or exact_form(output.expr) or (LONG if _is_long(output.expr) else "")
+    form = output.form or exact_form(output.expr) or (LONG if _is_long(output.expr) else "")
+    return HASH if form == HASHED and not isinstance(output.expr, ColumnRef) else form  # it may be the mask
 
 
 def _is_long(node: Typed) -> bool:

@@ -2,12 +2,15 @@
 
 A column is the hash itself where it stays among rows: in a derived table, a view, a column that is HASHED too.  What leaves
 that, for a client or a function, is `HASHED(column)`: the hash for who may see it, else a mask.  `=` with a text asks whether the
-hash is of it; any other use would compare or compute with the hash as if it were the text, and is error 1235.
+hash is of it; any other use would compare or compute with the hash as if it were the text, and is error 1235 (`check_uses`).
+
+The unmasked hash enters an expression only as a result of IF, CASE or COALESCE (`_with_hashes`) that goes straight into a HASHED
+column or into the verifying comparison.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final
@@ -16,7 +19,7 @@ from fauna.answer import BOOL_TYPE, CHARS, Kind, Stored
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError, unsupported
-from fauna.shard.operations import NOT, SAME, Ours
+from fauna.shard.operations import NOT, Ours
 from fauna.shard.typed import (
     AggregateOp,
     BoundQuery,
@@ -27,52 +30,65 @@ from fauna.shard.typed import (
     SessionValue,
     Slot,
     Typed,
+    WindowOp,
 )
 from fauna.sql.bind.coerce import shown, to_text
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.forms import HASH, HASHED, form_of
+from fauna.sql.bind.forms import HASH, HASHED, IN_FORM, form_of
 from fauna.sql.hashed import hashed
 
 _SHOWN: Final = "HASHED"
 _COMPARED: Final = "IS HASH OF"
 _EQUALITIES: Final = frozenset({"=", "<>", "<=>", "IN"})
-_MAY_CHOOSE: Final = frozenset({"IF", "IFNULL", "COALESCE", "ISNULL"})
+_MAY_CHOOSE: Final = frozenset({"IF", "IFNULL", "NVL", "COALESCE", "ISNULL"})
 """Functions that give an argument as it is, or ask for NULL alone."""
+_NEW: Final = Ours("masked_hash")
+_MAY_HAVE: Final = frozenset({
+    "IS NULL", "ISNULL", "COUNT", ":=", "SAVE", "FIRST_VALUE", "LAST_VALUE", "NTH_VALUE", "LAG", "LEAD", "ANY_VALUE",
+})  # fmt: skip
+"""Operations that test a hash for NULL, or pass it on as the session may see it."""
 
 
 def exposed(node: Typed) -> Typed:
     """A column as an expression has it."""
-    if isinstance(node, ColumnRef) and form_of(node) == HASHED:
-        # Of a derived table nobody knows here whose it is: only who may see all hashes sees them.
-        place = (node.table.schema, node.table.name, node.name) if node.table is not None else ("", "", "")
-        return Op(node.type, node.nullable, _SHOWN, (node,), Ours("shown_hash", place))
-    return node
+    return carried(node, node) if isinstance(node, ColumnRef) and form_of(node) == HASHED else node
+
+
+def carried(value: Typed, column: Typed) -> Typed:
+    """Return `value`, which holds the unmasked hash of `column`, as an expression has it."""
+    place = ("", "", "")  # of a derived table nobody knows here whose it is: only who may see all hashes sees them
+    if isinstance(column, ColumnRef) and column.table is not None:
+        place = (column.table.schema, column.table.name, column.name)
+    return Op(value.type, value.nullable, _SHOWN, (value,), Ours("shown_hash", place))
 
 
 def as_hash(node: Typed) -> Typed:
-    """What a HASHED column is to get: whether it is NULL can be asked, and whether it is a text."""
-    while isinstance(node, Op) and node.name in ("HASH", "NOT NULL") and node.args:
+    """Return the new value of a HASHED column: it can be tested, compared and copied, and is otherwise the mask."""
+    while isinstance(node, Op) and node.args and (node.name == "NOT NULL" or _calls(node, "hash_of")):
         node = node.args[0]
-    return Op(node.type, node.nullable, _SHOWN, (node,), SAME)
+    return Op(node.type, node.nullable, _SHOWN, (node,), _NEW)
 
 
-def hidden(node: Typed) -> ColumnRef | None:
-    """The column that an expression is, if it is a HASHED one."""
-    if isinstance(node, Op) and node.name == _SHOWN and isinstance(node.args[0], ColumnRef):
-        return node.args[0]
-    return None
+def hidden(node: Typed) -> Typed | None:
+    """Return the stored hash, if the expression is a HASHED column."""
+    return node.args[0] if isinstance(node, Op) and _calls(node, "shown_hash") else None
 
 
 def _given(node: Typed) -> Typed | None:
     """What a HASHED column is to get, if an expression is that."""
-    return node.args[0] if isinstance(node, Op) and node.name == _SHOWN and node.operation is SAME else None
+    return node.args[0] if isinstance(node, Op) and _calls(node, _NEW.name) else None
+
+
+def _calls(node: Op, function: str) -> bool:
+    return isinstance(node.operation, Ours) and node.operation.name == function
 
 
 def kept(query: BoundQuery) -> BoundQuery:
     """A query whose rows stay among rows."""
     if not isinstance(query, BoundSelect) or all(hidden(output.expr) is None for output in query.outputs):
         return query
-    return replace(query, outputs=tuple([replace(output, expr=hidden(output.expr) or output.expr) for output in query.outputs]))
+    stored = [(output, hidden(output.expr)) for output in query.outputs]
+    return replace(query, outputs=tuple([each if raw is None else replace(each, expr=raw, form="") for each, raw in stored]))
 
 
 def refused(node: Typed) -> bool:
@@ -99,13 +115,45 @@ def check_call(name: str, node: Typed) -> Typed:
     return node
 
 
+def check_uses(node: Typed) -> None:
+    """Raise error 1235 unless each hash in the expression is in one of the places that allow it.  Subqueries check their own."""
+    if isinstance(node, WindowOp):
+        must_not_have("a window", [*node.partition_by, *[key.expr for key in node.order_by if key.expr is not None]])
+        check_uses(node.function)
+    elif isinstance(node, (Op, AggregateOp)) and node.name not in (_COMPARED, _SHOWN, "STORE"):
+        if node.name not in _MAY_HAVE and not node.name.startswith(IN_FORM):
+            must_not_have(node.name, node.args[: _first_result(node)])
+        for each in node.args:
+            check_uses(each)
+
+
+def _first_result(node: Op | AggregateOp) -> int:
+    """Return the position from which the arguments are results that the operation chooses among; the end if it has none."""
+    count = len(node.args)
+    return {"IF": 1, "COALESCE": 0, "CASE": count // 2}.get(node.name, count)
+
+
+def _results(node: Typed) -> Iterator[Typed]:
+    """Yield the expressions of which one is the value of `node`."""
+    if isinstance(node, Op) and (chosen := node.args[_first_result(node) :]):
+        for each in chosen:
+            yield from _results(each)
+    else:
+        yield node
+
+
+def _is_as_shown(node: Typed) -> bool:
+    """Tell whether a value may be a hash as the session sees it, which is the mask without the DECRYPT right."""
+    return refused(node) and hidden(node) is None and _given(node) is None
+
+
 def compares(node: Typed) -> bool:
     """Whether a hash is compared within it."""
     return isinstance(node, Op) and (node.name == _COMPARED or any(compares(each) for each in node.args))
 
 
 def _holds(node: Typed) -> bool:
-    if isinstance(node, Op) and node.name == _COMPARED:
+    if isinstance(node, Op) and node.name in (_COMPARED, "IS NULL", "ISNULL"):
         return False
     return refused(node) or isinstance(node, (Op, AggregateOp)) and any(_holds(each) for each in node.args)
 
@@ -113,33 +161,26 @@ def _holds(node: Typed) -> bool:
 # ── comparison ──
 
 
+def is_comparable(node: Typed) -> bool:
+    """Tell whether the expression is a hash that `compared` verifies."""
+    return refused(node) and not any(map(_is_as_shown, _results(node)))
+
+
 def compared(context: BindContext, op: str, left: Typed, right: Typed) -> Typed | None:
-    """`column = text`, `<=>` and `<>`; None when neither operand is a HASHED column."""
-    column, text = hidden(left), right
-    if column is None:
-        column, text = hidden(right), left
-    if column is None:
-        given, text = (_given(left), right) if _given(left) is not None else (_given(right), left)
-        return None if given is None else _compared_new(context, op, given, text)
+    """Bind `hash = text`, `<=>` and `<>`; None when neither operand is a hash that can be verified."""
+    operand, text = (left, right) if refused(left) else (right, left)
+    if not is_comparable(operand):
+        return None
     if op not in _EQUALITIES or refused(text):
         raise error_of(op)
     context.needed.hashes.compared += 1
-    safe = op == "<=>"
-    last = (int(safe), quote_name(column.name), _advice(column))
-    test = Op(BOOL_TYPE, not safe, _COMPARED, (column, plain(text)), Ours("is_hash_of", last))
-    return test if op != "<>" else Op(BOOL_TYPE, True, _COMPARED, (column, plain(text)), Ours("is_no_hash_of", last[1:]))
-
-
-def _compared_new(context: BindContext, op: str, given: Typed, text: Typed) -> Typed:
-    """The same of a value that is hashed only when it is written."""
-    if op not in _EQUALITIES or refused(text):
-        raise error_of(op)
-    context.needed.hashes.compared += 1
-    safe = op == "<=>"
-    steps = given.convert if isinstance(given, (Slot, SessionValue)) else ()
-    made = any(isinstance(each, partial) and each.func is _hashed for each in steps)
-    same = Op(BOOL_TYPE, not safe, _COMPARED, (plain(given), plain(text)), Ours("will_be_hash_of", (int(safe), int(made))))
-    return same if op != "<>" else Op(BOOL_TYPE, True, "NOT", (same,), NOT)
+    safe, column = op == "<=>", hidden(operand)
+    if column is None:
+        same = Op(BOOL_TYPE, not safe, _COMPARED, (_with_hashes(operand), plain(text)), Ours("is_choice_of", (int(safe),)))
+        return same if op != "<>" else Op(BOOL_TYPE, True, "NOT", (same,), NOT)
+    told = (quote_name(column.name), _advice(column)) if isinstance(column, ColumnRef) else ("the source", "select fewer rows")
+    test = Ours("is_no_hash_of", told) if op == "<>" else Ours("is_hash_of", (int(safe), *told))
+    return Op(BOOL_TYPE, not safe, _COMPARED, (column, plain(text)), test)
 
 
 def _advice(column: ColumnRef) -> str:
@@ -173,7 +214,8 @@ def stored_hash(context: BindContext, node: Typed, table: Table, column: Column,
     if node.type.kind is Kind.NULL or isinstance(node, Const) and node.value is None:
         return Const(column.sql_type, True, None)
     context.needed.hashes.written = True
-    loads = "NO_AUTO_VALUE_ON_ZERO" in context.scope.sql_mode or form_of(node) == HASH
+    node = exposed(node)
+    loads = "NO_AUTO_VALUE_ON_ZERO" in context.scope.sql_mode or any(map(_is_as_shown, _results(node)))
     name = f"{quote_name(table.name)}.{quote_name(column.name)}"
     text = plain(_with_hashes(node))
     if isinstance(text, Const):
@@ -193,14 +235,14 @@ def _hashed(name: str, loads: bool, value: Stored) -> Stored:
 
 
 def _with_hashes(node: Typed) -> Typed:
-    """An expression that chooses among hashes and texts: those that are hashes say so."""
-    column = hidden(node)
-    if column is None and isinstance(node, ColumnRef) and form_of(node) == HASHED:
-        column = node
-    if column is not None:
-        return Op(column.type, column.nullable, "HASH", (column,), Ours("marked_hash"))
+    """Return an expression that chooses among hashes and texts with those hashes unmasked, and marked as hashes."""
+    if (stored := hidden(node)) is not None:
+        return Op(node.type, node.nullable, "HASH", (stored,), Ours("marked_hash"))
+    if (given := _given(node)) is not None:
+        steps = given.convert if isinstance(given, (Slot, SessionValue)) else ()
+        is_made = any(isinstance(each, partial) and each.func is _hashed for each in steps)
+        return Op(node.type, node.nullable, "HASH", (plain(given),), Ours("marked_hash" if is_made else "marked_if_hash"))
     if isinstance(node, Op):
-        return replace(node, args=tuple([_with_hashes(each) for each in node.args]))
+        first = _first_result(node)
+        return replace(node, args=(*node.args[:first], *[_with_hashes(each) for each in node.args[first:]]))
     return node
-
-

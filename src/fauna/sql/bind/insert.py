@@ -41,8 +41,8 @@ from fauna.sql.bind.coerce import hex_to_store, is_hex
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder
-from fauna.sql.bind.forms import output_form
-from fauna.sql.bind.hashed import kept
+from fauna.sql.bind.forms import HASH, HASHED, in_form, output_form
+from fauna.sql.bind.hashed import as_hash, carried, kept
 from fauna.sql.bind.insert_target import InsertTarget
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
 from fauna.sql.bind.names import loaded
@@ -78,8 +78,9 @@ class InsertBinder:
         self._values: list[list[Typed]] = []  # of each row
         self._parents = parents_of(context.compiler, context.catalog, self.table)
         self._children = children_of(context.compiler, context.catalog, self.table)
-        self._query: BoundQuery | None = None
+        self._query: DerivedSource | None = None
         self._extras: list[tuple[tuple[str, ...], Typed]] = []
+        self._extra_columns: dict[str, Typed] = {}  # the column of the query behind each parameter of `_extras`
         also: RowEvent = "UPDATE" if statement.on_duplicate else "DELETE" if statement.replace else "INSERT"
         self._triggered = meets_triggers(self.table, "INSERT", also)
         if self._triggered:  # a trigger may set a user variable between two rows
@@ -277,7 +278,7 @@ class InsertBinder:
         checked = self._checked(written, row, 0)
         if checked is row and all(isinstance(v, Constant) for v in values):
             return RowProgram(parameters(values), None)  # type: ignore[arg-type]
-        check_written(self.context, row, written)
+        check_written(self.context, row, self.table, written)
         row = checked
         reads_target = any(rule.table == self.table.physical for rule in access_rules(row))
         return RowProgram(None, self.context.compiler.statement(row), distribute(self.context, row), reads_target)
@@ -304,11 +305,11 @@ class InsertBinder:
                 self._assigns(column)
         if len(query.outputs) - len(extra_names) != len(named):
             raise error("WRONG_VALUE_COUNT_ON_ROW", 1)
-        check_written(self.context, query, named)
+        check_written(self.context, query, self.table, named)
         timestamps = [place for place, column in enumerate(named) if column.sql_type.kind is Kind.TIMESTAMP]
         query = with_instants(self.context, _hex_as_numbers(query, named), timestamps)
-        self._query = query
         alias = self.context.new_alias()
+        self._query = DerivedSource(query, alias)
         values: dict[str, Typed] = {}
         # ON DUPLICATE KEY may read further names of the query, whose columns come after those inserted.
         for column, output in zip(named, query.outputs, strict=False):
@@ -326,7 +327,8 @@ class InsertBinder:
         for parts, output in zip(extra_names, query.outputs[len(named) :], strict=True):
             nodes.append(ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name))
             extra = row_value(output.expr.type, len(nodes) - 1)
-            self._extras.append((parts, in_session_zone(self.context, extra) if output.form == INSTANT else extra))
+            self._extras.append((parts, self._as_extra(extra, output)))
+            self._extra_columns[extra.name] = nodes[-1]
         outputs = (
             OutputColumn("", "k0", Op(NULL_TYPE, True, "TICK", (), Ours("tick"), deterministic=False)),
             *[OutputColumn("", f"k{i + 1}", node) for i, node in enumerate(nodes)],
@@ -337,6 +339,22 @@ class InsertBinder:
         distribution = distribute(self.context, outer)
         is_repeatable = reads_target and not any(map(is_volatile_call, everything(outer)))
         return SelectedRows(self.context.compiler.statement(outer), accesses(rules), reads_target, distribution, is_repeatable)
+
+    def _as_extra(self, value: Typed, output: OutputColumn) -> Typed:
+        """Return the parameter that holds a column of the query as ON DUPLICATE KEY UPDATE reads it."""
+        form = output_form(output)
+        if form == HASHED:
+            return carried(value, output.expr)
+        if form == HASH:
+            return in_form(value, HASH)
+        return in_session_zone(self.context, value) if output.form == INSTANT else value
+
+    def _check_updated(self, column: Column, value: Typed) -> None:
+        """Check the secrets that an assignment of ON DUPLICATE KEY UPDATE writes, those from the query included."""
+        if self._extras:
+            value = rewritten(value, lambda part: self._extra_columns.get(part.name) if isinstance(part, SessionValue) else None)
+        values = BoundSelect((OutputColumn("", "", value),), self._query if self._extras else None)
+        check_written(self.context, values, self.table, [column])
 
     def _with_extras(self, query: ast.Query) -> tuple[ast.Query, list[tuple[str, ...]]]:
         """`query` giving also the columns of its own tables that ON DUPLICATE KEY UPDATE names."""
@@ -403,9 +421,10 @@ class InsertBinder:
             value = self._assigned(scope, assignment.value, column, inserted, with_new_values(source, seen))
             value = self.target.of_row(value, "a0", seen)
             sets.append((column, value))
-            check_written(self.context, BoundSelect((OutputColumn("", "", value),)), [column])
+            self._check_updated(column, value)
             name = self.target.name_of(column)
-            new = in_session_zone(self.context, shared.reference(value))
+            new = shared.reference(value)
+            new = as_hash(new) if column.is_hashed else in_session_zone(self.context, new)
             own.columns[:] = [(n, new if n == name else v) for n, v in own.columns]
         sets = shared.saved(sets) or with_new_values(source, ())[:1]
         changing = [pair for pair in sets if not _is_itself(*pair) and not self._is_same_key(*pair)]
@@ -430,6 +449,8 @@ class InsertBinder:
         by_row = by_row or bool(self.context.deferred_checks) or assigns_twice(sets)
         # The engine tries its newest index first; MariaDB tries the keys in the order of the definition.
         by_row = by_row or sum(index.unique and bool(index.physical) for index in table.indexes) > 1
+        # Error 1062 of the engine's upsert would name the value of the new row, not the one that is set.
+        by_row = by_row or any(_is_keyed(table, column) and not _is_inserted(column, value) for column, value in changing)
         # The engine's RETURNING leaves out a row that does not change.
         by_row = by_row or any_volatile([value for _, value in sets]) or bool(self.statement.returning)
         return Upsert(written.sql, written.params, keys, parents, order, self._by_row(insert, sets) if by_row else None)
@@ -439,9 +460,7 @@ class InsertBinder:
 
     def _is_same_key(self, column: Column, value: Typed) -> bool:
         """Return whether `c = VALUES(c)` cannot change the column, because the rows collide on it.  Text may change its case."""
-        while isinstance(value, Op) and value.args and value.name in ("CONVERT", "STORE", "NOT NULL"):
-            value = value.args[0]
-        if not isinstance(value, ColumnRef) or (value.source, value.physical) != ("excluded", column.physical):
+        if not _is_inserted(column, value):
             return False
         return column.sql_type.kind not in CHARS and all(
             any(part.column.lower() == column.name.lower() and part.length is None for part in index.parts)
@@ -551,6 +570,17 @@ def _is_itself(column: Column, value: Typed) -> bool:
     if isinstance(value, Op) and value.args:
         return _is_itself(column, value.args[0]) if value.name in ("LAST_INSERT_ID", "CONVERT", "STORE", "NOT NULL") else False
     return isinstance(value, ColumnRef) and value.source == "a0" and value.physical == column.physical
+
+
+def _is_inserted(column: Column, value: Typed) -> bool:
+    """Tell whether an assignment is `c = VALUES(c)`."""
+    while isinstance(value, Op) and value.args and value.name in ("CONVERT", "STORE", "NOT NULL"):
+        value = value.args[0]
+    return isinstance(value, ColumnRef) and (value.source, value.physical) == ("excluded", column.physical)
+
+
+def _is_keyed(table: Table, column: Column) -> bool:
+    return any(part.column.lower() == column.name.lower() for index in _unique_keys(table) for part in index.parts)
 
 
 def _is_computed(table: Table, key: SpreadKey) -> bool:

@@ -9,7 +9,7 @@ from fauna.shard.typed import ColumnRef, Const, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.hashed import exposed
+from fauna.sql.bind.hashed import exposed, refused
 from fauna.sql.bind.instants import column_in_session_zone, instant_of
 from fauna.sql.bind.quotients import read_column
 
@@ -28,7 +28,10 @@ def name(binder: Binder, node: ast.Name) -> Typed:
 
 def loaded(context: BindContext, node: Typed) -> Typed:
     """A TIMESTAMP column as the session's time zone shows it, a HASHED one as the session may see it."""
-    return read_column(exposed(column_in_session_zone(context, node)))
+    node = read_column(exposed(column_in_session_zone(context, node)))
+    if refused(node):
+        context.needed.hashes.named = True
+    return node
 
 
 def as_stored(context: BindContext, node: Typed) -> Typed | None:

@@ -23,10 +23,14 @@ class HashUse:
 
     written    it stores hashes
     compared   how often it compares one with a text
+    named      an expression names one
+    copies     see `Needs`
     """
 
     written: bool = False
     compared: int = 0
+    named: bool = False
+    copies: dict[tuple[Need, Need], None] = field(default_factory=dict)
 
     @property
     def any(self) -> bool:
@@ -130,7 +134,12 @@ class Needed:
 
     def found(self) -> Needs:
         calls = bool(self.functions)
-        return Needs(tuple(self.tables), tuple(self._of_views()), tuple(self.columns), hashes=self.hashes.any, calls=calls)
+        asked = tuple(self.tables), tuple(self._of_views()), tuple(self.columns)
+        return Needs(*asked, hashes=self.hashes.any, calls=calls, copies=tuple(self.hashes.copies))
+
+    def has_secrets(self) -> bool:
+        """Tell whether a table of this text, or of a view in it, has a secret column."""
+        return bool(self.secrets) or any(inner.has_secrets() for inner in self.views)
 
     def _of_views(self) -> Iterator[ViewNeeds]:
         for inner in self.views:

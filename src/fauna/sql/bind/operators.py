@@ -82,7 +82,7 @@ from fauna.sql.bind.enum_members import has_equal_members, is_member_text, membe
 from fauna.sql.bind.exact_constants import constants_against
 from fauna.sql.bind.fixed_floats import as_displayed, real_type
 from fauna.sql.bind.forms import form_of
-from fauna.sql.bind.hashed import compared, hidden, must_not_have
+from fauna.sql.bind.hashed import compared, is_comparable, must_not_have
 from fauna.sql.bind.instants import all_instants
 from fauna.sql.bind.json_comparison import as_json_values
 from fauna.sql.bind.merge import aggregate_collation, operand_length, operand_precision, precision_of
@@ -508,13 +508,13 @@ def between(b: BindContext, operand: Typed, low: Typed, high: Typed, negate: boo
 
 def in_list(b: BindContext, operand: Typed, items: list[Typed], negate: bool) -> Typed:
     word = "NOT IN" if negate else "IN"
-    if hidden(operand) is None and (members := _among_equal_members(operand, items, negate)) is not None:
+    if not is_comparable(operand) and (members := _among_equal_members(operand, items, negate)) is not None:
         return members
     if len(items) == 1:
         operand, items[0] = as_displayed(operand, items[0])
     forms = {_family(n) for n in items if n.type.kind is not Kind.NULL}
     is_equality = len(items) == 1 and extracted.is_extracted(operand)
-    if len(forms) > 1 and not _one_class(operand, items) or hidden(operand) is not None or is_equality:
+    if len(forms) > 1 and not _one_class(operand, items) or is_comparable(operand) or is_equality:
         # MySQL compares pair by pair when the list mixes types, and reads a list of one value as `=`.
         tests = [compare(b, "=", operand, item) for item in items]
         result = any_of(tests)
@@ -529,7 +529,7 @@ def in_list(b: BindContext, operand: Typed, items: list[Typed], negate: bool) ->
 
 def in_lifted_list(b: BindContext, operand: Typed, sample: Slot, negate: bool) -> Typed:
     """operand IN (…), where the argument of `sample` is all the constants of the list, which are of its kind."""
-    if hidden(operand) is not None:
+    if is_comparable(operand):
         raise ListOutOfPlace
     (operand, item), collation = comparable(b, [operand, sample], "IN")
     if not isinstance(item, Slot) or not is_listable(item):
@@ -550,7 +550,7 @@ def rows_in_list(b: BindContext, operands: list[Typed], columns: list[list[Typed
     left: list[Typed] = []
     collations: list[str] = []
     values: list[list[Typed]] = []
-    if any(hidden(operand) is not None for operand in operands):
+    if any(is_comparable(operand) for operand in operands):
         return None
     for operand, items in zip(operands, columns, strict=True):
         if len({_family(n) for n in items if n.type.kind is not Kind.NULL}) > 1 and not _one_class(operand, items):

@@ -68,6 +68,7 @@ from fauna.sql.bind.quotients import as_stored_item, before_rounding, item_quoti
 from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive
 from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, has_hidden_rows, must_pass_by_all
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
+from fauna.sql.bind.secrets.conditions import view_on_authority
 from fauna.sql.bind.security import in_view, past_of_table, past_of_view
 from fauna.sql.bind.select_names import HavingNames, SelectNames
 from fauna.sql.bind.select_stages import in_stages
@@ -395,6 +396,7 @@ class QueryBinder:
         scope.row_number = 0
         if len({len(r) for r in rows}) != 1:
             raise error("WRONG_NUMBER_OF_VALUES_IN_TVC")
+        must_not_have("VALUES", [value for row in rows for value in row])
         columns = [unified(self.context, [row[i] for row in rows], "VALUES") for i in range(len(rows[0]))]
         typed_rows = tuple(tuple(columns[c][0][r] for c in range(len(columns))) for r in range(len(rows)))
         outputs = []
@@ -416,6 +418,9 @@ class QueryBinder:
         bound = [self.bind(member, parent) for member in members]
         if len({len(b.outputs) for b in bound}) != 1:
             raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
+        for operator in operators:
+            if not operator.startswith("UNION"):
+                must_not_have(operator, [output.expr for member in bound for output in member.outputs])
         types = []
         forms = []
         coercible = []
@@ -614,6 +619,8 @@ class QueryBinder:
             raise
         if ref.system_time is not None and times.uses == context.times.uses:
             raise error("VERS_NOT_VERSIONED", view.name)
+        if view.security == "DEFINER" and inner.needed.has_secrets():
+            query = view_on_authority(inner, query, view.definer)
         context.alias_count, context.times.uses = inner.alias_count, times.uses
         context.volatile, context.guards = context.volatile or inner.volatile, inner.guards
         context.tables.update(inner.tables)

@@ -37,7 +37,8 @@ from fauna.sql import ast
 from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.forms import output_form
+from fauna.sql.bind.forms import HASH, output_form
+from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, as_instant, with_instants
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.quotients import before_rounding
@@ -104,6 +105,8 @@ def bind_recursive(
         step = _checked(binder.bind(member, parent), cte.name, operator)
         if len(step.outputs) != len(outputs):
             raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
+        plain = [o.expr for o, s in zip(step.outputs, outputs, strict=True) if output_form(s) != HASH]
+        must_not_have("a recursive query whose first member has no hash there", plain)
         pairs = zip(step.outputs, outputs, strict=True)
         converted = tuple(replace(o, expr=_of_seed(binder.context, o.expr, s)) for o, s in pairs)
         step = _with_boxes(_one_deeper(replace(step, outputs=converted), sql_name), boxed, sql_name, outputs)

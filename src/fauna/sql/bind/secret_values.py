@@ -1,4 +1,4 @@
-"""From which ENCRYPTED columns the values come that a statement writes.
+"""From which secret columns the values come that a statement writes.
 
 What an expression makes of such a value tells of it, and belongs into a column that is ENCRYPTED, too; what says yes or no, or
 how many there are, does not.
@@ -6,9 +6,10 @@ how many there are, does not.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
+from fauna.access.privileges import Need
 from fauna.answer import BOOL_TYPE
 from fauna.catalog.schema import Column, Table
 from fauna.shard.operations import Among, Between, Comparison, Count, Is, Like, Logic, NotZero, OneValue, OnlyValue
@@ -41,30 +42,42 @@ _TESTS: Final = (Among, Between, Comparison, Count, Is, Like, Logic, NotZero)
 class _Rows:
     """What is known of the rows around an expression: of their columns by alias, of common table expressions by name."""
 
-    def __init__(self, around: _Rows | None) -> None:
+    def __init__(self, around: _Rows | None, is_secret: Callable[[Column], bool]) -> None:
+        self.is_secret = is_secret
         self.columns: dict[str, Mapping[str, Found]] = {} if around is None else dict(around.columns)
         self.ctes: dict[str, Mapping[str, Found]] = {} if around is None else dict(around.ctes)
 
 
-def check_written(context: BindContext, values: BoundQuery, targets: Sequence[Column]) -> None:
-    """What is written takes the right to see it: who is shown a mask would write that.  Where it is no secret any more, the
-    statement warns."""
+def check_written(context: BindContext, values: BoundQuery, table: Table, targets: Sequence[Column]) -> None:
+    """Require DECRYPT on the ENCRYPTED values that are written, since a mask would be written otherwise, and warn where they
+    become plain.  Record the hashes that are copied."""
     for found, target in zip(secrets_of(values), targets, strict=False):
-        for (_, name, column), table in found.items():
-            context.needed.column(DECRYPT, table, column)
+        for (_, name, column), source in found.items():
+            context.needed.column(DECRYPT, source, column)
             if not target.secret:
                 context.notes.append(("SECRET_IN_PLAIN", target.name, f"{name}.{column}"))
+    if any(target.is_hashed for target in targets):
+        for found, target in zip(_origins(values, _Rows(None, lambda each: each.is_hashed)), targets, strict=False):
+            for schema, name, column in found if target.is_hashed else ():
+                copy = Need(DECRYPT, table.schema, table.name, (target.name,)), Need(DECRYPT, schema, name, (column,))
+                context.needed.hashes.copies[copy] = None
 
 
-def secrets_of(query: BoundQuery, around: _Rows | None = None) -> list[Found]:
-    """Of each column that the query gives."""
-    rows = _Rows(around)
+def secrets_of(query: BoundQuery) -> list[Found]:
+    """Return the ENCRYPTED columns from which each column of the query comes."""
+    return _origins(query, _Rows(None, lambda each: each.is_encrypted))
+
+
+def _origins(query: BoundQuery, around: _Rows) -> list[Found]:
+    rows = _Rows(around, around.is_secret)
     for cte in query.ctes:
         rows.ctes[cte.name] = {}
-        for _ in range(2):  # one that reads itself knows then what it has
-            rows.ctes[cte.name] = dict(zip(cte.columns, secrets_of(cte.query, rows), strict=False))
+        before = None
+        while before != rows.ctes[cte.name]:  # one that reads itself may pass a value on from column to column
+            before = rows.ctes[cte.name]
+            rows.ctes[cte.name] = dict(zip(cte.columns, _origins(cte.query, rows), strict=False))
     if isinstance(query, BoundSetOperation):
-        sides = secrets_of(query.left, rows), secrets_of(query.right, rows)
+        sides = _origins(query.left, rows), _origins(query.right, rows)
         return [_all(each) for each in zip(*sides, strict=True)]
     if not isinstance(query, BoundSelect):
         return [_all([_of(node, rows) for node in column]) for column in zip(*query.rows, strict=True)]
@@ -78,10 +91,10 @@ def _add(source: Source, rows: _Rows) -> None:
         _add(source.left, rows)
         _add(source.right, rows)
     elif isinstance(source, DerivedSource) and source.unpacked:
-        (packed,) = secrets_of(source.query, rows)
+        (packed,) = _origins(source.query, rows)
         rows.columns[source.alias] = {f"k{number}": packed for number in range(1, source.unpacked + 1)}
     elif isinstance(source, DerivedSource):
-        found = secrets_of(source.query, rows)
+        found = _origins(source.query, rows)
         rows.columns[source.alias] = dict(zip([each.alias for each in source.query.outputs], found, strict=False))
     elif isinstance(source, CteSource):
         rows.columns[source.alias] = rows.ctes.get(source.cte, {})
@@ -92,13 +105,14 @@ def _add(source: Source, rows: _Rows) -> None:
 
 def _of(node: Typed, rows: _Rows) -> Found:
     if isinstance(node, ColumnRef):
-        if node.table is not None and node.column is not None and node.column.is_encrypted:
-            return {} if node.unmasked else {(node.table.schema, node.table.name, node.column.name): node.table}
+        if node.table is not None and node.column is not None and rows.is_secret(node.column):
+            is_given = node.unmasked and node.column.is_encrypted
+            return {} if is_given else {(node.table.schema, node.table.name, node.column.name): node.table}
         return rows.columns.get(node.source, {}).get(node.physical, _NOTHING)
     if isinstance(node, WindowOp):
         return _of(node.function, rows)
     if isinstance(node, QueryOp):
-        return secrets_of(node.query, rows)[0] if isinstance(node.operation, (OneValue, OnlyValue)) else _NOTHING
+        return _origins(node.query, rows)[0] if isinstance(node.operation, (OneValue, OnlyValue)) else _NOTHING
     if not isinstance(node, (Op, AggregateOp)) or isinstance(node.operation, _TESTS) or node.type is BOOL_TYPE:
         return _NOTHING
     return _all([_of(each, rows) for each in node.args])

@@ -9,7 +9,20 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fauna.answer import BOOL_TYPE
-from fauna.shard.typed import BoundSelect, ColumnRef, Const, DerivedSource, Op, OutputColumn, SessionValue, Slot, Typed
+from fauna.shard.operations import Among, Comparison
+from fauna.shard.typed import (
+    BoundSelect,
+    ColumnRef,
+    Const,
+    DerivedSource,
+    Op,
+    OutputColumn,
+    SessionValue,
+    Slot,
+    Typed,
+    is_volatile_call,
+)
+from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.instants import ordered_by_instants
 
@@ -24,7 +37,7 @@ def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = Fa
         return select
     if not all(_is_plain(o.expr) for o in select.outputs):
         return select
-    carried: dict[ColumnRef, OutputColumn] = {}
+    carried: dict[Typed, OutputColumn] = {}
     alias = context.new_alias()
     outputs = tuple(replace(o, expr=_over(o.expr, alias, carried)) for o in select.outputs)
     columns = tuple(carried.values()) or (OutputColumn("", "k1", Const(BOOL_TYPE, False, 1)),)
@@ -43,11 +56,26 @@ def _is_plain(node: Typed) -> bool:
     return isinstance(node, (ColumnRef, Const, Slot, SessionValue))
 
 
-def _over(node: Typed, alias: str, carried: dict[ColumnRef, OutputColumn]) -> Typed:
+def _over(node: Typed, alias: str, carried: dict[Typed, OutputColumn]) -> Typed:
     """`node` with its columns read from the derived table, which is to carry them."""
-    if isinstance(node, Op):
+    if isinstance(node, Op) and not compares_ciphertext(node):
         return replace(node, args=tuple(_over(a, alias, carried) for a in node.args))
-    if not isinstance(node, ColumnRef) or node.outer:
+    if not isinstance(node, (Op, ColumnRef)) or isinstance(node, ColumnRef) and node.outer:
         return node
     output = carried.setdefault(node, OutputColumn(node.name, f"k{len(carried) + 1}", node))
-    return replace(node, source=alias, physical=output.alias)
+    if isinstance(node, Op):
+        return ColumnRef(node.type, node.nullable, alias, output.alias, node.name)
+    return replace(already_decrypted(node), source=alias, physical=output.alias)
+
+
+def already_decrypted(node: ColumnRef) -> ColumnRef:
+    """Return a table's column for reading it from a derived table, which has decrypted it."""
+    is_encrypted = node.column is not None and node.column.is_encrypted
+    return replace(node, table=None, authority="") if is_encrypted else node
+
+
+def compares_ciphertext(node: Op) -> bool:
+    """Tell whether a DETERMINISTIC column is compared, which needs no DECRYPT right only where its table is read."""
+    if not isinstance(node.operation, (Comparison, Among)) or contains(node, is_volatile_call):
+        return False
+    return any(isinstance(each, ColumnRef) and each.column is not None and each.column.is_deterministic for each in node.args)

@@ -21,6 +21,8 @@ from fauna.shard.typed import (
     Op,
     OutputColumn,
     QueryOp,
+    SessionValue,
+    Slot,
     Typed,
     WindowOp,
     extra_scale,
@@ -30,7 +32,9 @@ from fauna.shard.typed import (
 )
 from fauna.sql.bind.bound_trees import contains, rewritten, with_outer, with_parts
 from fauna.sql.bind.forms import exact_form, output_form
+from fauna.sql.bind.hashed import hidden
 from fauna.sql.bind.instants import converted_instant
+from fauna.sql.bind.sorted_first import compares_ciphertext
 
 
 class Stage:
@@ -47,6 +51,8 @@ class Stage:
         instant = converted_instant(node)
         if instant is not None and isinstance(node, Op):  # the second stage sorts and compares TIMESTAMPs in UTC, too
             return replace(node, args=(self.carry(instant, outer=outer),))
+        if isinstance(node, Op) and (stored := hidden(node)) is not None:  # the second stage may verify the hash
+            return replace(node, args=(self.carry(stored, outer=outer),))
         is_random = contains(node, is_random_call)
         output = next((each for each in self.outputs if each.expr is node or not is_random and each.expr == node), None)
         if output is None:
@@ -75,7 +81,7 @@ def split_after_where(
     groups  a later stage of the same SELECT, whose columns are rewritten too"""
 
     def change(node: Any) -> Any:
-        if any(node is each for each in once) or _needs_index(node, own):
+        if any(node is each for each in once) or _needs_index(node, own) or _searches_ciphertext(node, own):
             return stage.carry(node)
         if isinstance(node, ColumnRef) and node.source in own:
             return stage.carry(replace(node, outer=False), outer=node.outer)
@@ -86,6 +92,14 @@ def split_after_where(
         groups.outputs[:] = rewritten(tuple(groups.outputs), change)
     first = BoundSelect((), select.source, select.where)
     return replace(second, source=stage.source(first))  # type: ignore[no-any-return]
+
+
+def _searches_ciphertext(node: Any, own: Container[str]) -> bool:
+    """Tell whether a DETERMINISTIC column of FROM is compared with constants, which needs DECRYPT in a later stage."""
+    if not isinstance(node, Op) or not compares_ciphertext(node):
+        return False
+    columns = [each for each in node.args if not isinstance(each, (Const, Slot, SessionValue))]
+    return all(isinstance(each, ColumnRef) and each.source in own and not each.outer for each in columns)
 
 
 def split_after_groups(stage: Stage, select: BoundSelect, own: Container[str]) -> BoundSelect:

@@ -23,6 +23,9 @@ from fauna.shard.typed import (
     WindowOp,
 )
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.forms import HASH
+from fauna.sql.bind.hashed import refused
+from fauna.sql.bind.sorted_first import already_decrypted
 
 _NUMBER = SqlType(Kind.BIGINT, 21)
 
@@ -72,5 +75,5 @@ def _column(source: str, output: OutputColumn) -> Typed:
     """The output as a column of the derived table; it stays the base table's column for the client."""
     expr = output.expr
     if isinstance(expr, ColumnRef):
-        return replace(expr, source=source, physical=output.alias, outer=False)
-    return ColumnRef(expr.type, expr.nullable, source, output.alias, output.name)
+        return replace(already_decrypted(expr), source=source, physical=output.alias, outer=False)
+    return ColumnRef(expr.type, expr.nullable, source, output.alias, output.name, form=HASH if refused(expr) else "")

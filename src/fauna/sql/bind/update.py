@@ -38,6 +38,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.forms import column_form, in_form
+from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.new_rows import Given, assigns_twice, checked_sets, staying_in, with_new_values
@@ -89,9 +90,9 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     where = asked_last(context, among_writable([*written.values()], source, where, "UPDATE", joined=several), source)
     sets = {alias: [(column, views.substituted(value)) for column, value in s] for alias, s in sets.items()}
     context.needed.columns.update(set_needs)  # the columns of WHERE are refused first
-    for each in sets.values():
+    for alias, each in sets.items():
         outputs = tuple([OutputColumn("", "", value) for _, value in each])
-        check_written(context, BoundSelect(outputs, source), [column for column, _ in each])
+        check_written(context, BoundSelect(outputs, source, ctes=ctes), tables[alias].table, [column for column, _ in each])
     sets = {alias: with_on_update(context, tables[alias].table, s) for alias, s in sets.items()}
     sets = {alias: with_assigned(context, tables[alias], s) for alias, s in sets.items()}
     for alias, target in written.items():
@@ -164,8 +165,9 @@ def _assignments(
         if not several:
             value = views.substituted(value, {(alias, each.physical): new for each, new in seen})
         earlier.append((column, value))
-        if not several and not column.is_hashed:  # a HASHED column's new value is no hash yet
-            held = in_form(shared.reference(value), column_form(table, column))
+        if not several:
+            held = shared.reference(value)
+            held = as_hash(held) if column.is_hashed else in_form(held, column_form(table, column))
             _substitute(scope, before[0], ref, in_session_zone(context, held))
     for each, columns in zip(scope.sources, before, strict=True):
         each.columns[:] = columns

@@ -163,7 +163,7 @@ class ViewMerger:
         own = [] if query.where is None else [behind(conditions, self.substituted(query.where))]
         values = {output.alias: self.substituted(output.expr) for output in query.outputs}
         names = view.columns or [output.name for output in query.outputs]
-        columns = {name: self._base_column(value) for name, value in zip(names, values.values(), strict=False)}
+        columns = {name: self._base_column(value) for name, value in zip(names, values.values(), strict=False) if name}
         order_by = tuple([replace(key, position=0) for key in self.substituted(query.order_by)])
         inner = tuple([each for each in below if each is not None])
         merged = self._merged[derived.alias] = MergedView(

@@ -19,7 +19,7 @@ from fauna.shard.typed import (
 )
 from fauna.sql.bind.bound_trees import contains, everything
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.forms import form_of
+from fauna.sql.bind.forms import HASH, HASHED, IN_FORM, form_of
 
 
 def evaluated_once(context: BindContext, operand: Typed, build: Callable[[Typed], Typed]) -> Typed:
@@ -42,6 +42,8 @@ def _variable(context: BindContext, operand: Typed) -> tuple[Op, Op]:
     """Return the call that saves the operand's value, and the one that reads it back."""
     key = (context.new_alias(),)
     name = form_of(operand).upper() or "RECALL"  # `forms` knows a UUID by the name of the call that makes it
+    if form_of(operand) in (HASH, HASHED):
+        name = IN_FORM + HASH
     save = Op(BOOL_TYPE, False, "SAVE", (operand,), Ours("save_", first=key), deterministic=False)
     return save, Op(operand.type, operand.nullable, name, (), Ours("recall_", key), extra_scale(operand), deterministic=False)
 

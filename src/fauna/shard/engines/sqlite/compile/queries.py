@@ -11,7 +11,7 @@ from typing import Final
 
 from fauna import native
 from fauna.answer import CHARS, Kind, SqlType
-from fauna.catalog.sqlite_secrets import looked_for, revealed
+from fauna.catalog.sqlite_secrets import granted, looked_for, revealed
 from fauna.shard.engines.sqlite.compile.conditions import with_column_collation
 from fauna.shard.engines.sqlite.compile.deciding import as_value
 from fauna.shard.engines.sqlite.compile.distinct import counts_texts, few_doubles
@@ -114,6 +114,8 @@ class Emitter:
         if isinstance(node, ColumnRef):
             source = f"{node.source}." if node.source else ""
             if node.table is not None and node.column is not None and node.column.is_encrypted:
+                if node.authority:
+                    return granted(node.table, node.column, source, node.authority)
                 return (known if node.unmasked else revealed)(node.table, node.column, source)
             return source + node.physical
         if isinstance(node, Op):

@@ -1,0 +1,1 @@
+"""Rules for secret columns that apply to whole bound queries."""

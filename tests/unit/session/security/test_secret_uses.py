@@ -1,0 +1,113 @@
+"""Where hashes and plain values may go, and which rows views and policies give without the DECRYPT right."""
+
+from __future__ import annotations
+
+import pytest
+
+from fauna.access.hashed_text import Cost
+from fauna.errors import SqlError
+from tests.unit.session.security.stories import Story
+
+HASHES = """
+CREATE TABLE u (id INT PRIMARY KEY, pw TEXT HASHED, p2 TEXT HASHED, x TEXT, i INT)
+CREATE TABLE z (id INT PRIMARY KEY, h TEXT HASHED, x TEXT, i INT)
+INSERT INTO u (id, pw) VALUES (1, 'old')
+INSERT INTO z (id) VALUES (1)
+ann: INSERT INTO z (id) SELECT id FROM u ON DUPLICATE KEY UPDATE x = u.pw, h = u.pw, i = (u.pw = 'old')
+ann: SELECT x, h = 'old', i FROM z => [('<secret>', 1, 1)]
+ann: INSERT INTO u (id) VALUES (1) ON DUPLICATE KEY UPDATE pw = pw, x = pw, p2 = pw
+ann: UPDATE u SET pw = IF((@l := pw) IS NULL, pw, pw)
+ann: SELECT x, @l, p2 = 'old' FROM u => [('<secret>', '<secret>', 1)]
+ann: SELECT IFNULL(pw, '') = 'old', COALESCE(pw, '') <> 'old', IF(id = 2, pw, 'x') IN ('x', 'y') FROM u => [(1, 0, 1)]
+ann: UPDATE u SET pw = IF(pw = 'old', 'new', pw), i = (pw = 'new')
+ann: SELECT pw = 'old', pw = 'new', i FROM u => [(0, 1, 1)]
+ann: SELECT (@a := pw) = 'new' FROM u => 1235
+ann: SELECT -pw FROM u => 1235
+ann: SELECT RANK() OVER (ORDER BY pw) FROM u => 1235
+ann: SELECT pw FROM u INTERSECT SELECT 'new' => 1235
+ann: SELECT CASE IF(RAND() < 2, pw, '') WHEN 'new' THEN 1 END FROM u => 1235
+ann: SELECT p = 'new' FROM (SELECT pw p FROM u ORDER BY id FETCH FIRST 1 ROWS WITH TIES) t => 1235
+ann: WITH RECURSIVE r (p) AS (SELECT pw FROM u UNION SELECT p FROM r) SELECT p = 'new' FROM r => 1235
+ann: UPDATE u SET p2 = UUID()
+GRANT ALL ON ww.* TO ann
+CREATE TABLE ww.t LIKE z
+ann: CREATE TABLE ww.c AS SELECT pw FROM u => 1143
+ann: INSERT INTO ww.t (id, h) SELECT 2, p FROM (SELECT pw p FROM u) t => 1143
+ann: INSERT INTO ww.t (id) SELECT id FROM u ON DUPLICATE KEY UPDATE h = u.pw => 1143
+ann: WITH c AS (SELECT pw FROM u) UPDATE ww.t, c SET h = COALESCE(c.pw, '') => 1143
+ann: CREATE TEMPORARY TABLE own AS SELECT pw FROM u
+ann: RENAME TABLE own TO ww.own => 1143
+"""
+VIEWS = """
+CREATE TABLE t (id INT PRIMARY KEY, class TEXT ENCRYPTED, cap INT ENCRYPTED, n INT, m CHAR(1) ENCRYPTED DETERMINISTIC)
+INSERT INTO t VALUES (1, 'public', 5, 1, 'a'), (2, 'Secret', NULL, 1, 'b'), (3, 'public', 7, 1, 'c')
+CREATE SQL SECURITY INVOKER VIEW whole AS SELECT * FROM t
+CREATE VIEW v AS SELECT * FROM whole WHERE class <> 'secret' AND (cap IS NULL OR n <= cap) WITH CHECK OPTION
+ann: SELECT id, class, cap FROM v ORDER BY id => [(1, '<secret>', None), (3, '<secret>', None)]
+ann: SELECT id FROM v WHERE class = 'public' OR cap > 0 => []
+ann: SELECT id FROM v FOR SYSTEM_TIME ALL ORDER BY id => [(1,), (3,)]
+ann: DELETE FROM v WHERE id = 2 RETURNING id => []
+ann: UPDATE v SET n = 6 WHERE id = 1 => 1369
+CREATE VIEW top AS SELECT class, COUNT(*) c FROM t GROUP BY class ORDER BY MAX(cap) DESC LIMIT 1
+ann: SELECT * FROM top => [('<secret>', 2)]
+CREATE VIEW common AS WITH c AS (SELECT id, class FROM t) SELECT id FROM c WHERE class = 'secret'
+SELECT * FROM common => [(2,)]
+ann: SELECT * FROM common => 1227
+CREATE VIEW quoting AS SELECT id FROM t WHERE class = 0
+ann: SELECT * FROM quoting => 1227
+ann: CREATE VIEW probe AS SELECT id FROM v WHERE class LIKE 'p%'
+ann: SELECT * FROM probe => 1227
+ann: CREATE VIEW found AS SELECT id FROM t WHERE m = 'b'
+ann: SELECT * FROM found => [(2,)]
+ann: INSERT INTO z (id) SELECT id FROM t ON DUPLICATE KEY UPDATE x = t.class => 1143
+ann: WITH c AS (SELECT class FROM t) UPDATE z, c SET x = class => 1143
+UPDATE t SET class = CONCAT(class, FLOOR(RAND())) WHERE id = 3
+ann: UPDATE t SET n = (m = 'A') + FLOOR(RAND())
+SELECT class, n FROM t ORDER BY cap DESC FETCH FIRST 2 ROWS WITH TIES => [('public0', 0), ('public', 1)]
+"""
+POLICIES = """
+CREATE TABLE o (id INT PRIMARY KEY)
+INSERT INTO o VALUES (1), (2)
+ALTER TABLE o ENABLE ROW LEVEL SECURITY
+CREATE FUNCTION closed(i INT) RETURNS INT SQL SECURITY INVOKER RETURN (SELECT class = 'secret' FROM t WHERE id = i)
+CREATE POLICY p ON o USING (NOT closed(id))
+ann: SELECT * FROM o => 1227
+ALTER POLICY p ON o USING (NOT EXISTS (SELECT 1 FROM whole w WHERE w.id = o.id AND w.class = 'secret'))
+ann: LOCK TABLES o WRITE
+ann: SELECT * FROM o WHERE id = 1 => [(1,)]
+ann: UNLOCK TABLES
+"""
+DEFINERS = """
+CREATE TABLE t (id INT PRIMARY KEY, n INT UNIQUE)
+INSERT INTO t VALUES (1, 1), (2, 2)
+CREATE ROLE r
+GRANT SELECT, EXECUTE ON d.* TO r
+CREATE DEFINER = r FUNCTION f() RETURNS INT RETURN (SELECT COUNT(*) FROM t)
+CREATE DEFINER = r VIEW v AS SELECT id FROM t WHERE id = 1
+ann: SELECT id, f() FROM v => [(1, 2)]
+CREATE ROLE ann
+ann: CREATE DEFINER = ann VIEW other AS SELECT 1 => 1227
+GRANT CREATE VIEW ON d.* TO u
+GRANT SELECT (id) ON t TO u
+GRANT EXECUTE ON FUNCTION f TO u
+u: CREATE VIEW d.own AS SELECT id, d.f() x FROM d.t
+u: CREATE VIEW d.more AS SELECT n FROM d.t => 1143
+u: CREATE VIEW d.more AS SELECT * FROM d.t => 1142
+"""
+
+
+def test_secrets_in_expressions_views_and_policies(story: Story, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(story.node.means.hashing, "cost", Cost(memory_kib=64, passes=1))
+    story.tell("REVOKE DECRYPT ON d.* FROM ann")
+    for part in (HASHES, VIEWS, POLICIES):
+        story.tell(part)
+
+
+@pytest.mark.parametrize("story", [1], indirect=True)
+def test_definers_and_upserts(story: Story) -> None:
+    story.tell(DEFINERS)
+    assert "DEFINER=`r` SQL" in story.rows("root", "SHOW CREATE VIEW v")[0][1]
+    assert "entry '2'" in str(story.answer("root", "INSERT INTO t VALUES (1, 9) ON DUPLICATE KEY UPDATE n = 2"))
+    story.tell("DROP ROLE r")
+    refusal = story.answer("ann", "SELECT * FROM v")
+    assert type(refusal) is SqlError and refusal.errno == 1045  # not fatal
