@@ -25,6 +25,7 @@ from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.operators import all_of, any_of
 from fauna.sql.bind.scope import Scope, ScopeSource
+from fauna.sql.bind.secrets.conditions import policy_on_authority
 from fauna.sql.bind.security import in_policy
 from fauna.sql.bind.system_time import in_later_type, known_to_policies
 from fauna.sql.parse.trees import replaced, walk
@@ -121,6 +122,8 @@ def _bound(context: BindContext, table: Table, columns: Columns, policy: Policy,
         if problem.errno in (_RECURSION, _UNSUPPORTED):
             raise
         raise error("POLICY_INVALID", policy.name, table.schema, table.name, problem.message) from None
+    if inner.needed.has_secrets():
+        node = policy_on_authority(inner, node, policy.author)
     context.alias_count, context.volatile = inner.alias_count, context.volatile or inner.volatile
     context.needed.take(inner.needed, besides=table)
     return node

@@ -74,8 +74,18 @@ CREATE POLICY p ON o USING (NOT closed(id))
 ann: SELECT * FROM o => 1227
 ALTER POLICY p ON o USING (NOT EXISTS (SELECT 1 FROM whole w WHERE w.id = o.id AND w.class = 'secret'))
 ann: LOCK TABLES o WRITE
-ann: SELECT * FROM o WHERE id = 1 => [(1,)]
+ann: SELECT * FROM o => [(1,)]
 ann: UNLOCK TABLES
+ann: DELETE FROM o WHERE id = 2 RETURNING id => []
+ann: UPDATE o SET id = 2 => 1369
+ann: SELECT * FROM o FOR SYSTEM_TIME ALL => [(1,)]
+ann: CALL fauna.history('o', 2) => 1032
+GRANT ALL ON ww.* TO w WITH GRANT OPTION
+GRANT SELECT ON d.t TO w
+w: CREATE TABLE ww.probe AS SELECT 1 id
+w: CREATE POLICY p ON ww.probe USING (EXISTS (SELECT 1 FROM d.t WHERE class LIKE 's%'))
+w: ALTER TABLE ww.probe ENABLE ROW LEVEL SECURITY
+ann: SELECT * FROM ww.probe => 1227
 """
 DEFINERS = """
 CREATE TABLE t (id INT PRIMARY KEY, n INT UNIQUE)
