@@ -103,7 +103,7 @@ def test_refused(reader: pymysql.Connection, expected: int, text: str) -> None:
             for setting in ("NAMES latin1", "character_set_connection = ascii", "NAMES utf8mb4 COLLATE utf8mb4_bin")
         ],
     ],
-    ids=lambda value: value[0][:50] if isinstance(value[0], str) else "",
+    ids=lambda value: value[0][:50] if value and isinstance(value[0], str) else "",
 )
 def test_answered(reader: pymysql.Connection, statements: list[str], expected: list[Any]) -> None:
     assert list(run(reader, *statements)) == expected
