@@ -16,6 +16,9 @@ from fauna.catalog.schema import Column, Table
 from fauna.shard.operations import Among, Between, Case, Collated, Comparison, Is, Like, Logic, Named, NotZero, OnlyValue, Same
 from fauna.shard.typed import (
     AggregateOp,
+    BoundQuery,
+    BoundSelect,
+    BoundSetOperation,
     ColumnRef,
     Const,
     DerivedSource,
@@ -57,6 +60,39 @@ def is_silent(node: Typed) -> bool:
     if isinstance(node, Op):
         return isinstance(node.operation, _SILENT) and all(map(is_silent, node.args))
     return isinstance(node, (ColumnRef, Const, Slot, SessionValue, ValueList))
+
+
+def is_silent_over(condition: Typed, source: Source | None) -> bool:
+    """Tell whether a condition is still silent when the engine merges the derived tables of `source` into the query."""
+    return is_silent(condition) and not reads_computed(condition, source)
+
+
+def reads_computed(condition: Typed, source: Source | None) -> bool:
+    """Tell whether a condition names a column of a derived table or a view whose expression is not silent."""
+    derived = {each.alias: each.query for each in _derived_in(source)}
+    for node in walk(condition, without=(Table, Column, SqlType)) if derived else ():
+        if isinstance(node, ColumnRef) and node.source in derived:
+            query = derived[node.source]
+            places = [place for place, output in enumerate(query.outputs) if output.alias == node.physical]
+            if not all(_has_silent_output(query, place) for place in places):
+                return True
+    return False
+
+
+def _derived_in(source: Source | None) -> list[DerivedSource]:
+    """Return the derived tables that the engine may merge into the query."""
+    if isinstance(source, JoinSource):
+        return _derived_in(source.left) + _derived_in(source.right)
+    return [source] if isinstance(source, DerivedSource) and not source.materialized else []
+
+
+def _has_silent_output(query: BoundQuery, place: int) -> bool:
+    if isinstance(query, BoundSetOperation):
+        return _has_silent_output(query.left, place) and _has_silent_output(query.right, place)
+    if not isinstance(query, BoundSelect):
+        return True
+    expr = query.outputs[place].expr
+    return isinstance(expr, AggregateOp) or is_silent_over(expr, query.source)
 
 
 def _tells_that_it_ran(node: object) -> bool:

@@ -13,7 +13,7 @@ from fauna.shard.typed import BoundSelect, DerivedSource, OutputColumn, Source, 
 from fauna.sql import ast
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.asked_last import asked_last
-from fauna.sql.bind.barrier import fenced, is_silent
+from fauna.sql.bind.barrier import fenced, is_silent_over
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
@@ -91,7 +91,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         limit = None
     returned_from = len(outputs)
     outputs += [OutputColumn("", f"r{number}", value) for number, value in enumerate(returned)]
-    if context.guards and where is not None and not is_silent(where):
+    if context.guards and where is not None and not is_silent_over(where, source):
         source = fenced(source)
     wanted = matching_alone(context, source, where, statement)
     select = BoundSelect(tuple(outputs), source, where, order_by=order, limit=limit, ctes=ctes)

@@ -39,7 +39,7 @@ from fauna.shard.typed import (
 )
 from fauna.sql import ast
 from fauna.sql.bind.asked_last import asked_last
-from fauna.sql.bind.barrier import after_grouping, allowed_or_none, among_allowed, behind, fenced, is_silent
+from fauna.sql.bind.barrier import after_grouping, allowed_or_none, among_allowed, behind, fenced, is_silent_over, reads_computed
 from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer
 from fauna.sql.bind.context import BindContext
@@ -188,7 +188,7 @@ class QueryBinder:
             scope.clause = "WHERE"
             where = to_boolean(ExpressionBinder(self.context, scope, self.subquery).scalar(select.where))
             where = with_lookups(where, source)
-            if source is not None and self.context.guards > guards and not is_silent(where):
+            if source is not None and self.context.guards > guards and not is_silent_over(where, source):
                 source = fenced(source)
         where = among_allowed(scope, where)
         where = asked_last(self.context, where and with_index_conditions(self.context, where), source)
@@ -212,8 +212,9 @@ class QueryBinder:
             scope.narrowed = None
             if has_window_call(having):
                 raise error("WRONG_PLACEMENT_OF_WINDOW_FUNCTION")
-            if source is not None and self.context.guards > guards and not is_silent(having):
-                source, having = (source, after_grouping(binder, having)) if group_by else (fenced(source), having)
+            if source is not None and self.context.guards > guards and not is_silent_over(having, source):
+                source = fenced(source) if not group_by or reads_computed(having, source) else source
+                having = after_grouping(binder, having) if group_by else having
         scope.clause = "ORDER"
         order = ExpressionBinder(self.context, scope, self.subquery, aliases=columns, aggregates=aggregates, windows=windows)
         order_by = tuple(self._order_key(item, order, outputs, columns) for item in select.order_by)
@@ -737,7 +738,8 @@ class QueryBinder:
         # Rows that are not allowed are none: an outer join has NULLs in their place.
         if on is not None and self.context.guards > guards:
             on = behind([each.condition for each in (*of_left, *of_right)] + scope.outer, on)
-            left, right = (left, right) if is_silent(on) else (fenced(left), fenced(right))
+            is_harmless = is_silent_over(on, left) and is_silent_over(on, right)
+            left, right = (left, right) if is_harmless else (fenced(left), fenced(right))
         if self.context.guards > guards and (has_lateral(left) or has_lateral(right)):
             left, right = fenced(left), fenced(right)
         asked = of_right if join.kind == "LEFT" else of_left if join.kind == "RIGHT" else []

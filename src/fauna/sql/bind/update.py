@@ -33,7 +33,7 @@ from fauna.sql.ast.routines import NoArgument
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.asked_last import asked_last
 from fauna.sql.bind.assignment import assigned, with_on_update
-from fauna.sql.bind.barrier import fenced, is_silent
+from fauna.sql.bind.barrier import fenced, is_silent, is_silent_over
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder
@@ -121,7 +121,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     match = matching_alone(context, source, where, statement, volatile=volatile and not any(map(has_query, values)))
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or next(iter(written.values())).order(limited=limit is not None)
-    if context.guards and where is not None and not is_silent(where):
+    if context.guards and where is not None and not is_silent_over(where, source):
         source = fenced(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
     plan = _rowwise_update(context, rows, written, sets, ignore=statement.ignore)

@@ -65,6 +65,23 @@ def test_warnings_and_errors_do_not_come_from_hidden_rows(story: Story) -> None:
     """)
 
 
+def test_computed_columns_of_a_derived_table_see_no_hidden_rows(story: Story) -> None:
+    story.tell(OWNED.replace("owner = CURRENT_USER()", "TRUE"))
+    story.tell("""
+        CREATE TABLE members AS SELECT 'ann@%' AS login
+        ALTER POLICY t ON o USING (EXISTS (SELECT 1 FROM members WHERE login = owner))
+        CREATE FUNCTION tell(s TEXT) RETURNS INT BEGIN IF s = 'BOB' THEN SIGNAL SQLSTATE '45000'; END IF; RETURN 1; END
+        CREATE SQL SECURITY INVOKER VIEW v AS SELECT id, tell(s) AS q FROM o
+        ann: SELECT id FROM (SELECT id, tell(s) AS q FROM o) AS d WHERE q = 1 => [(1,)]
+        ann: SELECT id FROM (SELECT * FROM v) AS d WHERE q = 1 => [(1,)]
+        ann: SELECT id FROM v GROUP BY id, q HAVING q = 1 => [(1,)]
+        ann: SELECT id FROM v JOIN members ON q = 1 => [(1,)]
+        ann: SELECT id FROM (SELECT 0 AS id, 0 AS q UNION ALL SELECT * FROM v) AS d WHERE q = 1 => [(1,)]
+        ann: UPDATE members JOIN (SELECT tell(s) AS q FROM o) AS d SET login = 'x' WHERE q = 0
+        ann: DELETE members FROM members JOIN (SELECT tell(s) AS q FROM o) AS d WHERE q = 0
+    """)
+
+
 def test_errors_about_a_temporary_table_have_its_name(story: Story) -> None:
     story.tell("""
         ann: CREATE TEMPORARY TABLE t AS SELECT 5 AS n UNION ALL SELECT 5
