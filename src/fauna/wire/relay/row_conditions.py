@@ -100,6 +100,8 @@ class RowConditions:
         def change(each: object) -> object:
             if isinstance(each, ast.Call) and is_stored_call(each):  # not a function of the client's current database
                 return replace(each, schema=each.schema or schema)
+            if isinstance(each, ast.WindowCall) and isinstance(each.function, ast.Call):  # RANK and its like are not stored
+                return replace(each, function=replace(each.function, schema=None))
             if not isinstance(each, ast.NamedTable) or each.table.schema is None and each.table.name.lower() in common:
                 return each
             relation = self._relation(each.table, schema)
