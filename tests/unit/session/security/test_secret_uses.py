@@ -55,6 +55,10 @@ SELECT * FROM common => [(2,)]
 ann: SELECT * FROM common => 1227
 CREATE VIEW quoting AS SELECT id FROM t WHERE class = 0
 ann: SELECT * FROM quoting => 1227
+ALTER VIEW quoting AS SELECT id FROM t WHERE CAST(class AS CHAR(1)) = 's'
+ann: SELECT * FROM quoting => 1227
+ALTER VIEW quoting AS SELECT id FROM t WHERE LOWER(LEFT(class, 1)) = 's'
+ann: SELECT * FROM quoting => [(2,)]
 ann: CREATE VIEW probe AS SELECT id FROM v WHERE class LIKE 'p%'
 ann: SELECT * FROM probe => 1227
 ann: CREATE VIEW found AS SELECT id FROM t WHERE m = 'b'

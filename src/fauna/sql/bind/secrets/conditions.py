@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple, cast
 
 from fauna.answer import CHARS, STRINGS
 from fauna.catalog.schema import Column
-from fauna.shard.operations import Cast, Converted, Ours
+from fauna.shard.operations import Among, Between, Case, Collated, Comparison, Is, Like, Ours, Same
 from fauna.shard.typed import (
     BoundQuery,
     BoundSelect,
@@ -38,6 +38,17 @@ from fauna.sql.bind.context import BindContext
 
 NOBODY: Final = "-"
 _COPY_SHIFT: Final = 44  # the numbers of copies are beyond those of all other columns of a table of the past
+_TESTS: Final = (Among, Between, Case, Collated, Comparison, Is, Like, Same)
+_OURS: Final = frozenset({"routine_", "save_", "is_hash_of", "is_no_hash_of"})
+_TEXT_FUNCTIONS: Final = frozenset(
+    """
+    IF COALESCE NULLIF NVL2 GREATEST LEAST CONCAT CONCAT_WS LOWER LCASE UPPER UCASE TRIM LTRIM RTRIM LEFT RIGHT MID
+    SUBSTR SUBSTRING SUBSTRING_INDEX REPLACE REVERSE LENGTH OCTET_LENGTH CHAR_LENGTH CHARACTER_LENGTH LOCATE POSITION
+    INSTR FIELD FIND_IN_SET STRCMP ASCII HEX MD5 SHA1 SHA2 CRC32 SOUNDEX REGEXP_LIKE JSON JSON_VALID JSON_VALUE
+    JSON_EXTRACT JSON_UNQUOTE JSON_QUOTE JSON_CONTAINS JSON_CONTAINS_PATH JSON_EXISTS JSON_LENGTH JSON_OVERLAPS
+    JSON_SEARCH JSON_TYPE
+    """.split()
+)
 
 
 class _Wanted(NamedTuple):
@@ -114,15 +125,21 @@ class _Unmasking:
         if isinstance(tree, ColumnRef):
             return self._column(tree, authority) if self._is_masked(tree) else tree
         if isinstance(tree, QueryOp):
-            query = self.query(tree.query, [_Wanted(position, authority) for position in range(len(tree.query.outputs))])
+            whose = NOBODY if any(map(_converts_text, everything(tree.args))) else authority  # those of IN and ANY read its rows
+            query = self.query(tree.query, [_Wanted(position, whose) for position in range(len(tree.query.outputs))])
             return replace(tree, args=self.unmasked(tree.args, authority), query=query)
         if isinstance(tree, OrderKey):
             expr = self.unmasked(tree.expr, authority)
             return tree if expr is tree.expr else replace(tree, expr=expr, position=0)
         if isinstance(tree, Op) and _tests_text_for_null(tree):
             return tree
-        below = NOBODY if isinstance(tree, Op) and _may_quote(tree) else authority
+        below = NOBODY if isinstance(tree, Op) and self._may_quote(tree) else authority
         return with_parts(tree, lambda part: self.unmasked(part, below))
+
+    def _may_quote(self, node: Op) -> bool:
+        """Tell whether a warning or an error of the operation could show an encrypted text to the reader."""
+        texts = tuple([each for each in node.args if each.type.kind in STRINGS])
+        return not _never_quotes(node) and any(map(self._is_masked, everything(texts)))
 
     def _column(self, node: ColumnRef, authority: str) -> ColumnRef:
         source = self._sources[node.source]
@@ -235,10 +252,19 @@ def _tests_text_for_null(node: Op) -> bool:
     return node.name == "IS NULL" and isinstance(node.args[0], ColumnRef) and node.args[0].type.kind in CHARS
 
 
-def _may_quote(node: Op) -> bool:
-    """Tell whether a text is converted to another type, whose warning would show it to the reader."""
-    converts = isinstance(node.operation, (Converted, Cast)) and node.type.kind not in STRINGS
-    return converts and node.args[0].type.kind in STRINGS
+def _never_quotes(node: Op) -> bool:
+    """Tell whether the operation has no warning or error that shows a text operand."""
+    operation = node.operation
+    if node.name == "CAST":
+        return False
+    is_ours = isinstance(operation, Ours) and operation.name in _OURS
+    return is_ours or isinstance(operation, _TESTS) or node.name in _TEXT_FUNCTIONS
+
+
+def _converts_text(node: object) -> bool:
+    if not isinstance(node, Op) or _never_quotes(node):
+        return False
+    return any(isinstance(each, ColumnRef) and each.table is None and each.type.kind in STRINGS for each in node.args)
 
 
 def _is_masked_in_table(source: TableSource, column: Column) -> bool:
