@@ -157,7 +157,7 @@ def _assignments(
         if column.generated:
             must_be_default(context, table, column, assignment.value, ignore=statement.ignore)
             continue
-        seen = [] if several else shared.references([pair for pair in earlier if not pair[0].is_hashed])
+        seen = [] if several else shared.references(earlier)
         if isinstance(assignment.value, ast.DefaultValue) and assignment.value.column is None:
             value = _default(context, target.source, column, seen, ignore=statement.ignore)
         else:
