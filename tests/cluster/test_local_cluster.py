@@ -201,6 +201,7 @@ def test_mistakes_are_named(cluster: LocalCluster, tmp_path: Path) -> None:
     assert "there is no cluster in" in elsewhere.run("status", succeeds=False)
     assert "one shard" in elsewhere.run("up", "--shards", "2", succeeds=False)
     assert "1 to 9 data nodes" in elsewhere.run("up", "--nodes", "0", succeeds=False)
+    assert "needs a replica" in elsewhere.run("up", "--nodes", "1", succeeds=False)
     (tmp_path / "photo").touch()
     assert "neither empty nor a cluster's" in LocalCluster(tmp_path).run("up", succeeds=False)
     assert os.listdir(tmp_path) == ["photo"]
