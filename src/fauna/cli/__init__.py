@@ -24,7 +24,7 @@ import os
 import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Final, NoReturn
+from typing import Any, Final, NoReturn
 
 from fauna.cli import earlier_name
 from fauna.errors import FaunaError
@@ -96,10 +96,11 @@ def main(argv: Sequence[str] | None = None) -> int:
 class _Parser(argparse.ArgumentParser):
     """Names the nearest known flag when one is unknown, and does not print the whole usage with it."""
 
-    def __init__(self, prog: str, description: str | None) -> None:
+    def __init__(self, prog: str, description: str | None, **inherited: Any) -> None:
+        """inherited: what argparse passes from a parser to those of its subcommands."""
         # A command with a server to connect to has a -h of its own.
         super().__init__(prog, description=description, allow_abbrev=False, conflict_handler="resolve",
-                         formatter_class=argparse.RawDescriptionHelpFormatter)  # fmt: skip
+                         formatter_class=argparse.RawDescriptionHelpFormatter, **inherited)  # fmt: skip
 
     def error(self, message: str) -> NoReturn:
         hint = f"see {self.prog} --help"

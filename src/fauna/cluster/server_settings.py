@@ -111,5 +111,6 @@ def options(*, acknowledges: bool) -> list[str]:
         "--read-only=ON", "--rpl-semi-sync-master-enabled=OFF",
         f"--rpl-semi-sync-slave-enabled={'ON' if acknowledges else 'OFF'}",
         "--default-storage-engine=InnoDB", "--character-set-server=utf8mb4", "--collation-server=utf8mb4_general_ci",
+        "--loose-character-set-collations=",  # newer servers would give CHARACTER SET utf8mb4 another default collation
         "--skip-name-resolve", "--event-scheduler=OFF", "--log-bin-trust-function-creators=ON",
     ]  # fmt: skip

@@ -114,6 +114,8 @@ class ServerSql:
         source = {"HOST": f"'{host}'", "PORT": port, "USER": f"'{user}'", "PASSWORD": "''", "CONNECT_RETRY": 1,
                   "HEARTBEAT_PERIOD": 1, "USE_GTID": "slave_pos"}  # fmt: skip
         if certificates:
+            # A node's certificate has its name, not its address; newer servers would compare the two by default.
+            source |= {"SSL_VERIFY_SERVER_CERT": 0}
             source |= {"SSL": 1, **{f"SSL_{option}": f"'{certificates}/{name}'" for option, name in _FILES.items()}}
         self.run(
             "STOP SLAVE",

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from django.core.exceptions import ImproperlyConfigured
+from django.db.backends.base.operations import BaseDatabaseOperations
 from django.utils.asyncio import async_unsafe
 
 from fauna.client.database import MAIN
@@ -27,9 +28,9 @@ class DatabaseSchemaEditor(mysql_backend.base.DatabaseSchemaEditor):
 
 
 class DatabaseOperations(mysql_backend.base.DatabaseOperations):
-    def binary_placeholder_sql(self, value: Any) -> str:
-        """Bytes are bound as such; the introducer _binary stands before text only."""
-        return "%s"
+    def binary_placeholder_sql(self, value: Any, *compiler: Any) -> Any:
+        """Bytes are bound as such, without MySQL's introducer _binary.  The arguments and the result differ by Django version."""
+        return BaseDatabaseOperations.binary_placeholder_sql(self, value, *compiler)
 
 
 class DatabaseWrapper(mysql_backend.base.DatabaseWrapper):

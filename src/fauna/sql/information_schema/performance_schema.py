@@ -8,11 +8,14 @@ from __future__ import annotations
 from functools import cache
 from typing import Final
 
-from fauna.answer import BOOL_TYPE, ResultColumn
+from fauna.answer import BOOL_TYPE, ResultColumn, varchar
 from fauna.shard.typed import BoundSelect, Const, OutputColumn
 from fauna.sql.information_schema import definitions
 
 SCHEMA: Final = "performance_schema"
+# mysqldump 8 asks for MySQL's histograms, of which there are none.
+_HISTOGRAMS: Final = tuple(ResultColumn(name, varchar(64)) for name in ("SCHEMA_NAME", "TABLE_NAME", "COLUMN_NAME", "HISTOGRAM"))
+_UNLISTED: Final = {(definitions.SCHEMA, "column_statistics"): _HISTOGRAMS}
 
 
 @cache
@@ -22,7 +25,9 @@ def _tables() -> dict[str, tuple[ResultColumn, ...]]:
 
 def no_rows(schema: str, name: str) -> BoundSelect | None:
     """The table of that name; None: it is none of these."""
-    if schema.lower() != SCHEMA or (columns := _tables().get(name.lower())) is None:
+    schema, name = schema.lower(), name.lower()
+    columns = _tables().get(name) if schema == SCHEMA else _UNLISTED.get((schema, name))
+    if columns is None:
         return None
     outputs = [OutputColumn(column.name, f"p{at}", Const(column.sql_type, True, None)) for at, column in enumerate(columns)]
     return BoundSelect(tuple(outputs), None, where=Const(BOOL_TYPE, False, 0))
