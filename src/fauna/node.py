@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-import resource
 import shutil
 import signal
 import sys
@@ -28,6 +27,7 @@ from fauna.access.roster import StoredAccount
 from fauna.errors import SqlError, error
 from fauna.execute.engine import open_directory
 from fauna.link.address import Address
+from fauna.operating_system import raise_open_files_limit
 from fauna.printable import start_logging
 from fauna.serving.memory import allow_deep_calls, give_back_large_blocks
 from fauna.serving.ports import Port, Ports
@@ -179,7 +179,7 @@ def follow(settings: Settings, address: Address) -> int:
 def prepare_process(settings: Settings) -> None:
     """Logging and limits, for a process that is a server."""
     start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s")
-    _raise_open_files()
+    raise_open_files_limit()
     give_back_large_blocks()
     allow_deep_calls()
     # A thread that runs Python for long must not keep the event loop from the interpreter for its default 5 ms.
@@ -195,14 +195,6 @@ def serve_node(node: Node, settings: Settings, ports: Ports) -> int:
     finally:
         node.close()
     return 1 if failed else 0
-
-
-def _raise_open_files() -> None:
-    """Take as many open files as the system allows: each connection is one."""
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if soft != hard:
-        with contextlib.suppress(ValueError, OSError):
-            resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
 
 
 def first_start(node: Node, settings: Settings) -> None:

@@ -39,7 +39,7 @@ FLOORS = """
     catalog
     sql.parse
     sql.ast
-    answer errors settings clock printable progress directories ticket
+    answer errors settings clock printable progress directories ticket operating_system
 """
 FLOOR_OF = {name: number for number, line in enumerate(FLOORS.split("\n")) for name in line.split()}
 

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from fauna.directories import open_private
+from fauna.operating_system import SQLITE_FULL_SYNC, sync_data
 from fauna.shard.sqlite_files import connect
 
 FILE: Final = "row-keys.db"
@@ -73,6 +74,7 @@ class RowKeys:
         run = self._run
         run("PRAGMA journal_mode = WAL")
         run("PRAGMA synchronous = NORMAL")
+        run(SQLITE_FULL_SYNC)
         run("PRAGMA secure_delete = ON")
         run(f"PRAGMA cache_size = -{_CACHE_KIB}")
         run(f"PRAGMA wal_autocheckpoint = {_LOG_PAGES}")
@@ -167,7 +169,7 @@ class RowKeys:
         with self._syncing:  # who finds nothing to do must wait for who is at it
             if self._unsynced:
                 self._unsynced = False
-                os.fdatasync(self._log)
+                sync_data(self._log)
 
     # -- the master key
 

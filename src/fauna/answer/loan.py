@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
 from fauna.answer.packets import PacketQuery
+from fauna.operating_system import processors
 
 THREADS_MAX: Final = 16
 """Of each kind, however many processors there are."""
@@ -81,7 +81,7 @@ _Borrower = TypeVar("_Borrower", bound=Borrower)
 
 def threads_max() -> int:
     """Of each kind: one for each processor."""
-    return min(len(os.sched_getaffinity(0)), THREADS_MAX)
+    return min(processors(), THREADS_MAX)
 
 
 def least_busy(threads: list[_Borrower], most: int, start: Callable[[], None]) -> _Borrower | None:

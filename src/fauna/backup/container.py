@@ -27,6 +27,7 @@ from fauna.backup.problems import BackupError, Damaged
 from fauna.backup.secrets import SALT_BYTES, Key
 from fauna.chain.unpacking import CannotUnpack, ZstdUnpacker
 from fauna.directories import open_private
+from fauna.operating_system import sync_file
 
 MAGIC: Final = b"FAUNABK1"
 SUFFIX: Final = ".fbk"
@@ -72,7 +73,7 @@ class FileWriter:
         """On disk under its name, after `sync_directory`; its SHA-256."""
         self._chunk(bytes(self._waiting), last=True)
         self._file.flush()
-        os.fsync(self._file.fileno())
+        sync_file(self._file.fileno())
         self._file.close()
         os.replace(self._temporary, self._path)
         return self._hash.hexdigest()

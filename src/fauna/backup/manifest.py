@@ -16,6 +16,7 @@ from fauna.backup.problems import BackupError, Damaged
 from fauna.backup.secrets import Encryption, Key, Secret, new_key, open_key
 from fauna.clock import shown
 from fauna.directories import open_private, sync_directory
+from fauna.operating_system import sync_file
 
 FORMAT: Final = 1
 NAME: Final = "manifest.json"
@@ -218,7 +219,7 @@ def write_sealed(directory: Path, found: dict[str, Any], key: Key | None) -> Non
     with open_private(temporary) as file:
         file.write(json.dumps(found, indent=1).encode())
         file.flush()
-        os.fsync(file.fileno())
+        sync_file(file.fileno())
     os.replace(temporary, path)
     sync_directory(directory)
 

@@ -25,6 +25,7 @@ from fauna.directories.encryption.directory_key import DirectoryKey
 from fauna.directories.encryption.key_source import KeySource
 from fauna.errors import StartError
 from fauna.execute.engine import configure, open_directory
+from fauna.operating_system import sync_file
 from fauna.shard.engines.sqlite.copying import write_anew
 from fauna.shard.sqlite_files import connect
 from fauna.verification.files import register
@@ -117,7 +118,7 @@ def _write_database(path: Path, new: Path, told: Callable[[int, int], None]) -> 
     descriptor = os.open(new, os.O_RDWR | os.O_CLOEXEC)
     try:
         os.fchmod(descriptor, path.stat().st_mode & 0o777)
-        os.fsync(descriptor)
+        sync_file(descriptor)
     finally:
         os.close(descriptor)
 

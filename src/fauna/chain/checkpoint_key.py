@@ -14,6 +14,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 from fauna.chain.checkpoint import CheckpointError
 from fauna.directories import sync_directory
 from fauna.directories.encryption.private_keys import password_of, pem
+from fauna.operating_system import sync_file
 
 KEY_FILE: Final = "checkpoint-key.pem"
 _KEY_MAX: Final = 64 * 1024
@@ -75,7 +76,7 @@ def _make(path: Path) -> None:
         with os.fdopen(descriptor, "wb") as file:
             file.write(key)
             file.flush()
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
         try:
             os.link(temporary, path)  # unlike a rename, it fails when there is a key
         except FileExistsError:

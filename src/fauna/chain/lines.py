@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 
 from fauna.directories import sync_directory
+from fauna.operating_system import sync_file
 
 
 def replace_file(path: Path, data: bytes, *, mode: int = 0o644) -> None:
@@ -16,7 +17,7 @@ def replace_file(path: Path, data: bytes, *, mode: int = 0o644) -> None:
         with os.fdopen(descriptor, "wb") as file:
             file.write(data)
             file.flush()
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
         os.replace(temporary, path)
     except BaseException:
         temporary.unlink(missing_ok=True)
@@ -36,7 +37,7 @@ def append_line(path: Path, line: bytes, *, mode: int = 0o644) -> None:
             written = os.write(descriptor, data)
             if written != len(data):
                 raise OSError(28, "No space left on device")
-            os.fsync(descriptor)
+            sync_file(descriptor)
         except OSError:
             os.ftruncate(descriptor, size)
             raise

@@ -36,6 +36,7 @@ from fauna.cli.backup_options import add_secret
 from fauna.cli.reached_cluster import reached_cluster
 from fauna.cluster.local.local_cluster import AUTHORITY, FILE_NAME, SERVICES, LocalCluster
 from fauna.errors import FaunaError, StartError
+from fauna.operating_system import require_linux
 
 _DATA: Final = "faunadb-cluster"
 _CERTIFICATES: Final = "faunadb-certificates"
@@ -91,6 +92,7 @@ def _configure_up(action: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
+    require_linux("faunadb cluster")
     return _ACTIONS[args.action][0](args)
 
 

@@ -31,6 +31,7 @@ from fauna.cli import earlier_name
 from fauna.cli.serve import add_settings, settings_of
 from fauna.directories.occupied import must_be_free
 from fauna.errors import StartError
+from fauna.operating_system import sync_data
 from fauna.settings import Settings
 
 FREE_MIN_BYTES: Final = 1 << 30
@@ -247,7 +248,7 @@ def _sync(data: Path) -> Finding:
                 file.write(b"\0" * 512)
                 file.flush()
                 begun = time.perf_counter()
-                os.fdatasync(file.fileno())
+                sync_data(file.fileno())
                 took.append(time.perf_counter() - begun)
         except OSError as problem:
             return Finding("durable write", "wrong", str(problem.strerror), "nothing can be committed here")

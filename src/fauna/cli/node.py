@@ -15,6 +15,7 @@ import signal
 from pathlib import Path
 from typing import Final
 
+from fauna.operating_system import require_linux
 from fauna.printable import start_logging
 
 _PORT: Final = 4306
@@ -48,6 +49,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
+    require_linux("faunadb node")
     from fauna.cluster.node import DataNode, NodeOptions
     from fauna.coordinator.addresses import open_coordinator
 

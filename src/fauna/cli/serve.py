@@ -18,6 +18,7 @@ from pathlib import Path
 
 from fauna.directories.occupied import must_be_free
 from fauna.errors import StartError
+from fauna.operating_system import require_linux
 from fauna.settings import BY_NAME, KEYS, SETTINGS, Setting, Settings, load
 
 
@@ -77,6 +78,7 @@ def run(args: argparse.Namespace) -> int:
 
 def _query_node(args: argparse.Namespace, settings: Settings) -> int:
     """Without --data its directory is a temporary one: it has nothing that is not the group's."""
+    require_linux("a query node")
     if not (args.cluster and args.certificates):
         raise StartError("--cluster and --certificates go together", "faunadb cluster up makes both, and says them")
     if args.promote:

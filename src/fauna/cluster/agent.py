@@ -14,7 +14,7 @@ from typing import Final
 from fauna.cluster.answers import Answers, Promises, replica_user
 from fauna.cluster.copies import RESTORED, pieces, replace_with
 from fauna.cluster.decide import Action, Do, View, after_resigning, decide, is_complete
-from fauna.cluster.gate import Gate, boottime_s
+from fauna.cluster.gate import Gate
 from fauna.cluster.life_sign import LifeSign
 from fauna.cluster.mandate import LEASE_S, Mandate
 from fauna.cluster.outlook import Node, Outlook
@@ -26,6 +26,7 @@ from fauna.cluster.sight import Sight
 from fauna.cluster.topology import Group, State
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
+from fauna.operating_system import boottime_s
 
 log = logging.getLogger("fauna")
 _IDLE_S: Final = 0.25

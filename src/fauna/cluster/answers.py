@@ -10,11 +10,12 @@ from typing import Any, Final
 
 from fauna.cluster.backup_sending import send
 from fauna.cluster.copies import take
-from fauna.cluster.gate import Gate, boottime_s
+from fauna.cluster.gate import Gate
 from fauna.cluster.mandate import LEASE_S
 from fauna.cluster.server import Server
 from fauna.cluster.server_sql import ServerFailed
 from fauna.errors import FaunaError
+from fauna.operating_system import boottime_s
 from fauna.settings import VERSION
 
 log = logging.getLogger("fauna")

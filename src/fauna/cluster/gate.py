@@ -3,20 +3,15 @@
 from __future__ import annotations
 
 import threading
-import time
 from typing import Final
 
 from fauna.errors import SqlError
+from fauna.operating_system import boottime_s
 
 _READ_ONLY: Final = 1290
 _CLOSED: Final = 1927  # ER_CONNECTION_KILLED
 # The door's answer to a command that it has not handed on: it can be sent again to who leads next.  MariaDB has no such number.
 NOT_DONE: Final = 3168
-
-
-def boottime_s() -> float:
-    """Goes on while the machine sleeps, as everybody else's clocks do."""
-    return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
 class Gate:

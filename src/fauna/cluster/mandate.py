@@ -11,10 +11,10 @@ import threading
 from collections.abc import Callable
 from typing import Final
 
-from fauna.cluster.gate import boottime_s
 from fauna.cluster.topology import GROUP
 from fauna.coordinator.protocol import Coordinator, Lease
 from fauna.errors import FaunaError
+from fauna.operating_system import boottime_s
 
 log = logging.getLogger("fauna")
 LEASE_S: Final = 5.0

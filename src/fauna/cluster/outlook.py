@@ -9,12 +9,12 @@ from fauna.cluster.answers import Promises
 from fauna.cluster.belonging import Belonging
 from fauna.cluster.decide import CUT_OFF_S, View
 from fauna.cluster.decide import Server as ServerView
-from fauna.cluster.gate import boottime_s
 from fauna.cluster.mandate import LEASE_S
 from fauna.cluster.server import Server
 from fauna.cluster.sight import Seen, Sight
 from fauna.cluster.topology import Group, Member, host_and_port
 from fauna.errors import FaunaError
+from fauna.operating_system import boottime_s
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,10 +7,10 @@ import threading
 from collections.abc import Callable
 from typing import Final
 
-from fauna.cluster.gate import boottime_s
 from fauna.cluster.topology import GROUP, Group, State
 from fauna.coordinator.protocol import Coordinator, Versioned
 from fauna.errors import FaunaError
+from fauna.operating_system import boottime_s
 
 log = logging.getLogger("fauna")
 _IDLE_S: Final = 0.25

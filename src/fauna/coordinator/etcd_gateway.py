@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import select
 import socket
 import time
 from collections.abc import Iterator, Sequence
@@ -17,6 +16,7 @@ from typing import Any, Final
 from fauna.coordinator.access import Access
 from fauna.coordinator.protocol import CoordinatorClosed, CoordinatorRefused, CoordinatorUnreachable, OutcomeUnknown
 from fauna.errors import CONDITIONS, error
+from fauna.operating_system import readable
 
 # A member that is stopped, or cut off from the others, does not answer.
 _TRY_S: Final = 1.5
@@ -112,7 +112,7 @@ class EtcdGateway:
         while self._idle:
             with contextlib.suppress(IndexError):  # another thread has taken it
                 number, connection = self._idle.pop()
-                if number == member and not select.select([connection.sock], [], [], 0)[0]:
+                if number == member and not readable([connection.sock.fileno()], 0):
                     return number, connection
                 connection.close()
         host, port = self._members[member]

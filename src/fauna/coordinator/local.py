@@ -14,6 +14,7 @@ from fauna.coordinator.local_decisions import LocalDecisions
 from fauna.coordinator.local_file import LocalFile, select
 from fauna.coordinator.protocol import Coordinator, Decision, DecisionTicket, Lease, Versioned
 from fauna.coordinator.watchers import Watchers
+from fauna.operating_system import sync_data
 
 FILE_NAME = "coordinator.db"
 _SPACE_BYTES_MIN: Final = 64 << 20
@@ -23,7 +24,7 @@ class LocalCoordinator(Coordinator):
     """Epochs are on disk; who holds a lease is not, because all holders are in this process and end with it."""
 
     def __init__(
-        self, directory: Path, *, clock: Clock | None = None, sync: Callable[[int], None] = os.fdatasync, threads: bool = True
+        self, directory: Path, *, clock: Clock | None = None, sync: Callable[[int], None] = sync_data, threads: bool = True
     ) -> None:
         """threads: False: decisions are written by who waits for one, or by `write_decisions`."""
         self._clock = clock or SystemClock()

@@ -17,6 +17,7 @@ from fauna.coordinator import local_rows
 from fauna.coordinator.protocol import CoordinatorClosed, OutcomeUnknown
 from fauna.directories import sync_directory
 from fauna.errors import CONDITIONS, SqlError, StartError, error
+from fauna.operating_system import SQLITE_FULL_SYNC, sync_data
 from fauna.shard.sqlite_files import connect
 
 _BUSY_TIMEOUT_MS: Final = 10_000
@@ -30,7 +31,7 @@ class LocalFile:
     After a failure that leaves open what is on disk, nothing is read or written any more until the file is opened again.
     """
 
-    def __init__(self, path: Path, sync: Callable[[int], None] = os.fdatasync) -> None:
+    def __init__(self, path: Path, sync: Callable[[int], None] = sync_data) -> None:
         self._lock = threading.Lock()
         self._sync = sync
         self._failed = ""
@@ -168,6 +169,7 @@ def _prepare_file(connection: apsw.Connection, path: Path) -> None:
     connection.set_busy_timeout(_BUSY_TIMEOUT_MS)
     connection.execute("PRAGMA journal_mode = WAL")
     connection.execute("PRAGMA synchronous = NORMAL")
+    connection.execute(SQLITE_FULL_SYNC)
     with connection:
         for table, statement in local_rows.TABLES.items():
             if not connection.table_exists("main", table):

@@ -6,12 +6,14 @@ import os
 from pathlib import Path
 from typing import IO
 
+from fauna.operating_system import sync_file
+
 
 def sync_directory(path: Path) -> None:
     """Put the names in a directory on disk: a file that was made or renamed is there after a crash only then."""
     descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
-        os.fsync(descriptor)
+        sync_file(descriptor)
     finally:
         os.close(descriptor)
 
@@ -30,7 +32,7 @@ def write_private(path: Path, data: bytes) -> None:
     with os.fdopen(descriptor, "wb") as file:
         file.write(data)
         file.flush()
-        os.fsync(file.fileno())
+        sync_file(file.fileno())
     os.replace(temporary, path)
 
 

@@ -19,6 +19,7 @@ import apsw
 
 from fauna.errors import StartError
 from fauna.follow.blocks import Block
+from fauna.operating_system import SQLITE_FULL_SYNC
 from fauna.shard.data_directory import FOLLOWER_FILE
 from fauna.shard.sqlite_files import connect, engine_transaction
 
@@ -56,6 +57,7 @@ class Inbox:
             self._connection.set_busy_timeout(_BUSY_TIMEOUT_MS)
             self._connection.execute("PRAGMA journal_mode = WAL")
             self._connection.execute("PRAGMA synchronous = FULL")
+            self._connection.execute(SQLITE_FULL_SYNC)
             for statement in _CREATE:
                 self._connection.execute(statement)
         except apsw.Error as failed:

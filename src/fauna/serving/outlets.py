@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import os
 from collections.abc import Callable
 from typing import Any, Protocol
 
 from fauna import native
+from fauna.operating_system import processors
 
 
 class Outlet(Protocol):
@@ -38,7 +38,7 @@ class Outlets:
         self._loop = loop
         self._sender: Any = None
         library = native.compiled()
-        if library is not None and len(os.sched_getaffinity(0)) > 1:
+        if library is not None and processors() > 1:
             self._sender = library.Sender(loop.call_soon)
             loop.add_reader(self._sender.fileno(), self._sender.rung)
 

@@ -8,7 +8,7 @@ import os
 from pathlib import Path
 from typing import Final
 
-from fauna.directories import remove_database
+from fauna.directories import remove_database, sync_directory
 from fauna.directories.encryption import keyring
 from fauna.directories.occupied import must_hold_no_other_database
 from fauna.errors import InUse, StartError
@@ -51,7 +51,11 @@ class DataDirectory:
 
 def _make(path: Path) -> None:
     try:
+        missing = [each for each in (path.absolute(), *path.absolute().parents) if not each.exists()]
         path.mkdir(mode=0o700, parents=True, exist_ok=True)
+        for made in missing:
+            with contextlib.suppress(PermissionError):  # a parent may be writable without being readable
+                sync_directory(made.parent)
     except FileExistsError:
         raise StartError(f"'{path}' is not a directory", "give another data directory") from None
     except OSError as failed:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import pickle
 import queue
-import select
 import subprocess
 import sys
 import threading
@@ -14,6 +13,7 @@ from pathlib import Path
 from typing import Any, Final, Protocol
 
 from fauna.directories.encryption import keyring
+from fauna.operating_system import readable
 from fauna.verification.findings import CannotVerify, Stop, Stopped, never
 from fauna.verification.work import Bench, Opened, Setup
 
@@ -80,7 +80,7 @@ class Processes:
     def _has_answered(self, process: subprocess.Popen[bytes]) -> bool:
         """True, once there is something to receive; Stopped before that when `stop` says so."""
         assert process.stdout is not None
-        while not select.select([process.stdout], [], [], _LOOK_S)[0]:
+        while not readable([process.stdout.fileno()], _LOOK_S):
             if self._stop():
                 raise Stopped
         return True

@@ -5,12 +5,12 @@ from __future__ import annotations
 import contextlib
 import json
 import os
-import select
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
 from fauna.directories import write_private
+from fauna.operating_system import wait_for_exit
 
 FILE_NAME: Final = "processes.json"
 
@@ -31,14 +31,7 @@ class Process:
 
     def wait_end(self, timeout_s: float) -> bool:
         """False when it goes on."""
-        try:
-            handle = os.pidfd_open(self.pid)  # readable when it has ended
-        except ProcessLookupError:
-            return True
-        try:
-            return not self.is_alive() or bool(select.select([handle], [], [], timeout_s)[0])
-        finally:
-            os.close(handle)
+        return wait_for_exit(self.pid, self.is_alive, timeout_s)
 
     def send(self, signal_number: int) -> bool:
         """False when it is not there any more.  Nobody else is ever sent one."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
@@ -15,6 +14,7 @@ from fauna.catalog.violations import Violation, altering_error, duplicate_querie
 from fauna.ddl.planned import DdlPlan
 from fauna.ddl.rebuild import added_checks
 from fauna.errors import SqlError
+from fauna.operating_system import processors
 from fauna.plan.context import current, using
 from fauna.session.ddl import changed_shard_key
 from fauna.session.ddl.broadcast_copies import corrections
@@ -73,7 +73,7 @@ def _make_indexes(
 
     for writer in writers:
         _run_script(writer, (), changed, before, after)
-    with ThreadPoolExecutor(len(os.sched_getaffinity(0)), "fauna-index") as threads:
+    with ThreadPoolExecutor(processors(), "fauna-index") as threads:
         list(threads.map(make, writers))
 
 

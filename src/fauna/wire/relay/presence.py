@@ -9,7 +9,6 @@ from typing import Final
 
 from fauna.cluster.topology import query_lease
 from fauna.coordinator.protocol import Coordinator, Lease
-from fauna.errors import FaunaError
 
 log = logging.getLogger("fauna")
 LEASE_S: Final = 10.0
@@ -30,7 +29,7 @@ class Presence:
         while True:
             try:
                 await asyncio.to_thread(self._renew)
-            except FaunaError as problem:
+            except Exception as problem:  # noqa: BLE001 (the renewals must go on)
                 log.warning("the coordinator could not be told that this node lives: %s", problem)
             await asyncio.sleep(_RENEW_S)
 

@@ -8,7 +8,6 @@ from typing import Final
 
 from fauna.cluster.topology import GROUP, Group
 from fauna.coordinator.protocol import Coordinator
-from fauna.errors import FaunaError
 
 log = logging.getLogger("fauna")
 LOOK_S: Final = 1.0  # also when nobody has told of a change: a watcher may lag
@@ -75,7 +74,7 @@ class Primary:
         try:
             found = await asyncio.to_thread(self._coordinator.read, GROUP)
             group = Group.from_json(found.value) if found is not None else None
-        except FaunaError as problem:  # it goes on with what it knows: the door refuses what is no longer so
+        except Exception as problem:  # noqa: BLE001 (the watch must go on; the proxy refuses an outdated epoch meanwhile)
             log.warning("the coordinator could not be asked: %s", problem)
             return
         if group != self.group:

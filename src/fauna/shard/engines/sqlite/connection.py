@@ -15,6 +15,7 @@ from fauna import native
 from fauna.answer import MustMove
 from fauna.answer.effort import Effort
 from fauna.catalog.row_versions import SCHEMA
+from fauna.operating_system import SQLITE_FULL_SYNC
 from fauna.shard.engines.sqlite.efforts import tell_efforts
 from fauna.shard.engines.sqlite.free_rows import FreeRows
 from fauna.shard.engines.sqlite.packet_reader import PacketReader
@@ -322,6 +323,7 @@ def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, cache_ki
         connection.execute(f"PRAGMA page_size = {settings.page_size}")
         connection.execute("PRAGMA journal_mode = WAL")
     connection.execute("PRAGMA synchronous = NORMAL")
+    connection.execute(SQLITE_FULL_SYNC)
     connection.execute("PRAGMA secure_delete = OFF")
     connection.execute("PRAGMA foreign_keys = OFF")
     connection.execute("PRAGMA recursive_triggers = ON")

@@ -5,7 +5,6 @@ A copy is an image (`shard.sealed_images`), as one read transaction sees the fil
 
 from __future__ import annotations
 
-import os
 import shutil
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
@@ -16,6 +15,7 @@ import apsw
 
 from fauna.catalog import store
 from fauna.directories.encryption import keyring
+from fauna.operating_system import sync_file
 from fauna.shard.atomic_ddl import NO_SCRIPT
 from fauna.shard.engines.sqlite import prepared_records
 from fauna.shard.engines.sqlite.connection import Configure, open_connection
@@ -93,7 +93,7 @@ def received(path: Path, configure: Configure) -> Iterator[IO[bytes]]:
         with write_image(path) as file:
             yield file
             file.flush()
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
         return
     image = path.with_name(f"{path.name}{_RECEIVED}")
     try:
@@ -103,7 +103,7 @@ def received(path: Path, configure: Configure) -> Iterator[IO[bytes]]:
             configure(connection)
             write_anew(connection, path, lambda done, total: None)
         with path.open("rb") as written:
-            os.fsync(written.fileno())
+            sync_file(written.fileno())
     finally:
         remove_image(image)
 

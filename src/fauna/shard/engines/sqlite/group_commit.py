@@ -17,6 +17,7 @@ from typing import Any, Protocol
 
 from fauna import native
 from fauna.errors import FaunaError, error
+from fauna.operating_system import FDATASYNC, sync_data
 from fauna.shard.engines.sqlite.syncs_in_python import SyncsInPython
 from fauna.ticket import OneShot
 
@@ -71,13 +72,13 @@ class GroupCommit:
     """
 
     def __init__(
-        self, wal: Path, sync: Callable[[int], None] = os.fdatasync, foundation: Foundation | None = None, *, threads: bool = True
+        self, wal: Path, sync: Callable[[int], None] = sync_data, foundation: Foundation | None = None, *, threads: bool = True
     ) -> None:
         """threads: False: nobody syncs but who waits or calls `sync`."""
         # Held open for good. SQLite keeps the same file until the last connection closes.
         self._descriptor = os.open(wal, os.O_RDWR | os.O_CLOEXEC)
         self._foundation = foundation
-        library = native.compiled() if sync is os.fdatasync else None
+        library = native.compiled() if sync is FDATASYNC else None
         self.syncs: Any = library.Syncs(self._descriptor) if library is not None else SyncsInPython(self._descriptor, sync)
         self._numbers = count(1)
         self._latest = 0  # commit; `must_sync` takes numbers too

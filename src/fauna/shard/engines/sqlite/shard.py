@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import os
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -21,6 +20,7 @@ from fauna.chain.encoding import decode_header
 from fauna.clock import HybridClock
 from fauna.directories import sync_directory
 from fauna.errors import FaunaError, StartError, error
+from fauna.operating_system import sync_data
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.deadlocks import Owner, WaitGraph
 from fauna.shard.engines.sqlite.block_sealer import Sealer, Stamp
@@ -97,7 +97,7 @@ class SqliteShard(ShardParts):
         *,
         callbacks: Callbacks = Callbacks(),  # noqa: B008 (it cannot change)
         settings: EngineSettings | None = None,
-        sync: Callable[[int], None] = os.fdatasync,
+        sync: Callable[[int], None] = sync_data,
         node: NodeParts | None = None,
         threads: bool = True,
     ) -> None:

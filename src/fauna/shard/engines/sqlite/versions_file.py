@@ -9,6 +9,7 @@ from typing import Final
 import apsw
 
 from fauna.directories import remove_database
+from fauna.operating_system import SQLITE_FULL_SYNC
 from fauna.shard.engines.sqlite.connection import Configure
 from fauna.shard.engines.sqlite.errors import translate
 from fauna.shard.full_disk import means_full
@@ -87,6 +88,7 @@ def _connect(path: Path, configure: Configure) -> apsw.Connection:
         configure(connection)
         connection.execute("PRAGMA journal_mode = WAL")
         connection.execute("PRAGMA synchronous = NORMAL")
+        connection.execute(SQLITE_FULL_SYNC)
         connection.execute(f"PRAGMA cache_size = -{_CACHE_KIB}")
         return connection
     except BaseException:

@@ -1,0 +1,100 @@
+"""The calls that differ between Linux, macOS and builds of Python.  Each is chosen by what this Python has."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import fcntl
+import os
+import resource
+import select
+import socket
+import sys
+import time
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from fauna.errors import StartError
+
+FDATASYNC: Final[Callable[[int], None] | None] = getattr(os, "fdatasync", None)
+SQLITE_FULL_SYNC: Final = "PRAGMA fullfsync = ON"
+"""Makes SQLite use F_FULLFSYNC where there is one."""
+
+_FULL_SYNC: Final[int | None] = getattr(fcntl, "F_FULLFSYNC", None)
+_NOT_ON_THIS_FILE_SYSTEM: Final = (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL)
+_BOOT_CLOCK: Final[int] = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
+_MACOS_OPEN_FILES_MAX: Final = 10_240  # its hard limit reads as unlimited, but is refused as a soft one
+_POLL_S: Final = 0.02
+
+
+def require_linux(what: str) -> None:
+    """Refuse a part of the cluster, which relies on /proc and on a clock that counts the time of a suspension."""
+    if sys.platform != "linux":
+        raise StartError(f"{what} is Linux only", "use `faunadb serve` here, or a Linux container or virtual machine")
+
+
+def sync_file(descriptor: int) -> None:
+    """Make a file or directory durable.  On macOS, fsync leaves the data in the drive's cache."""
+    if _FULL_SYNC is not None:
+        try:
+            fcntl.fcntl(descriptor, _FULL_SYNC)
+            return
+        except OSError as problem:
+            if problem.errno not in _NOT_ON_THIS_FILE_SYSTEM:
+                raise
+    os.fsync(descriptor)
+
+
+sync_data: Final[Callable[[int], None]] = FDATASYNC if FDATASYNC is not None and _FULL_SYNC is None else sync_file
+"""Make a file's content durable, but not necessarily its modification time."""
+
+
+def processors() -> int:
+    """Return how many processors this process may use."""
+    affinity = getattr(os, "sched_getaffinity", None)
+    return len(affinity(0)) if affinity is not None else os.cpu_count() or 1
+
+
+def boottime_s() -> float:
+    """Return seconds that go on while the machine sleeps, as other machines' clocks do."""
+    return time.clock_gettime(_BOOT_CLOCK)
+
+
+def readable(descriptors: Sequence[int], timeout_s: float | None) -> list[int]:
+    """Wait until some descriptors have data or are closed.  Unlike select(), this takes numbers from 1,024 on."""
+    poll = select.poll()
+    for descriptor in descriptors:
+        poll.register(descriptor, select.POLLIN)
+    return [descriptor for descriptor, _ in poll.poll(None if timeout_s is None else timeout_s * 1000)]
+
+
+def wait_for_exit(pid: int, is_alive: Callable[[], bool], timeout_s: float) -> bool:
+    """Wait for a process that is no child of this one; return whether it has ended."""
+    open_process = getattr(os, "pidfd_open", None)
+    if open_process is not None:
+        with contextlib.suppress(OSError):  # it has ended, or the kernel has no such call
+            handle = open_process(pid)
+            try:
+                return not is_alive() or bool(readable([handle], timeout_s))
+            finally:
+                os.close(handle)
+    deadline_s = time.monotonic() + timeout_s
+    while is_alive() and time.monotonic() < deadline_s:
+        time.sleep(_POLL_S)
+    return not is_alive()
+
+
+def set_tcp_options(connection: socket.socket, **options: int) -> None:
+    """Set those of the TCP options, given by their names, that this system has."""
+    for name, value in options.items():
+        if hasattr(socket, name):
+            connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+
+
+def raise_open_files_limit() -> None:
+    """Take as many open files as the system allows: each connection is one."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    for wanted in (hard, max(soft, _MACOS_OPEN_FILES_MAX)) if soft != hard else ():
+        with contextlib.suppress(ValueError, OSError):
+            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+            return

@@ -1,0 +1,91 @@
+"""The database runs without Linux's own calls, and syncs as macOS requires."""
+
+import fcntl
+import os
+import resource
+import socket
+import subprocess
+import sys
+
+import pytest
+
+from fauna import operating_system
+from fauna.cli import main
+from tests.servers import faunadb
+
+# F_FULLFSYNC is 51 on macOS.  The C module does not compile there.
+LIKE_MACOS = """
+import fcntl, os, socket, sys, time
+for module, names in ((os, "fdatasync sched_getaffinity pidfd_open eventfd memfd_create pipe2 posix_fallocate posix_fadvise"),
+                      (socket, "TCP_KEEPIDLE TCP_USER_TIMEOUT"), (time, "CLOCK_BOOTTIME")):
+    for name in names.split():
+        vars(module).pop(name, None)
+sys.modules["fauna.native.library"] = None
+synced, real = [], fcntl.fcntl
+fcntl.F_FULLFSYNC = 51
+fcntl.fcntl = lambda file, what, *more: synced.append(os.fstat(file).st_ino) if what == 51 else real(file, what, *more)
+"""
+
+
+def run_like_macos(code, *arguments):
+    command = [sys.executable, "-c", LIKE_MACOS + code, *map(str, arguments)]
+    done = subprocess.run(command, capture_output=True, text=True, env=faunadb.environment(), timeout=280)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_a_commit_is_synced_with_f_fullfsync(tmp_path):
+    run_like_macos(
+        """
+from fauna import database
+with database.connect(path=sys.argv[1] + "/data", database="d") as db:
+    assert os.stat(sys.argv[1]).st_ino in synced, "the new directory's name"
+    db.execute("CREATE TABLE t (id INT PRIMARY KEY, s TEXT)")
+    synced.clear()
+    db.execute("INSERT INTO t VALUES (1, 'a')")
+    assert os.stat(sys.argv[1] + "/data/shard-0.db-wal").st_ino in synced
+    db.execute("CREATE INDEX s ON t (s(5))")
+""",
+        tmp_path,
+    )
+
+
+def test_the_server_runs_without_linux_calls(tmp_path):
+    (tmp_path / "sitecustomize.py").write_text(LIKE_MACOS)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PYTHONPATH", str(tmp_path))
+        with faunadb.start("--shards", "2") as server:
+            for sql in ("CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY, n INT)", "INSERT INTO d.t VALUES (1, 2)"):
+                server.query(sql)
+            server.query("CREATE INDEX n ON d.t (n)")
+            assert [*server.query("SELECT id FROM d.t WHERE n = 2")] == [(1,)]
+
+
+def test_cluster_commands_are_linux_only(monkeypatch, capsys, tmp_path):
+    monkeypatch.setattr(sys, "platform", "darwin")
+    assert main(["cluster", "status", "--data", str(tmp_path)]) == 1
+    assert "Linux only" in capsys.readouterr().err
+
+
+def test_a_descriptor_beyond_1024_can_be_waited_for():
+    operating_system.raise_open_files_limit()
+    if resource.getrlimit(resource.RLIMIT_NOFILE)[0] <= 2000:
+        pytest.skip("the system allows too few open files")
+    one, other = socket.socketpair()
+    with one, other, socket.socket(fileno=fcntl.fcntl(one, fcntl.F_DUPFD, 1500)) as high:
+        assert operating_system.readable([high.fileno()], 0) == []
+        other.send(b"x")
+        assert operating_system.readable([high.fileno()], 10) == [high.fileno()]
+
+
+def test_an_exit_is_awaited_without_pidfd(monkeypatch):
+    monkeypatch.delattr(os, "pidfd_open", raising=False)
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as process:
+        assert not operating_system.wait_for_exit(process.pid, lambda: process.poll() is None, 0)
+        process.stdin.close()
+        assert operating_system.wait_for_exit(process.pid, lambda: process.poll() is None, 60)
+
+
+def test_mysqldump_8_finds_no_histograms(faunadb_server):
+    sql = """SELECT COLUMN_NAME, JSON_EXTRACT(HISTOGRAM, '$."number-of-buckets-specified"')
+             FROM information_schema.COLUMN_STATISTICS WHERE SCHEMA_NAME = 'd' AND TABLE_NAME = 't'"""
+    assert not faunadb_server.query(sql)
