@@ -28,6 +28,7 @@ ENDLESS = {
     "JSON_TABLE": "SELECT COUNT(*) FROM JSON_TABLE(CONCAT('[', REPEAT('\"\\\\n\",', 3000000), '1]'), '$[*]' COLUMNS (a JSON PATH '$')) t",
     "LIKE": "SELECT REPEAT('a', 2000000) LIKE CONCAT('%', REPEAT('a_', 5000), 'b%')",
     "binding": DOUBLING,
+    "a value of an INSERT": "INSERT INTO n VALUES (REPEAT('a', 1000000) REGEXP 'a*a*[bc]')",
     "many medium calls": "SELECT COUNT(*) FROM n a, n b WHERE SOUNDEX(REPEAT('bc', 30000 + a.i + b.i)) = ''",
 }
 
@@ -63,7 +64,7 @@ def test_the_time_limit_ends_it(cursor: Any, kind: str) -> None:
     assert answer(cursor, "SELECT REPEAT('a', 5000) REGEXP '^a+$'") == (1, [])
 
 
-@pytest.mark.parametrize("kind", ["regular expression", "one long call", "binding"])
+@pytest.mark.parametrize("kind", ["regular expression", "one long call", "binding", "a value of an INSERT"])
 def test_a_neighbour_can_kill_it(server: Server, cursor: Any, kind: str) -> None:
     found: list[Any] = []
     thread = threading.Thread(target=lambda: found.append(answer(cursor, ENDLESS[kind])))
@@ -155,6 +156,19 @@ def test_results_are_bounded_by_max_allowed_packet() -> None:
         assert answer(cursor, f"SELECT JSON_DETAILED({deep})") == (None, [1301])
         doubling = "BEGIN NOT ATOMIC DECLARE s LONGTEXT DEFAULT 'x'; LOOP SET s = CONCAT(s, s); END LOOP; END"
         assert answer(cursor, doubling) == (1301, [])
+        cursor.execute("SET GLOBAL max_allowed_packet = 16384")
+        with server.connect() as later:
+            assert answer(later.cursor(), "SELECT CONCAT(REPEAT('a', 16000), REPEAT('a', 16000))") == (None, [1301])
+
+
+def test_an_interrupted_do_is_undone_and_says_so(cursor: Any) -> None:
+    cursor.execute("CREATE TABLE calls (i INT)")
+    cursor.execute("CREATE FUNCTION noted(x INT) RETURNS INT BEGIN INSERT INTO calls VALUES (x); RETURN x; END")
+    for beginning, kept in ("COMMIT", 1), ("BEGIN", 2):
+        cursor.execute(beginning)
+        cursor.execute("DO noted(0)")
+        assert answer(cursor, "SET STATEMENT max_statement_time = 0.1 FOR DO noted(1), SLEEP(9), noted(2)") == (None, [1969])
+        assert answer(cursor, "SELECT COUNT(*) FROM calls") == (kept, [])
 
 
 def test_an_aggregate_that_needs_too_much_is_stopped(cursor: Any) -> None:

@@ -69,7 +69,9 @@ def _must_go_on(run: Run) -> None:
 def _evaluated(run: Run, plan: InsertPlan, program: RowProgram, args: Args) -> Row:
     assert program.evaluate is not None
     reads = [TableAccess(plan.table.physical)] if program.reads_target else []
-    return list(run.read(program.evaluate, program.distribution, args, reads, guards_target(run, plan, reads)))[0]
+    if run.inline and program.assigns:
+        raise MustMove  # a move after the assignment would repeat it
+    return list(run.read(program.evaluate, program.distribution, args, reads, guards_target(run, plan, reads), run.inline))[0]
 
 
 def _queried(run: Run, plan: InsertPlan, args: Args) -> Iterator[Row]:

@@ -43,7 +43,7 @@ class Counts:
 class Read(Protocol):
     def __call__(
         self, statement: ShardStatement, distribution: Distribution | None, args: Args, reads: Sequence[TableAccess],
-        lock: bool | MatchCheck,
+        lock: bool | MatchCheck, inline: bool = False,
     ) -> Rows: ...  # fmt: skip
 
 

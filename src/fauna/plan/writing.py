@@ -27,6 +27,7 @@ class RowProgram:
     evaluate: ShardStatement | None
     distribution: Distribution | None = None
     reads_target: bool = False  # it has to see the rows before it
+    assigns: bool = False  # it may set user variables
 
 
 @dataclass(frozen=True, slots=True)

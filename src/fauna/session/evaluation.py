@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from fauna.answer import Kind, Row, SqlType, Stored
 from fauna.catalog.charsets import string_codec
@@ -19,6 +20,7 @@ from fauna.sql.parse.raw_text import of_statement
 if TYPE_CHECKING:
     from fauna.session.state import State
 
+_Found = TypeVar("_Found")
 _REPLANS_MAX: Final = 8
 _ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))
 
@@ -27,14 +29,24 @@ def evaluate(session: State, expr: ast.Expr, *, in_utc: bool = False) -> tuple[S
     """Type and value of an expression outside any query; its markers are the parameters of the running statement.
 
     in_utc: a TIMESTAMP is returned as a routine's variable holds it."""
+    return _replanned(session, lambda: _evaluated(session, expr, in_utc))
+
+
+def evaluate_all(session: State, exprs: Sequence[ast.Expr]) -> None:
+    """Compute expressions for their effects, in order and as one query."""
+    query = ast.Select(tuple([ast.SelectItem(expr, f"v{place}", "") for place, expr in enumerate(exprs)]), limit=_ONE)
+    _replanned(session, lambda: queried(session, query))
+
+
+def _replanned(session: State, attempt: Callable[[], _Found]) -> _Found:
     for _ in range(_REPLANS_MAX):
         try:
-            return _evaluated(session, expr, in_utc)
+            return attempt()
         except Postponed as postponed:
             postponed.let_go()
         except RowsMoved:
             session.scope_changed()  # slots have moved since the statement began
-    return _evaluated(session, expr, in_utc)
+    return attempt()
 
 
 def argument_value(session: State, expr: ast.Expr, *, in_utc: bool = False) -> tuple[SqlType, Stored]:

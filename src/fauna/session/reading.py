@@ -20,12 +20,12 @@ Args = Sequence[Stored]
 
 def read(
     session: State, transaction: Transaction | None, statement: ShardStatement, distribution: Distribution | None, args: Args,
-    reads: Sequence[TableAccess],
+    reads: Sequence[TableAccess], inline: bool = False,
 ) -> Rows:  # fmt: skip
-    """The rows of a query.  transaction: None reads the latest committed state."""
+    """The rows of a query.  transaction: None reads the latest committed state.  inline: MustMove if it takes long."""
     shards = session.scope.slots.shards
     step = to_read(distribution, args, session.supply, shards, in_transaction=transaction is not None)
-    return session.executor.read(transaction, step, statement, args, reads, inline=False)
+    return session.executor.read(transaction, step, statement, args, reads, inline=inline)
 
 
 def read_past(session: State, statement: ShardStatement, distribution: Distribution | None, args: Args) -> Rows:
@@ -59,7 +59,7 @@ def read_in_body(
 
 def read_for_write(
     session: State, transaction: Transaction, statement: ShardStatement, distribution: Distribution | None, args: Args,
-    reads: Sequence[TableAccess], lock: bool | MatchCheck,
+    reads: Sequence[TableAccess], lock: bool | MatchCheck, inline: bool = False,
 ) -> Rows:  # fmt: skip
     """Read the rows that a write needs.  lock: True locks all that is read, a MatchCheck the matching rows."""
     transactions = session.transactions
@@ -67,5 +67,6 @@ def read_for_write(
         # The values of a new row must not open the snapshot.  Without conflict checks, copied rows must be current and stay so.
         lock = transactions.overwrites() if reads else LATEST
     if not lock:
-        return read(session, transaction, statement, distribution, args, reads)
-    return lock_and_read(session, transaction, statement, distribution, args, reads, LOCKED if lock is True else Locking(lock))
+        return read(session, transaction, statement, distribution, args, reads, inline)
+    locking = Locking(None if lock is True else lock, inline=inline)
+    return lock_and_read(session, transaction, statement, distribution, args, reads, locking)

@@ -38,7 +38,7 @@ from fauna.session.accounts_named import lacks
 from fauna.session.audit import noted
 from fauna.session.call import stored_procedures
 from fauna.session.ddl import run_ddl
-from fauna.session.evaluation import evaluate
+from fauna.session.evaluation import evaluate, evaluate_all
 from fauna.session.event_definitions import define_event
 from fauna.session.privileges.clauses import with_clauses
 from fauna.session.rights import must_hold
@@ -124,13 +124,18 @@ def _kill(session: State, statement: ast.Kill) -> Result:
 
 
 def _do(session: State, statement: ast.Do) -> Result:
-    for expr in statement.exprs:
-        try:
-            evaluate(session, expr)
-        except SqlError as problem:
-            if session.watch.stop_reason() is None or problem.errno not in STOPPED:
-                raise
-            break  # as in MariaDB, an interrupted DO is no error
+    """Compute the expressions in one query, so that a failure undoes what the functions of all of them have written."""
+    try:
+        evaluate_all(session, statement.exprs)
+    except SqlError as problem:
+        reason = session.watch.stop_reason()
+        if reason is None or problem.errno not in STOPPED or session.transactions.within:
+            raise
+        explicit = session.transactions.explicit
+        session.transactions.statement_failed(problem)
+        if explicit and not session.transactions.explicit:
+            raise error("STOPPED_WITH_TRANSACTION", reason.message) from None
+        session.diagnostics.context.warn_error(reason, "Error")  # as in MariaDB, an interrupted DO answers OK
     return session.done()
 
 

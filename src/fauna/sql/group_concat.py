@@ -1,6 +1,7 @@
 """GROUP_CONCAT as SQLite calls it: `group_concat_(value, separator, key, limit, offset)`, and `window_concat_(…)` over a window.
 
-`key` is given for DISTINCT.  The result is cut at group_concat_max_len, with warning 1260.
+`key` is given for DISTINCT.  The result is cut at group_concat_max_len, with warning 1260.  The forms whose names end in
+`in_` take a collation as a further argument, for texts whose bytes are not counted in UTF-8.
 """
 
 from __future__ import annotations
@@ -8,11 +9,12 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Sequence
 from functools import partial
-from itertools import islice
+from itertools import accumulate, islice
 from typing import Any, Final
 
 import apsw
 
+from fauna.catalog.charsets import charset_of
 from fauna.plan.context import current
 from fauna.shard.pace import SMALL_BYTES, Pace, pace_of
 from fauna.sql.convert.modes import report
@@ -26,18 +28,24 @@ def _bytes_max() -> int:
     return min(limits.group_concat_max_len, limits.max_allowed_packet)
 
 
-def _joined(parts: Sequence[Any], separator: Any, rows: int, pace: Pace) -> Any:
+def _joined(parts: Sequence[Any], separator: Any, codec: str, pace: Pace) -> Any:
     is_bytes = bool(parts) and isinstance(parts[0], bytes)
-    joined = (separator.encode() if is_bytes else separator).join(parts)
+    if is_bytes:
+        separator = separator.encode()
+    joined = separator.join(parts)
     if len(joined) > SMALL_BYTES:
         pace.spend(len(joined))
     most = _bytes_max()
-    if len(joined) * 4 > most:
-        data = joined if is_bytes else joined[: most + 1].encode()
-        if len(data) > most:
-            report("CUT_VALUE_GROUP_CONCAT", rows, "GROUP_CONCAT()")
-            return data[:most] if is_bytes else data[:most].decode("utf-8", "ignore")
-    return joined
+    if len(joined) * 4 <= most:
+        return joined
+    data = joined if is_bytes else joined[: most + 1].encode(codec, "replace")
+    if len(data) <= most:
+        return joined
+    kept = most if is_bytes else len(data[:most].decode(codec, "ignore"))
+    ends = accumulate(len(part) + len(separator) for part in parts)
+    row = next(number for number, end in enumerate(ends, 1) if end - len(separator) > kept)
+    report("CUT_VALUE_GROUP_CONCAT", row, "GROUP_CONCAT()")
+    return joined[:kept]
 
 
 class _GroupConcat:
@@ -48,10 +56,11 @@ class _GroupConcat:
     _size    characters of the parts, each with a separator; a character is at least a byte
     """
 
-    __slots__ = ("_batch", "_credit", "_keys", "_limit", "_offset", "_pace", "_parts", "_rows", "_separator", "_size")
+    __slots__ = ("_batch", "_codec", "_credit", "_keys", "_limit", "_offset", "_pace", "_parts", "_rows", "_separator", "_size")
 
     def __init__(self, pace: Pace) -> None:
         self._pace = pace
+        self._codec = "utf-8"
         self._batch: list[Any] = []
         self._parts: list[Any] = []
         self._keys: set[Any] = set()
@@ -91,18 +100,19 @@ class _GroupConcat:
     def final(self) -> Any:
         batch = self._batch
         if not self._rows and self._limit is None and len(self._separator) <= _KEPT_BYTES:
-            return _joined(batch, self._separator, len(batch), self._pace) if batch else None
+            return _joined(batch, self._separator, self._codec, self._pace) if batch else None
         self._end_batch()
-        return _joined(self._parts, self._separator, self._rows, self._pace)
+        return _joined(self._parts, self._separator, self._codec, self._pace)
 
 
 class _WindowConcat:
     """The window function.  It keeps all values of the frame, because rows leave it again."""
 
-    __slots__ = ("_chosen", "_keys", "_pace", "_parts", "_separator")
+    __slots__ = ("_chosen", "_codec", "_keys", "_pace", "_parts", "_separator")
 
     def __init__(self, pace: Pace) -> None:
         self._pace = pace
+        self._codec = "utf-8"
         self._parts: deque[Any] = deque()
         self._keys: set[Any] = set()
         self._separator: Any = ","
@@ -130,16 +140,38 @@ class _WindowConcat:
             size += len(part) + gap
             if size > most:
                 break
-        return _joined(needed, self._separator, rows, self._pace) if rows else None
+        return _joined(needed, self._separator, self._codec, self._pace) if rows else None
 
     def final(self) -> Any:
         return self.value()
 
 
+class _GroupConcatIn(_GroupConcat):
+    __slots__ = ()
+
+    def step(self, *arguments: Any) -> None:
+        self._codec = charset_of(arguments[-1]).codec
+        super().step(*arguments[:-1])
+
+
+class _WindowConcatIn(_WindowConcat):
+    __slots__ = ()
+
+    def step(self, *arguments: Any) -> None:
+        self._codec = charset_of(arguments[-1]).codec
+        super().step(*arguments[:-1])
+
+    def inverse(self, *arguments: Any) -> None:
+        super().inverse(*arguments[:-1])
+
+
 def register_group_concat(connection: apsw.Connection) -> None:
-    """Make both forms known to `connection`."""
+    """Make all forms known to `connection`."""
     pace = pace_of(connection)
-    aggregate: Callable[[], Any] = partial(_GroupConcat, pace)  # apsw's protocols know one argument only
-    window: Callable[[], Any] = partial(_WindowConcat, pace)
-    connection.create_aggregate_function("group_concat_", aggregate, 5)
-    connection.create_window_function("window_concat_", window, 5)
+    forms: tuple[tuple[str, Callable[..., Any], Callable[..., Any], int], ...] = (
+        ("", _GroupConcat, _WindowConcat, 5),
+        ("in_", _GroupConcatIn, _WindowConcatIn, 6),
+    )
+    for suffix, aggregate, window, arguments in forms:
+        connection.create_aggregate_function(f"group_concat_{suffix}", partial(aggregate, pace), arguments)
+        connection.create_window_function(f"window_concat_{suffix}", partial(window, pace), arguments)

@@ -43,6 +43,7 @@ class SessionScope:
     client: str = "utf8mb4"
     reader: Reader | None = None
     functions: FunctionSettings = DEFAULT_SETTINGS
+    max_allowed_packet: int = 1 << 30
 
 
 class ListOutOfPlace(Exception):

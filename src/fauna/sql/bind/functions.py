@@ -398,7 +398,8 @@ def _library_op(
         operation = Ours("with_setting", tuple(constants), (entry.name, setting))
         if entry.name in ("MONTHNAME", "DAYNAME", "TO_CHAR"):
             result = result.with_(length=result.length * _LOCAL_NAME_FACTOR)
-    is_long = isinstance(entry.native, Joined) and _joined_length(bound) > _NATIVE_CONCAT_MAX
+    native_max = min(_NATIVE_CONCAT_MAX, context.scope.max_allowed_packet // 4)
+    is_long = isinstance(entry.native, Joined) and _joined_length(bound) > native_max
     if entry.native is not None and not is_long and (entry.bytes_too or not binary) and not any(map(may_be_bytes, bound)):
         operation = Joined(in_bytes=True) if isinstance(entry.native, Joined) and result.kind in BYTES else entry.native
     return Op(result, nullable, entry.name, tuple(all_args), operation, deterministic=entry.deterministic)

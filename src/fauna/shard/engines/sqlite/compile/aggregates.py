@@ -66,6 +66,8 @@ def group_concat(operation: GroupConcat, operands: Sequence[str], over: str, ord
     elif order:  # as in MySQL and MariaDB, the last of the rows that sort alike comes first
         order += ", countdown_()"
     name = "window_concat_" if over else "group_concat_"
+    if operation.collation is not None and not operation.collation.startswith("utf8"):
+        name, rows = f"{name}in_", f"{rows}, {sqlite_literal(operation.collation)}"
     return f"{name}({text}, {sqlite_literal(operation.separator)}, {key}, {rows}{order}){over}"
 
 
