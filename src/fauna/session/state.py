@@ -179,6 +179,7 @@ class State:
             client=values["character_set_client"],
             reader=self.security.reader() if catalog.is_secured else None,
             functions=FunctionSettings(values["lc_time_names"], values["default_regex_flags"], values["default_week_format"]),
+            max_allowed_packet=values["max_allowed_packet"],
         )
         self.watch.counts_effort = settings.reader is None or settings.reader.holds_everything
         transaction = self.transactions.current

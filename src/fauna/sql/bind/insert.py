@@ -281,7 +281,8 @@ class InsertBinder:
         check_written(self.context, row, self.table, written)
         row = checked
         reads_target = any(rule.table == self.table.physical for rule in access_rules(row))
-        return RowProgram(None, self.context.compiler.statement(row), distribute(self.context, row), reads_target)
+        assigns = self.context.users.assignments > 0
+        return RowProgram(None, self.context.compiler.statement(row), distribute(self.context, row), reads_target, assigns)
 
     def _checked(self, written: list[Column], row: BoundSelect, first: int) -> BoundSelect:
         """With the defaults that name other columns, and what row policies ask of the values from number `first` on."""
