@@ -110,3 +110,9 @@ def test_a_write_with_a_subquery_in_a_large_transaction_tells_of_its_rows(db: Da
     db.execute("DELETE FROM plain WHERE id IN (SELECT id FROM mark WHERE id < 100) OR id = 200")
     assert [tuple(row) for row in db.query("SELECT ROW_COUNT(), COUNT(*) FROM plain")] == [(101, ROWS - 101)]
     db.execute("ROLLBACK")
+
+
+def test_a_stopped_create_table_select_leaves_no_table(db: Database) -> None:
+    with pytest.raises(database.Error, match="1969"):
+        db.execute("SET STATEMENT max_statement_time = 0.2 FOR CREATE TABLE copy SELECT a.id FROM n a, n b, n c, n d")
+    assert not list(db.query("SHOW TABLES LIKE 'copy'"))

@@ -226,6 +226,7 @@ def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -
         durable = session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
     except BaseException:
         session.transactions.rollback()
+        session.watch.clear()  # what has stopped the statement must not stop its undoing
         run(session, ast.DropTable((statement.table,)))
         raise
     info = f"Records: {affected}  Duplicates: 0  Warnings: {session.diagnostics.context.warnings_count}"

@@ -16,6 +16,7 @@ UNIX_EPOCH_DAY: Final = 719528  # TO_DAYS('1970-01-01')
 UNIX_SECONDS_MAX: Final = 2_147_483_647  # MariaDB 10.11's TIMESTAMP ends in 2038
 EPOCH_US: Final = UNIX_EPOCH_DAY * US_PER_DAY
 _OFFSET = re.compile(r"([+-])(\d{1,2}):(\d{1,2})")
+_NAME_MAX = 255  # a longer name must not stay in the cache
 _NAME = re.compile(r"[A-Za-z0-9_+\-]+(?:/[A-Za-z0-9_+\-]+)*")
 
 
@@ -42,9 +43,13 @@ class SystemZone(tzinfo):
 _SYSTEM: Final = SystemZone()
 
 
-@lru_cache(maxsize=256)
 def zone_of(name: str) -> tzinfo | None:
     """The zone called `name`, or None.  Offsets run from -12:59 to +13:00 as in MariaDB."""
+    return _zone_of(name) if len(name) <= _NAME_MAX else None
+
+
+@lru_cache(maxsize=256)
+def _zone_of(name: str) -> tzinfo | None:
     if name.upper() == "SYSTEM":
         return UTC if time.timezone == 0 and not time.daylight else _SYSTEM
     match = _OFFSET.fullmatch(name)

@@ -367,8 +367,8 @@ class SqliteStatements:
         writer = work.writer
         mixed, mark = snapshot.mixed, len(writer.noted.changes)
         lasting = work.savepoints.wrote and not (branch.pausable and not rows.keeps_lock and mark == work.base)
-        if lasting and watch is not None and work.savepoints.statements:  # one of a statement's many short writes
-            self._stop_between_rows()
+        if lasting and watch is not None and work.savepoints.statements and not writer.is_defining:
+            self._stop_between_rows()  # it is one of a statement's many short writes
         try:
             mode = Mode.LATER_WRITE if lasting else Mode.FIRST_WRITE
             written = writer.write(sql, params, watch, inline=inline, mode=mode, images_max=work.rows_max + 1)

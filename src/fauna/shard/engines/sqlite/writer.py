@@ -79,6 +79,7 @@ class Writer:
             self._noting = library.Noting(self._take_many, self._note, apsw.no_change)
         self._noted_here = 0  # rows of the running statement that Python has noted, less those that it must beyond the usual
         self._overran: set[str] = set()
+        self.is_defining = False
         self._has_small_cache = False
         self._cache_kib = settings.writer_cache_kib
         self._log_written = False
@@ -302,6 +303,7 @@ class Writer:
 
     def defining(self, begins: bool) -> None:
         """DDL runs from here on, or no more."""
+        self.is_defining = begins
         if self.sealer is not None:
             self.sealer.captured.defining = begins
 
