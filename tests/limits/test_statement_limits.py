@@ -171,6 +171,13 @@ def test_an_interrupted_do_is_undone_and_says_so(cursor: Any) -> None:
         assert answer(cursor, "SELECT COUNT(*) FROM calls") == (kept, [])
 
 
+def test_what_the_geometry_library_refuses_is_no_internal_error(cursor: Any) -> None:
+    pytest.importorskip("shapely")
+    line = "LINESTRING(POINT(0, 0), POINT(1, 1))"
+    assert answer(cursor, f"SELECT ST_BUFFER({line}, 1e308)") == (1210, [])
+    assert answer(cursor, f"SELECT ST_RELATE({line}, {line}, 'ab')") == (None, [])
+
+
 def test_an_aggregate_that_needs_too_much_is_stopped(cursor: Any) -> None:
     text = "SELECT GROUP_CONCAT(REPEAT('x', 1000000 + i)) OVER () FROM n WHERE i < 70"
     assert answer(cursor, text) == (1041, [])

@@ -26,6 +26,7 @@ UNKNOWN_ERROR: Final = 1105
 PARSE_ERROR: Final = 1064
 _DEADLOCK: Final = 1213
 _INTERRUPTED: Final = frozenset({1317, 1969})
+_QUOTES_LARGE_VALUE: Final = 256  # characters of a message
 _OF_LIMITS: Final = frozenset({1041, 1317, 1969})
 _NEAR: Final = re.compile(r"(?<= near ').*(?=' at line \d+\Z)", re.S)
 
@@ -50,7 +51,7 @@ def failed(
     elif isinstance(problem, UnicodeEncodeError):  # raw bytes that are no characters, where text is wanted
         unfit = with_shown_bytes(str(problem.object)[problem.start : problem.end])
         problem = error("INVALID_CHARACTER_STRING", session.variables.values["character_set_client"], unfit)
-    if isinstance(problem, SqlError) and problem.errno in _OF_LIMITS:
+    if isinstance(problem, SqlError) and (problem.errno in _OF_LIMITS or len(problem.message) > _QUOTES_LARGE_VALUE):
         traceback.clear_frames(raised.__traceback__)  # they hold the large values, and are in a cycle with the error
     if means_full(problem):
         problem = _disk_full(problem, ended=explicit and not session.transactions.explicit)

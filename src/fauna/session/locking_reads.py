@@ -85,9 +85,9 @@ def with_parts_locked(session: State, run: Run, locks: Sequence[InnerLock], args
 
     def read_latest(
         statement: ShardStatement, distribution: Distribution | None, args: Args, reads: Sequence[TableAccess],
-        lock: bool | MatchCheck,
+        lock: bool | MatchCheck, inline: bool = False,
     ) -> Rows:  # fmt: skip
-        return run.read(statement, distribution, args, reads, lock or LATEST)
+        return run.read(statement, distribution, args, reads, lock or LATEST, inline)
 
     return replace(run, read=read_latest) if _pass_over(locks) else run
 

@@ -81,7 +81,7 @@ def _sleep(seconds: float | None) -> int:
 
 def _lock_name(name: str) -> str:
     if not name or len(name) > 64:
-        raise error("USER_LOCK_WRONG_NAME", name)
+        raise error("USER_LOCK_WRONG_NAME", name[:256])
     return name
 
 
@@ -166,9 +166,9 @@ def _unswapped(data: bytes) -> bytes:
 
 def _uuid_to_bin(text: str, *swap: int) -> bytes:
     try:
-        data = uuid.UUID(text).bytes
+        data = uuid.UUID(text[:256]).bytes
     except ValueError:
-        raise error("TRUNCATED_WRONG_VALUE_FOR_TYPE", "string", text, "uuid_to_bin") from None
+        raise error("TRUNCATED_WRONG_VALUE_FOR_TYPE", "string", text[:256], "uuid_to_bin") from None
     return _swapped(data) if swap and swap[0] else data
 
 

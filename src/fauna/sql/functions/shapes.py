@@ -13,11 +13,12 @@ Where MariaDB differs from the standard it is followed: what lies on a border is
 from __future__ import annotations
 
 import importlib.util
+import re
 import struct
 from collections.abc import Callable
 from typing import Any, Final
 
-from fauna.errors import unsupported
+from fauna.errors import error, unsupported
 from fauna.sql.functions.figures import POINT, Figure, Point, figure_of
 from fauna.sql.functions.information import leave_the_event_loop
 from fauna.sql.functions.measures import BOOL, DOUBLE, GEOMETRY, covers, distance
@@ -60,12 +61,20 @@ def _stored(shape: Shape | None, srid: int = 0) -> bytes | None:
     return struct.pack("<I", srid) + found
 
 
+def _computed(work: Callable[..., Any], *arguments: Any) -> Any:
+    """Error 1210 where GEOS gives up: on overflowing coordinates, or a polygon that crosses itself."""
+    try:
+        return work(*arguments)
+    except _library().GEOSException as failure:
+        raise error("WRONG_ARGUMENTS", f"a geometry function ({str(failure).strip()})") from None
+
+
 def _of_one(work: Callable[[Shape], Any], *kinds: str) -> Callable[..., Any]:
     """Of a geometry of one of these kinds; NULL for any other."""
 
     def call(data: bytes, *more: Any) -> Any:
         shape = _shape(data)
-        return None if shape is None or kinds and shape.geom_type not in kinds else work(shape, *more)
+        return None if shape is None or kinds and shape.geom_type not in kinds else _computed(work, shape, *more)
 
     return call
 
@@ -79,7 +88,7 @@ def _made(work: Callable[..., Any], *kinds: str) -> Callable[..., bytes | None]:
 def _of_two(work: Callable[[Shape, Shape], Any]) -> Callable[..., Any]:
     def call(one: bytes, other: bytes, *more: Any) -> Any:
         first, second = _shape(one), _shape(other)
-        return None if first is None or second is None else work(first, second, *more)
+        return None if first is None or second is None else _computed(work, first, second, *more)
 
     return call
 
@@ -154,8 +163,8 @@ def _crosses(one: Shape, other: Shape) -> int | None:
 _pair("ST_CROSSES", _crosses, BOOL, "CROSSES")
 
 
-def _relate(one: Shape, other: Shape, pattern: str) -> int:
-    return int(one.relate_pattern(other, pattern.upper()))
+def _relate(one: Shape, other: Shape, pattern: str) -> int | None:
+    return int(one.relate_pattern(other, pattern.upper())) if re.fullmatch("[TFtf012*]{9}", pattern) else None
 
 
 register(Function("ST_RELATE", (_BLOB, _BLOB, Arg.STRING), 3, 3, BOOL, _of_two(_relate)))  # type: ignore[arg-type]
