@@ -346,6 +346,8 @@ class Writer:
         text, is_padded = sql, False
         if mode is Mode.LATER_WRITE and watch is not None:
             text, is_padded = journaled(sql)
+            if inline and is_padded:  # it has a subquery, which may never end, and once begun it cannot move
+                raise MustMove
         try:
             if large:
                 rows = _rows_of(handle.cursor.execute(text, params, can_cache=False), is_padded)
