@@ -161,19 +161,20 @@ def find_duplicate(table: Table, index: Index) -> str:
     )
 
 
-def duplicate_queries(violation: Violation, before: Catalog) -> list[str]:
+def duplicate_queries(violation: Violation, before: Catalog) -> list[tuple[str, Violation]]:
     """What to ask, in turn, for the values of error 1062 after a DDL script failed: the table as the script left it,
-    then the table it was copied from."""
+    then the table it was copied from.  Each query comes with the violation in the column types of its table."""
     if violation.index is None:
         return []
-    queries = [find_duplicate(violation.table, violation.index)]
+    queries = [(find_duplicate(violation.table, violation.index), violation)]
     old = before.relation(violation.table.schema, violation.table.name)
     if isinstance(old, Table) and old.id != violation.table.id:
         names = {column.number: column.name for column in old.columns}
         numbers = [violation.table.by_name[part.column.lower()].number for part in violation.index.parts]
         if all(number in names for number in numbers):
             parts = [replace(part, column=names[number]) for part, number in zip(violation.index.parts, numbers, strict=True)]
-            queries.append(find_duplicate(old, replace(violation.index, parts=tuple(parts))))
+            index = replace(violation.index, parts=tuple(parts))
+            queries.append((find_duplicate(old, index), replace(violation, table=old, index=index)))
     return queries
 
 

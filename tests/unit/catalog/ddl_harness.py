@@ -136,7 +136,7 @@ class Server:
             if violation is None:
                 raise
             values: Sequence[Stored] = ()
-            for query in duplicate_queries(violation, self.catalog):
+            for query, _ in duplicate_queries(violation, self.catalog):
                 values = next(iter(self.connection.execute(query)), ()) or values
             raise violation.to_error(values, altering=altering) from None
 

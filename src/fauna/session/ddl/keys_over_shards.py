@@ -101,7 +101,7 @@ def find_duplicate(session: State, transaction: Transaction, catalog: Catalog, t
     violation = Violation("unique", table, index=index)
     with _scratch(session) as scratch:
         _fetch(session, transaction, scratch, table.physical, table, [table.by_name[name] for name in key.columns])
-        for query in duplicate_queries(violation, catalog):
+        for query, _ in duplicate_queries(violation, catalog):
             found = scratch.query(query, (), session.watch, lambda: None)
             rows = found.fetch(1)
             found.close()

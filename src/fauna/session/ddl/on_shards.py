@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from fauna.answer import Stored
 from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, ScriptLine
@@ -90,10 +89,7 @@ def _run_script(
             violation = _added_check(before, after)
         if violation is None:
             raise problem.sql_error() from None
-        values: list[Stored] = []
-        if violation.index is not None:
-            values = _duplicate(writer, duplicate_queries(violation, before))
-        raise violation.to_error(values, altering=True) from None
+        raise _with_entry(writer, violation, before) from None
 
 
 def _added_check(before: Catalog, after: Catalog) -> Violation | None:
@@ -105,12 +101,13 @@ def _added_check(before: Catalog, after: Catalog) -> Violation | None:
     return None
 
 
-def _duplicate(writer: Statements, queries: list[str]) -> list[Stored]:
-    for query in queries:
+def _with_entry(writer: Statements, violation: Violation, before: Catalog) -> SqlError:
+    """Return the error of a violation, with the entry if it is a duplicate that can be found."""
+    for query, typed in duplicate_queries(violation, before):
         try:
             rows = list(writer.query(query, (), (), inline=False))
         except (EngineError, SqlError):
             continue
         if rows:
-            return list(rows[0])
-    return []
+            return typed.to_error(rows[0], altering=True)
+    return violation.to_error(altering=True)

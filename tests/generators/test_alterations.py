@@ -1,0 +1,18 @@
+"""Generated ALTER TABLE statements leave MariaDB's rows, columns and keys."""
+
+import pytest
+
+from tests.generators.alterations import difference, differences
+from tests.generators.writes import Client
+
+
+@pytest.mark.parametrize("scripts", [15, pytest.param(300, marks=pytest.mark.long)])
+def test_alterations_agree(mariadb_server, faunadb_server, scripts):
+    assert next(differences([mariadb_server.port, faunadb_server.port], 100, scripts), "") == ""
+
+
+def test_a_duplicate_in_a_converted_column_is_refused(mariadb_server, faunadb_server):
+    clients = [Client(mariadb_server.port, is_mariadb=True), Client(faunadb_server.port, is_mariadb=False)]
+    assert difference(clients, ["ALTER TABLE t MODIFY a CHAR(5) UNIQUE"]) == ""
+    for client in clients:
+        client.close()
