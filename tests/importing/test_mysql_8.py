@@ -31,7 +31,7 @@ CREATE TABLE t (
 );
 INSERT INTO t (made, j, x, a, h, z, e, p, d, f, b) VALUES
   ('2019-03-04 05:06:07', '{"n": [1, 2], "é": 1.5}', 'y', -2, 7, 12, 'a', ST_GeomFromText('POINT(48.1 11.5)', 4326), 3.3e-70, 0.1, 300),
-  (NULL, NULL, NULL, 4, NULL, NULL, 'á', NULL, 1.2345678901234567e-14, 16777217, NULL);
+  (NULL, NULL, NULL, 4, NULL, NULL, 'á', NULL, 1.2345678901234567e-14, 1.5, NULL);
 CREATE TABLE u (a INT, h INT NOT NULL INVISIBLE);
 INSERT INTO u (a, h) VALUES (1, 2);
 CREATE VIEW w AS SELECT a FROM t;

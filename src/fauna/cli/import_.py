@@ -33,6 +33,7 @@ from fauna.client.database import open_link
 from fauna.errors import StartError
 from fauna.importing import directory, dump, mysql_server, sqlite_file
 from fauna.importing.columns import Conventions
+from fauna.importing.dates import FIRST_YEAR, ORDERS
 from fauna.importing.kind import kind_of
 from fauna.importing.report import Report
 from fauna.importing.table import TableOptions, import_table
@@ -51,24 +52,47 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("source", help="a file, also one that is packed (.gz, .zst, .zip …); '-': standard input; or "
                         "mysql://user:password@host/database")  # fmt: skip
     parser.add_argument("--into", metavar="DB.TABLE",
-                        help="the table [named after the file, in the database of -D], or for a dump the database")  # fmt: skip
+                        help="the table [named after the file, in the database of -D or `main`], or for a dump the database")  # fmt: skip
     parser.add_argument("--add", action="store_true", help="add to a table that has rows, or to a database that has tables")
     parser.add_argument("--skip-bad", action="store_true", help="leave out what cannot be read, instead of stopping")
+    parser.add_argument("--primary-key", metavar="COLUMNS", default="",
+                        help="the key of a new table: columns with commas between them; NAME=auto adds a column")  # fmt: skip
+    parser.add_argument("--round", action="store_true",
+                        help="let an existing table's columns round or cut values, instead of stopping")  # fmt: skip
     text = parser.add_argument_group("how a table of text is written (recognised where it is not given)")
     text.add_argument("--encoding", metavar="NAME", help="its character set: utf-8, cp1252, gb18030 …")
     text.add_argument("--delimiter", metavar="CHAR", help="what stands between cells: , ; | or tab")
     text.add_argument("--header", action=argparse.BooleanOptionalAction, help="whether the columns' names stand above them")
-    text.add_argument("--decimal", choices=(".", ","), help="the decimal mark")
-    text.add_argument("--dates", choices=("dmy", "mdy", "ymd"), help="the order of day, month and year in 01/02/2024")
+    text.add_argument("--header-line", metavar="N", type=int, help="the line with the columns' names")
+    text.add_argument("--no-quotes", action="store_true", help="quotes are ordinary characters, as in many TSV files")
+    text.add_argument("--decimal", metavar="MARK", type=_choice(".", ","), action="append", default=[],
+                      help="the decimal mark, . or , (COLUMN=MARK for one column; may be given again)")  # fmt: skip
+    text.add_argument("--dates", metavar="ORDER", type=_choice(*ORDERS), action="append", default=[],
+                      help="the order in 01/02/2024: dmy, mdy or ymd (COLUMN=ORDER for one column)")  # fmt: skip
+    text.add_argument("--first-year", metavar="YEAR", type=int, default=FIRST_YEAR,
+                      help=f"years of two digits fall in the hundred years from this one on [{FIRST_YEAR}]")  # fmt: skip
     text.add_argument("--type", metavar="COLUMN=TYPE", action="append", default=[],
                       help="text, number, date, time, boolean, a type of MySQL's, or skip (may be given again)")  # fmt: skip
-    text.add_argument("--sheet", metavar="NAME", help="of a workbook [the first with a table]")
+    text.add_argument("--sheet", metavar="NAME", help="of a workbook [the first visible one with a table]")
+    text.add_argument("--rows", metavar="MEMBER", help="the member of a JSON object that holds the rows; . for the object itself")
     text.add_argument("--skip-lines", metavar="N,N-N", default="", help="leave these lines out")
     text.add_argument("--sums", action="store_true", default=None, help="rows of sums or units are rows like others")
     text.add_argument("--formulas", action="store_true",
                       help="an apostrophe before what a spreadsheet takes for a formula belongs to the text")  # fmt: skip
     parser.add_argument("--json", action="store_true", help="print what was done as one JSON document")
     add_connection(parser)
+
+
+def _choice(*choices: str) -> Callable[[str], tuple[str, str]]:
+    """Make a parser of [COLUMN=]CHOICE; the column is "" for all."""
+
+    def parsed(given: str) -> tuple[str, str]:
+        column, _, choice = given.rpartition("=")
+        if choice not in choices:
+            raise argparse.ArgumentTypeError(f"invalid choice: {choice!r} (choose from {', '.join(map(repr, choices))})")
+        return column.strip().lower(), choice
+
+    return parsed
 
 
 def run(args: argparse.Namespace) -> int:
@@ -118,6 +142,7 @@ def _stopping_between_steps(progress: Progress) -> Iterator[Told]:
 
 
 def _server(args: argparse.Namespace, progress: Told) -> Report:
+    _refuse_key(args)
     database = options_of(args.source).get("database")
     shown = re.sub(r"//[^/]*@", "//", args.source.partition("?")[0])
     if not database:
@@ -127,6 +152,11 @@ def _server(args: argparse.Namespace, progress: Told) -> Report:
         return mysql_server.import_server(
             link, source, shown.rsplit("/", 1)[0], database, into, add=args.add, progress=progress, warn=_warn
         )
+
+
+def _refuse_key(args: argparse.Namespace) -> None:
+    if args.primary_key:
+        raise StartError("--primary-key is for CSV, JSON and workbooks; this source defines its own keys")
 
 
 def _warn(hidden: str) -> None:
@@ -148,6 +178,7 @@ def _file(args: argparse.Namespace, progress: Told) -> Report:
     if args.source != "-" and not Path(name).exists():
         raise StartError(f"there is no file {name}")
     if Path(name).is_dir():
+        _refuse_key(args)
         with closing(linked(args)) as link:
             into = _into_database(args) or _named_after(args.source)
             delimiter = _DELIMITERS.get(args.delimiter, args.delimiter)
@@ -156,14 +187,24 @@ def _file(args: argparse.Namespace, progress: Told) -> Report:
             )
     with _kept(args.source) as path:
         bring = _CALLS[kind_of(path, name)]
+        if bring is not _table:
+            _refuse_key(args)
         with closing(linked(args)) as link:
             return bring(link, path, name, args, progress)
 
 
 def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress: Told) -> Report:
+    marks, orders = dict(args.decimal), dict(args.dates)
+    if not 1000 <= args.first_year <= 9900:
+        raise StartError(f"--first-year is a year of four digits, not {args.first_year}")
+    if args.header_line is not None and args.header_line < 1:
+        raise StartError("--header-line counts from 1; --no-header says that there is no header")
     options = TableOptions(
-        args.encoding, _DELIMITERS.get(args.delimiter, args.delimiter), args.header, Conventions(args.decimal, args.dates),
+        args.encoding, _DELIMITERS.get(args.delimiter, args.delimiter), args.header_line or args.header,
+        Conventions(marks.pop("", None), orders.pop("", None), marks, orders, args.first_year),
         dict(map(_type, args.type)), _lines(args.skip_lines), args.sums, args.skip_bad, args.add, args.formulas, args.sheet,
+        rows=args.rows, quotes=not args.no_quotes, rounds=args.round,
+        key=tuple(name.strip() for name in args.primary_key.split(",") if name.strip()),
     )  # fmt: skip
     return import_table(link, path, name, _into_table(args), options, progress)
 
@@ -228,7 +269,8 @@ def _lines(given: str) -> frozenset[int]:
 
 def _tell(report: Report) -> None:
     """What was done on standard output, what to look at on standard error."""
-    print(f"{report.source}: {', '.join(f'{what} {found}' for what, found in report.recognised.items()) or report.form}")
+    recognised = ", ".join(f"{what} {found}" for what, found in report.recognised.items())
+    print(printable(f"{report.source}: {recognised or report.form}"))
     for table in report.tables:
         print(printable(f"{report.database}.{table.name}: {table.rows:,} {'row' if table.rows == 1 else 'rows'}"))
         if table.columns:

@@ -1,69 +1,64 @@
-"""What the values of a column are: seen one by one, decided at the end.
+"""The evidence about a column's type, collected value by value.
 
-A column is of numbers, dates, times or truth values when all that it holds are; a few that are not are named, for they are
-slips, or rows that do not belong to the table.  What can be read in two ways is decided by values that cannot, of the
-column or of the file; where there are none the user is asked.
+A column is of numbers, dates, times or truth values when all of its values are.  A few values that are not are named to the
+user, because they are typing errors or rows that do not belong to the table.  `inference` chooses the type.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass, field, replace
-from decimal import Decimal
-from functools import partial
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
 from typing import Final
 
-from fauna.catalog.literals import quote_plain
 from fauna.importing import dates, numbers
+from fauna.importing.cells import Document, JsonString, Number, Seen, Text
 
-Literal = Callable[[str], str]
-"""A value as SQL has it; ValueError for one that is none of the column's."""
-
-VARCHAR_CHARS: Final = 255
 RECENT_MAX: Final = 4096
-TEXT_CHARS: Final = 40  # what is longer, and begins with no digit, is a text
-# In columns of numbers, dates and truth values these stand for nothing.
-_MISSING: Final = frozenset({"null", "n/a", "na", "#n/a", "nan", "none", "nil", "-", "--", "?", "."})
-_TRUTH: Final = {"true": "1", "false": "0"}
-_KINDS: Final = ("number", "date", "time", "truth", "text")
-_FEW: Final = 5  # one value in so many may be a slip
-_INT_DIGITS, _BIGINT_DIGITS, _DECIMAL_DIGITS, _DECIMAL_SCALE = 9, 18, 65, 30
-_NAMED_AS_DATE: Final = re.compile(
-    r"(?:^|[\W_])(?:date|day|datum|born|birth|fecha|geburt)|(?:date|_at|_on|datum|tag|time|zeit)$|日期|时间|時間|日付|날짜|дата",
-    re.IGNORECASE,
-)
-_ERROR: Final = re.compile(r"#(?:DIV/0|N/A|NAME\?|NULL|NUM|REF|VALUE|SPILL|CALC)[!?]?")
+TEXT_CHARS: Final = 40  # a longer value that begins with no digit is a text
+MISSING: Final = frozenset({"null", "n/a", "na", "#n/a", "nan", "none", "nil", "-", "--", "?", "."})
+"""In columns of numbers, dates and truth values, these stand for NULL."""
+TRUTH: Final = {"true": "1", "false": "0"}
 FORMULA_TEXT: Final = re.compile(
     r"'+[\s\x00-\x1f\x7f\ufeff\u200b-\u200f\u202a-\u202e\u2060-\u2069]*[=+\-@＝＋－＠]|'+[\t\r\n\x00]"
 )
 """A text with an apostrophe before what a spreadsheet would take for a formula."""
-
-
-def _as_text(column: Column) -> str:
-    return f"--type '{column.name}=text' takes them as they are"
+_KINDS: Final = ("number", "date", "time", "truth", "text")
+_FEW: Final = 5  # one value in so many may be a typing error
+_ERROR: Final = re.compile(r"#(?:DIV/0|N/A|NAME\?|NULL|NUM|REF|VALUE|SPILL|CALC)[!?]?")
+_LEADING_ZERO: Final = re.compile(r"[-+]?(0[0-9]+)(?:[.,]([0-9]+))?")
+_ADDRESS: Final = re.compile(r"[0-9]{1,3}(?:\.[0-9]{1,3}){3}")
+# Numbers by their form, but more often phone numbers, IP addresses or identifiers: 555.123.456, 10.100.100.200, 12E3.
+_LIKE_CODE: Final = re.compile(r"[0-9]{3}(?:\.[0-9]{3}){2,}|[0-9]+(?:\.(?:[01][0-9]{2}|2[0-5][0-9])){3}|[0-9]+[Ee][0-9]+")
+_ISO_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[T ][0-9]{2}:[0-9:.]+(?:Z|[+-][0-9:]+)?)?")
 
 
 class Ask(Exception):
-    """Only the user can tell; the text says how."""
+    """Only the user can decide; the message names the option."""
 
 
-@dataclass(slots=True)
-class Seen:
-    """A kind of values: how many, and the first one."""
+@dataclass(frozen=True, slots=True)
+class Conventions:
+    """What the user says about numbers and dates.
 
-    count: int = 0
-    line: int = 0
-    value: str = ""
+    mark           the decimal mark, '.' or ','
+    order          of a date's numbers: a key of `dates.ORDERS`
+    marks, orders  the same for single columns, by their names in lower case
+    first_year     years of two digits fall in the hundred years from this one on
+    point          the file's format has decimal points, so that "1.234" in a string needs no question"""
 
-    def add(self, line: int, value: str) -> None:
-        if not self.count:
-            self.line, self.value = line, value
-        self.count += 1
+    mark: str | None = None
+    order: str | None = None
+    marks: Mapping[str, str] = field(default_factory=dict)
+    orders: Mapping[str, str] = field(default_factory=dict)
+    first_year: int = dates.FIRST_YEAR
+    point: bool = False
 
-    def __str__(self) -> str:
-        more = f" and {self.count - 1:,} more" if self.count > 1 else ""
-        return f"line {self.line}: {self.value[:40]!r}{more}"
+    def mark_for(self, column: Column) -> str | None:
+        return self.marks.get(column.name.lower(), self.mark)
+
+    def order_for(self, column: Column) -> str | None:
+        return self.orders.get(column.name.lower(), self.order)
 
 
 @dataclass(slots=True)
@@ -73,75 +68,125 @@ class Column:
     name: str
     kinds: dict[str, Seen] = field(default_factory=lambda: {kind: Seen() for kind in _KINDS})
     missing: Seen = field(default_factory=Seen)
+    empty: Seen = field(default_factory=Seen)  # strings without a visible character, as opposed to empty cells
+    error: Seen = field(default_factory=Seen)
+    longest: int = 0
+    recent: dict[object, Seen] = field(default_factory=dict)  # where the values count that have been classified
+
+    # Texts.
+    declared: Seen = field(default_factory=Seen)  # declared as text, though they read as something else
+    documents: Seen = field(default_factory=Seen)
+    json_dates: Seen = field(default_factory=Seen)
+    formula: Seen = field(default_factory=Seen)
+    hard_spaces: Seen = field(default_factory=Seen)
+
+    # Numbers.
     marks: dict[str, Seen] = field(default_factory=dict)  # by the form of `numbers.FORMS`
+    styled: Seen = field(default_factory=Seen)  # with something around them
+    units: set[str] = field(default_factory=set)
+    bare: bool = False  # some have nothing around them
+    whole: int = 0  # digits before the decimal mark; 1,234 and 1.234 are not counted here
+    fraction: int = 0
+    cents: bool = False  # a fraction other than .0
+    beyond_double: Seen = field(default_factory=Seen)
+    code: Seen = field(default_factory=Seen)  # digits that are no number: 007, 10.0.0.1
+    plus: Seen = field(default_factory=Seen)  # +49 is a code, unless the column is `signed`
+    signed: bool = False
+    like_code: bool = True  # all of them match `_LIKE_CODE`
+    spellings: dict[str, str] = field(default_factory=dict)  # of fractions, by their digits without trailing zeros
+    respelled: Seen = field(default_factory=Seen)  # 1.10 beside 1.1
+
+    # Dates and times.
     orders: dict[str, Seen] = field(default_factory=dict)  # of dates that can be read in one order only
     open_dates: Seen = field(default_factory=Seen)  # in several
     open_orders: frozenset[str] = frozenset(dates.ORDERS)
-    styled: Seen = field(default_factory=Seen)  # numbers with something around them
-    units: set[str] = field(default_factory=set)
-    bare: bool = False  # there are numbers with nothing around them
+    short_years: Seen = field(default_factory=Seen)
+    doubtful: Seen = field(default_factory=Seen)  # 10-11-12 and 10.11.12, which may be part numbers and versions
+    versions: Seen = field(default_factory=Seen)  # 1.2.10
     zoned: Seen = field(default_factory=Seen)
     unzoned: Seen = field(default_factory=Seen)
     has_time: bool = False
-    digits: int = 0  # of seconds' fractions
-    whole: int = 0  # digits before the decimal mark
-    fraction: int = 0
-    cents: bool = False  # a fraction other than .0
-    longest: int = 0
-    code: Seen = field(default_factory=Seen)  # digits that are no number: 007, +49
-    error: Seen = field(default_factory=Seen)
-    formula: Seen = field(default_factory=Seen)
-    hard_spaces: Seen = field(default_factory=Seen)
-    recent: dict[str, Seen] = field(default_factory=dict)  # where values count that have been looked at
+    lacks_time: bool = False
+    digits: int = 0  # of fractions of a second
+    no_seconds: Seen = field(default_factory=Seen)
 
     def see(self, line: int, value: str) -> None:
-        again = self.recent.get(value)
-        if again is not None:
-            again.count += 1
+        key = value if type(value) is str else (type(value), value)
+        seen = self.recent.get(key)
+        if seen is not None:
+            seen.count += 1
             return
         if len(value) > self.longest:
             self.longest = len(value)
         if "\xa0" in value:
             self.hard_spaces.add(line, value)
-        seen = self._kind_of(line, value)
+        if not value or value.isspace():
+            seen = self.empty
+        else:
+            seen = self._kind_of(line, value) if key is value else self._declared(line, value)
         seen.add(line, value)
-        if len(self.recent) < RECENT_MAX:
-            self.recent[value] = seen
+        if len(self.recent) < RECENT_MAX and len(value) < TEXT_CHARS:
+            self.recent[key] = seen
+
+    def _declared(self, line: int, value: str) -> Seen:
+        if isinstance(value, Document):
+            return self.documents
+        if isinstance(value, Number):
+            self.bare, self.like_code, self.signed = True, False, True
+            self._measure(line, value, numbers.number(value, "."))
+            return self.kinds["number"]
+        seen = self._kind_of(line, value)
+        if seen is self.error:
+            return self.kinds["text"]
+        if seen is self.kinds["date"] and isinstance(value, JsonString) and _ISO_DATE.fullmatch(value):
+            self.json_dates.add(line, value)
+        elif seen is not self.kinds["text"] and seen is not self.missing:
+            self.declared.add(line, value)
+        return seen
 
     def _kind_of(self, line: int, value: str) -> Seen:
-        """Look at what it says; returns where it counts."""
-        if value.isdigit() and value.isascii() and value[0] != "0":
-            self.whole, self.bare = max(self.whole, len(value)), True
+        """Record what the value shows; return where it counts."""
+        if value.isdigit() and value.isascii() and value[0] != "0" and len(value) <= numbers.DOUBLE_DIGITS:
+            self.whole, self.bare, self.like_code = max(self.whole, len(value)), True, False
             return self.kinds["number"]
         match = numbers.FORMS.fullmatch(value)
         if match is not None:
             self.bare = True
             return self._number(line, value, match.lastgroup or "")
-        if value[0] in "0123456789" or len(value) < TEXT_CHARS:
+        if value[0] == "'" and not isinstance(value, Text) and FORMULA_TEXT.match(value):
+            self.formula.add(line, value)
+        elif value[0] in "0123456789" or len(value) < TEXT_CHARS:
             return self._other(line, value)
         return self.kinds["text"]
 
     def _number(self, line: int, value: str, form: str) -> Seen:
-        if form == "whole":
-            self.whole = max(self.whole, len(value))
-            return self.kinds["number"]
+        self.like_code = self.like_code and _LIKE_CODE.fullmatch(value) is not None
+        self.signed = self.signed or value[0] == "-"
         if form not in self.marks:
             self.marks[form] = Seen()
         self.marks[form].add(line, value)
-        if "E" in value or "e" in value:
-            value = f"{Decimal(value.replace(',', '.')):f}"
-        before = value.rstrip("0123456789")
-        if before:
-            self.fraction = max(self.fraction, len(value) - len(before))
-            self.cents = self.cents or value[-2:] not in (".0", ",0")
-        self.whole = max(self.whole, len(before) - 1 if before else len(value))
+        if not form.startswith("either"):
+            self._measure(line, value, numbers.number(value, numbers.MARKS.get(form, ".")))
+        if form in ("point", "either_point") and len(self.spellings) < RECENT_MAX and value.replace(".", "").isdigit():
+            shortest = value.rstrip("0")
+            if shortest[-1] != "." and self.spellings.setdefault(shortest, value) != value:
+                self.respelled.add(line, f"{self.spellings[shortest]} and {value}")
         return self.kinds["number"]
+
+    def _measure(self, line: int, value: str, literal: str) -> None:
+        whole, _, fraction = literal.lstrip("-").partition(".")
+        self.whole = max(self.whole, len(whole))
+        if fraction:
+            self.fraction = max(self.fraction, len(fraction))
+            self.cents = self.cents or fraction != "0"
+        if not self.beyond_double.count and not numbers.fits_double(literal):
+            self.beyond_double.add(line, value)
 
     def _other(self, line: int, value: str) -> Seen:
         lowered = value.lower()
-        if lowered in _MISSING:
+        if lowered in MISSING:
             return self.missing
-        if lowered in _TRUTH:
+        if lowered in TRUTH:
             return self.kinds["truth"]
         if value[0].isalpha() and not dates.may_begin(lowered):
             return self.kinds["text"]
@@ -150,24 +195,43 @@ class Column:
         moment = dates.moment(value)
         if moment is not None:
             return self._date(line, value, moment)
-        if dates.clock(value) is not None:
+        clock = dates.clock(value)
+        if clock is not None:
+            self.digits = max(self.digits, len(clock.partition(".")[2]))
+            if value.count(":") == 1 and value[-1].isdigit():
+                self.no_seconds.add(line, value)
             return self.kinds["time"]
-        found = numbers.stripped(value)
-        if found[0]:
+        return self._styled_number(line, value)
+
+    def _styled_number(self, line: int, value: str) -> Seen:
+        number, unit = numbers.stripped(value)
+        match = numbers.FORMS.fullmatch(number)
+        if match is not None:
+            if value[0] == "+" and value[1:].isdigit():
+                self.plus.add(line, value)
+            elif value[0] == "+":
+                self.signed = True
             self.styled.add(line, value)
-            self.units.add(found[1])
-            match = numbers.FORMS.fullmatch(found[0])
-            return self._number(line, found[0], match.lastgroup or "" if match else "")
-        if value.strip("+").isdigit():
+            self.units.add(unit)
+            return self._number(line, number, match.lastgroup or "")
+        padded = _LEADING_ZERO.fullmatch(value)
+        if padded is not None:
+            self._measure(line, value, f"{padded[1]}.{padded[2] or 0}")
+        if padded is not None or value.isdigit() or _ADDRESS.fullmatch(value):
             self.code.add(line, value)
-        elif value[0] == "'" and FORMULA_TEXT.match(value):
-            self.formula.add(line, value)
         return self.kinds["text"]
 
     def _date(self, line: int, value: str, moment: dates.Moment) -> Seen:
         self.has_time = self.has_time or moment.has_time
+        self.lacks_time = self.lacks_time or not moment.has_time
         self.digits = max(self.digits, moment.digits)
         (self.zoned if moment.zoned else self.unzoned).add(line, value)
+        if moment.short_year:
+            self.short_years.add(line, value)
+            if re.fullmatch(r"[0-9.-]+", value):
+                self.doubtful.add(line, value)
+            if re.fullmatch(r"[0-9]\.[0-9.]+|[0-9]+\.[0-9]\.[0-9]+", value):
+                self.versions.add(line, value)
         if len(moment.orders) > 1:
             self.open_dates.add(line, value)
             self.open_orders &= frozenset(moment.orders)
@@ -175,237 +239,29 @@ class Column:
             self.orders.setdefault(moment.orders[0], Seen()).add(line, value)
         return self.kinds["date"]
 
-    def kind(self) -> str:
-        """What most values are; 'text' when too many are not."""
-        counts = {kind: seen.count for kind, seen in self.kinds.items()}
-        counts["text"] += self.error.count
-        total = sum(counts.values())
-        best = max(_KINDS, key=lambda kind: counts[kind])
-        others = total - counts[best]
-        return "text" if not total or self.code.count or others and (others * _FEW > total and others > 1 or total < 3) else best
+    @property
+    def count(self) -> int:
+        """The number of values, without those that may stand for NULL."""
+        return sum(seen.count for seen in self.kinds.values()) + self.error.count + self.documents.count
 
-    def seen_spaces(self) -> list[str]:
-        """What to say of no-break spaces in texts, which look like others and are not equal to them."""
-        text = self.hard_spaces.count and self.kind() == "text"
-        return [f"{self.name}: with no-break spaces, as they are ({self.hard_spaces})"] if text else []
+    def kind(self) -> str:
+        """Return what most values are; 'text' when too many are not."""
+        total = self.count
+        best = max(_KINDS, key=lambda kind: self.kinds[kind].count)
+        others = total - self.kinds[best].count
+        return "text" if not total or others and (others * _FEW > total and others > 1 or total < 3) else best
 
     def is_nothing(self, number: int) -> bool:
         """Whether it has neither a name nor a value: the file's table begins or ends beside it."""
         return self.name == f"column_{number}" and not self.longest
 
     def slips(self, kind: str) -> list[Seen]:
-        """The values that are not of this kind."""
-        others = [self.error, *(seen for other, seen in self.kinds.items() if other != kind)]
-        return [seen for seen in others if seen.count] if kind != "text" else [self.error] if self.error.count else []
-
-
-@dataclass(frozen=True, slots=True)
-class Conventions:
-    """mark   the decimal mark, '.' or ','
-    order  of a date's numbers: a key of `dates.ORDERS`"""
-
-    mark: str | None = None
-    order: str | None = None
-
-
-def conventions(columns: Iterable[Column], given: Conventions) -> Conventions:
-    """What the values of a file show that can be read in one way only; None where they show nothing, or both."""
-    marks = {numbers.MARKS[form] for column in columns for form in column.marks if form in numbers.MARKS}
-    orders = {order for column in columns if column.kind() == "date" for order in column.orders}
-    return Conventions(
-        given.mark or (marks.pop() if len(marks) == 1 else None), given.order or (orders.pop() if len(orders) == 1 else None)
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class Decided:
-    """sql_type  of the column
-    literal   makes of a value what SQL has for it
-    notes     what the user should know
-    nothing   what an empty cell is
-    written   False: the table computes it"""
-
-    name: str
-    sql_type: str
-    literal: Literal
-    notes: tuple[str, ...] = ()
-    nothing: str = "NULL"
-    written: bool = True
+        """Return the values that are not of this kind."""
+        others = [seen for other, seen in self.kinds.items() if other != kind] if kind != "text" else []
+        return [seen for seen in (self.error, *others) if seen.count]
 
 
 def only_dashes(cells: Iterable[str | None]) -> bool:
-    """Whether several cells say that there is nothing, and no other says more."""
+    """Whether several cells have a dash or a like sign, and no other has more."""
     given = [cell for cell in cells if cell]
-    return len(given) > 1 and all(cell.lower() in _MISSING for cell in given)
-
-
-def without_apostrophe(value: str) -> str:
-    """A text as a literal, without the apostrophe that keeps a spreadsheet from running it."""
-    return quote_plain(value[1:] if value[:1] == "'" and FORMULA_TEXT.match(value) else value)
-
-
-def decided(column: Column, file: Conventions, given: Conventions) -> Decided:
-    """The column's type, by its values.  Ask: they can be read in several ways."""
-    kind = column.kind()
-    if kind == "text":
-        return _text(column)
-    if kind == "number":
-        found = _numbers(column, file, given)
-    elif kind == "date":
-        found = _dates(column, file, given)
-    elif kind == "time":
-        found = Decided(column.name, f"TIME({column.digits})" if column.digits else "TIME", time_literal)
-    else:
-        found = Decided(column.name, "BOOLEAN", truth_literal)
-    if column.missing.count:
-        return replace(found, notes=(*found.notes, f"{column.name}: read as NULL: {column.missing}"))
-    return found
-
-
-def _text(column: Column) -> Decided:
-    notes = []
-    numbers_seen = column.kinds["number"]
-    if column.code.count and numbers_seen.count:
-        notes.append(f"{column.name}: text, for some numbers begin with a zero or a plus sign ({column.code})")
-    elif numbers_seen.count:
-        notes.append(
-            f"{column.name}: text, though some values are numbers ({numbers_seen}); others are not ({column.kinds['text']})"
-        )
-    if column.formula.count:
-        notes.append(f"{column.name}: without the apostrophe that keeps spreadsheets from running a text ({column.formula})")
-    return Decided(column.name, text_type(column.longest), without_apostrophe, tuple(notes))
-
-
-def text_type(chars: int) -> str:
-    if chars <= VARCHAR_CHARS:
-        return f"VARCHAR({VARCHAR_CHARS})"
-    return "TEXT" if chars * 4 < 1 << 16 else "LONGTEXT"
-
-
-def _numbers(column: Column, file: Conventions, given: Conventions) -> Decided:
-    mark, notes = mark_of(column, file, given), []
-    if len(column.units) > 1:
-        shown = ", ".join(sorted(unit or "none" for unit in column.units))
-        raise Ask(f"{column.name} has numbers of several units ({shown}; {column.styled}): {_as_text(column)}")
-    if column.units - {""}:
-        if column.bare:
-            raise Ask(f"{column.name}: some numbers have a unit, and some have none ({column.styled}): "
-                      f"{_as_text(column)}")  # fmt: skip
-        notes.append(f"{column.name}: numbers without their unit {next(iter(column.units))!r}")
-    elif column.styled.count:
-        shown = f"{column.styled.value!r} is {numbers.number(column.styled.value, mark)}"
-        notes.append(f"{column.name}: {shown} (line {column.styled.line})")
-    if _maybe_serials(column):
-        value = column.kinds["number"].value
-        raise Ask(
-            f"{column.name} has numbers such as {value} (line {column.kinds['number'].line}), as spreadsheets store dates; "
-            f"this would be "
-            f"{dates.of_serial(value)}: --type '{column.name}=date' reads them so, --type '{column.name}=number' leaves them"
-        )
-    return Decided(column.name, number_type(column, mark), partial(number_literal, mark), tuple(notes))
-
-
-def _maybe_serials(column: Column) -> bool:
-    seen = column.kinds["number"]
-    return bool(_NAMED_AS_DATE.search(column.name)) and column.whole == 5 and seen.value.split(".")[0].isdigit() and (
-        int(seen.value.split(".")[0]) in dates.SERIALS
-    )  # fmt: skip
-
-
-def mark_of(column: Column, file: Conventions, given: Conventions) -> str:
-    if given.mark is not None:
-        return given.mark
-    shown = {numbers.MARKS[form]: seen for form, seen in column.marks.items() if form in numbers.MARKS}
-    if len(shown) == 2:
-        raise Ask(
-            f"{column.name} has decimal points and decimal commas ({shown['.']}; {shown[',']}): --decimal . or , tells "
-            f"which is meant"
-        )
-    either = column.marks.get("either_point") or column.marks.get("either_comma")
-    if shown or either is None:
-        return next(iter(shown), file.mark or ".")
-    if file.mark is None:
-        readings = " or ".join(numbers.number(either.value, mark) for mark in ".,")
-        raise Ask(
-            f"{column.name}, line {either.line}: {either.value} can be {readings}: --decimal . or --decimal , tells which "
-            f"mark is the decimal one"
-        )
-    return file.mark
-
-
-def number_type(column: Column, mark: str) -> str:
-    other = "either_comma" if mark == "." else "either_point"
-    scale = column.fraction if set(column.marks) - {other, "spaced"} and column.cents else 0
-    whole = column.whole
-    if not scale:
-        return (
-            "INT" if whole <= _INT_DIGITS else "BIGINT" if whole <= _BIGINT_DIGITS else f"DECIMAL({min(whole, _DECIMAL_DIGITS)})"
-        )
-    if scale > _DECIMAL_SCALE or whole + scale > _DECIMAL_DIGITS:
-        return "DOUBLE"
-    return f"DECIMAL({max(whole + scale, 10)},{scale})"
-
-
-def _dates(column: Column, file: Conventions, given: Conventions) -> Decided:
-    order, notes = order_of(column, file, given), []
-    if column.zoned.count and column.unzoned.count:
-        raise Ask(
-            f"{column.name} has times with their zone and times without ({column.zoned}; {column.unzoned}): {_as_text(column)}"
-        )
-    if column.zoned.count:
-        notes.append(f"{column.name}: times in UTC ({column.zoned.value!r} is {date_literal(order, column.zoned.value)})")
-    if column.digits > 6:
-        raise Ask(
-            f"{column.name} has fractions of seconds of over 6 digits ({column.zoned.value or column.unzoned.value!r}): "
-            f"{_as_text(column)}"
-        )
-    if not column.has_time:
-        return Decided(column.name, "DATE", partial(date_literal, order), tuple(notes))
-    return Decided(
-        column.name, f"DATETIME({column.digits})" if column.digits else "DATETIME", partial(date_literal, order), tuple(notes)
-    )
-
-
-def order_of(column: Column, file: Conventions, given: Conventions) -> str:
-    if given.order is not None:
-        return given.order
-    if len(column.orders) > 1:
-        shown = "; ".join(f"{dates.ORDERS[order]}: {seen}" for order, seen in column.orders.items())
-        raise Ask(f"{column.name} has dates of several orders ({shown}): mend them, or {_as_text(column)}")
-    order = next(iter(column.orders), None)
-    if order is None and column.open_dates.count:
-        order = next(iter(column.open_orders)) if len(column.open_orders) == 1 else file.order
-        if order is None:
-            value = column.open_dates.value
-            found = dates.moment(value)
-            readings = " or ".join(found.literal(each) for each in found.orders) if found else ""
-            raise Ask(
-                f"{column.name}, line {column.open_dates.line}: {value} can be {readings}: --dates dmy or --dates mdy tells "
-                f"the order"
-            )
-    return order or "dmy"
-
-
-def _missing(value: str) -> str:
-    """NULL for what stands where there is no value; ValueError for what is another's."""
-    if value.lower() in _MISSING:
-        return "NULL"
-    raise ValueError(value)
-
-
-def number_literal(mark: str, value: str) -> str:
-    return "NULL" if value.lower() in _MISSING else numbers.number(value, mark)
-
-
-def date_literal(order: str, value: str) -> str:
-    found = dates.moment(value)
-    return f"'{found.literal(order)}'" if found is not None else _missing(value)
-
-
-def time_literal(value: str) -> str:
-    found = dates.clock(value)
-    return f"'{found}'" if found is not None else _missing(value)
-
-
-def truth_literal(value: str) -> str:
-    return _TRUTH.get(value.lower()) or _missing(value)
+    return len(given) > 1 and all(cell.lower() in MISSING and type(cell) is not JsonString for cell in given)

@@ -9,7 +9,7 @@ from typing import Final
 
 ORDERS: Final = {"dmy": "day, month, year", "mdy": "month, day, year", "ymd": "year, month, day"}
 _TIME: Final = (
-    r"(?P<hour>[0-9]{1,2}):(?P<minute>[0-9]{2})(?::(?P<second>[0-9]{2})(?:[.,](?P<fraction>[0-9]{1,9}))?)?"
+    r"(?P<hour>[0-9]{1,2}):(?P<minute>[0-9]{2})(?::(?P<second>[0-9]{2})(?:[.,](?P<fraction>[0-9]{1,12}))?)?"
     r"(?:\s?(?P<half>[AaPp])\.?[Mm]\.?)?"
 )
 _ZONE: Final = r"(?:\s?(?P<zone>Z|UTC|GMT|[+-][0-9]{2}(?::?[0-9]{2})?))?"
@@ -22,6 +22,13 @@ _DAY: Final = r"""(?:
     )"""
 _MOMENT: Final = re.compile(rf"{_DAY}(?:(?:,?\s+|T){_TIME}{_ZONE})?", re.VERBOSE)
 _CLOCK: Final = re.compile(_TIME)
+_DURATION: Final = re.compile(
+    r"(?:(?P<minus>-)(?=.*:.*:))?(?P<hour>[0-9]{1,3}):(?P<minute>[0-5][0-9])"
+    r"(?::(?P<second>[0-5][0-9])(?:[.,](?P<fraction>[0-9]+))?)?"
+)
+_HOURS_MAX: Final = 838  # of a TIME column
+FIRST_YEAR: Final = 1970
+"""Years of two digits fall in the hundred years from this one on, as in MySQL."""
 _MONTHS: Final = {name: number for number, name in enumerate("jan feb mar apr may jun jul aug sep oct nov dec".split(), 1)}
 _FULL_MONTHS: Final = "january february march april may june july august september october november december".split()
 _SERIAL_ZERO: Final = datetime(1899, 12, 30)
@@ -36,25 +43,26 @@ class Moment:
     has_time  it has a time of the day
     zoned     it says how far from UTC it is
     digits    of the second's fraction
+    short_year  its year has two digits
     """
 
-    __slots__ = ("_match", "digits", "has_time", "orders", "zoned")
+    __slots__ = ("_match", "digits", "has_time", "orders", "short_year", "zoned")
 
     def __init__(self, match: re.Match[str]) -> None:
         self._match = match
         self.has_time = match["hour"] is not None
         self.zoned = match["zone"] is not None
         self.digits = len((match["fraction"] or "").rstrip("0"))
-        self.orders = tuple(order for order in self._possible() if self._date(order) is not None)
+        self.short_year = len(match["c"] or match["year"] or "") == 2
+        self.orders = tuple(order for order in self._possible() if self._date(order, FIRST_YEAR) is not None)
 
     def _possible(self) -> tuple[str, ...]:
         if self._match["a"] is None:
             return ("",)
-        if self._match["mark"] == ".":  # only where the day goes first
-            return ("dmy",)
-        return ("dmy", "mdy") if len(self._match["c"]) == 4 else ("dmy", "mdy", "ymd")
+        orders = ("dmy",) if self._match["mark"] == "." else ("dmy", "mdy")  # with dots, the month does not go first
+        return (*orders, "ymd") if self.short_year and len(self._match["a"]) == 2 else orders
 
-    def _date(self, order: str) -> date | None:
+    def _date(self, order: str, first_year: int) -> date | None:
         found = self._match
         if found["a"] is not None:
             numbers = dict(zip(order, (found["a"], found["b"], found["c"]), strict=True))
@@ -65,14 +73,14 @@ class Moment:
             month = _month(name) if name else int(found["m"] or found["m3"])
             day = int(found["d"] or found["day"] or found["day2"] or found["d3"])
         try:
-            return date(_full_year(year), month, day)
+            return date(_full_year(year, first_year), month, day)
         except ValueError:
             return None
 
-    def literal(self, order: str, digits: int = 6) -> str:
+    def literal(self, order: str, first_year: int = FIRST_YEAR) -> str:
         """As SQL has it, in UTC when it says how far from it; ValueError when it is no date in that order."""
-        day = self._date(order if self._match["a"] is not None else "")
-        if day is None or self.digits > digits:
+        day = self._date(order if self._match["a"] is not None else "", first_year)
+        if day is None:
             raise ValueError(self._match[0])
         if not self.has_time:
             return day.isoformat()
@@ -80,13 +88,16 @@ class Moment:
         text = f"{day.isoformat()} {clock}"
         if not self.zoned:
             return text
-        moved = datetime.fromisoformat(text).replace(tzinfo=_zone(self._match["zone"])).astimezone(UTC)
-        return moved.replace(tzinfo=None).isoformat(" ")
+        seconds, point, fraction = text.partition(".")
+        try:
+            moved = datetime.fromisoformat(seconds).replace(tzinfo=_zone(self._match["zone"])).astimezone(UTC)
+        except OverflowError:
+            raise ValueError(self._match[0]) from None
+        return moved.replace(tzinfo=None).isoformat(" ") + point + fraction
 
 
-def _full_year(text: str) -> int:
-    """Of two digits as MySQL has it: 70 to 99 are the last century's."""
-    return int(text) if len(text) == 4 else int(text) + (1900 if int(text) >= 70 else 2000)
+def _full_year(text: str, first_year: int) -> int:
+    return int(text) if len(text) == 4 else first_year + (int(text) - first_year) % 100
 
 
 def _month(name: str) -> int:
@@ -128,21 +139,34 @@ def moment(value: str) -> Moment | None:
     if match is None:
         return None
     found = Moment(match)
-    if found.has_time:
-        try:
+    try:
+        if found.zoned and found.orders:
+            found.literal(found.orders[0])
+        elif found.has_time:
             _clock(match)
-        except ValueError:
-            return None
+    except ValueError:
+        return None
     return found if found.orders else None
 
 
 def clock(value: str) -> str | None:
-    """A time of the day as SQL has it."""
+    """Return a time of day or a duration as SQL has it."""
+    span = _DURATION.fullmatch(value)
+    if span is not None and int(span["hour"]) <= _HOURS_MAX:
+        fraction = (span["fraction"] or "").rstrip("0")
+        return f"{span['minus'] or ''}{span['hour']:0>2}:{span['minute']}:{span['second'] or '00'}" + (
+            fraction and f".{fraction}"
+        )
     match = _CLOCK.fullmatch(value)
     try:
         return _clock(match) if match is not None else None
     except ValueError:
         return None
+
+
+def is_serial(value: str) -> bool:
+    """Whether it is a number in the range of `SERIALS`."""
+    return re.fullmatch(r"[0-9]{5}(?:\.[0-9]+)?", value) is not None and int(value[:5]) in SERIALS
 
 
 def of_serial(value: str) -> str:

@@ -15,6 +15,8 @@ from itertools import islice
 from typing import Final
 
 from fauna.exporting.delimited import NULL
+from fauna.importing import numbers
+from fauna.importing.cells import Cells, Malformed, Notices
 from fauna.link.exceptions import InterfaceError
 
 CELL_CHARS_MAX: Final = 1 << 26
@@ -25,40 +27,45 @@ _QUOTED: Final = re.compile(r'"(?:[^"]++|"")*+"')
 _ESCAPE: Final = re.compile(r"\\([\s\S])")
 _ESCAPED: Final = {"n": "\n", "t": "\t", "r": "\r", "0": "\0", "Z": "\x1a", "b": "\b"}
 _SEPARATOR_LINE: Final = re.compile(r"sep=(.)\s*$", re.IGNORECASE)
-
-Cells = list[str | None]
-"""None: nothing between two delimiters."""
+EMPTY_ROWS: Final = "empty rows are left out"
+_TRIMMED: Final = "spaces around cells without quotes are removed"
+_SPANS_LINES: Final = "a cell in quotes spans several lines; --no-quotes reads quotes as ordinary characters"
 
 
 @dataclass(frozen=True, slots=True)
 class Format:
     """backslashes  in quotes, a backslash hides the next character, as MySQL's own files have it
-    told         the file's first line names the delimiter, as Excel wants it"""
+    told         the file's first line names the delimiter, as Excel wants it
+    quotes       False if quotes are ordinary characters"""
 
     delimiter: str
     backslashes: bool = False
     told: bool = False
+    quotes: bool = True
 
 
-@dataclass(frozen=True, slots=True)
-class Malformed:
-    """Stands for the cells of a row that cannot be taken apart."""
-
-    why: str
-
-
-def rows(lines: Iterable[str], form: Format, name: str) -> Iterator[tuple[int, Cells | Malformed]]:
+def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
     """Each row with the number of its first line; cells in quotes may go over several.  Lines without anything are none."""
     numbered = enumerate(lines, 1)
     if form.told:
         next(numbered, None)
+    blank = 0  # the first of the blank lines before this one, which count only if a row follows
     for number, line in numbered:
-        if '"' in line:
-            yield number, _simple(line, form) or _with_quotes(line, number, numbered, form, name)
+        if line.isspace() and form.delimiter not in line:
+            blank = blank or number
+            continue
+        if blank:
+            for empty in range(blank, number):
+                notices.add(EMPTY_ROWS, empty, "")
+            blank = 0
+        if '"' in line and form.quotes:
+            yield number, _simple(line, form) or _with_quotes(line, number, numbered, form, name, notices)
         else:
-            cells = [_plain(cell) for cell in line.rstrip("\r\n").split(form.delimiter)]
+            cells = [_plain(cell, number, notices) for cell in line.rstrip("\r\n").split(form.delimiter)]
             if cells.count(None) < len(cells) or NULL in line:
                 yield number, cells
+            else:
+                notices.add(EMPTY_ROWS, number, line.strip())
 
 
 def _simple(line: str, form: Format) -> Cells | None:
@@ -72,12 +79,19 @@ def _simple(line: str, form: Format) -> Cells | None:
     return [cell or None for cell in cells] if [cell.strip() for cell in cells] == cells else None
 
 
-def _plain(cell: str) -> str | None:
-    cell = cell.strip()
-    return None if not cell or cell == NULL else cell
+def _plain(cell: str, number: int, notices: Notices) -> str | None:
+    text = cell.strip()
+    if len(text) != len(cell):
+        notices.add(_TRIMMED, number, cell)
+    if text == NULL:
+        notices.add(f"{NULL} is read as NULL", number, text)
+        return None
+    return text or None
 
 
-def _with_quotes(line: str, number: int, more: Iterator[tuple[int, str]], form: Format, name: str) -> Cells | Malformed:
+def _with_quotes(
+    line: str, number: int, more: Iterator[tuple[int, str]], form: Format, name: str, notices: Notices
+) -> Cells | Malformed:
     cells: Cells = []
     at, delimiter = 0, form.delimiter
     while True:
@@ -87,13 +101,15 @@ def _with_quotes(line: str, number: int, more: Iterator[tuple[int, str]], form: 
         if line[start : start + 1] == '"':
             cell, line, at = _quoted(line, start + 1, number, more, form, name)
             cells.append(cell)
+            if delimiter == "\t" and ("\n" in cell or "\r" in cell):
+                notices.add(_SPANS_LINES, number, cell)
             end = line.find(delimiter, at)
             between = line[at : end if end >= 0 else len(line)]
             if between.strip():
-                return Malformed(f"there is {between.strip()[:20]!r} behind a closing quote")
+                return Malformed(f"there is {between.strip()[:20]!r} behind a closing quote (--no-quotes ignores quotes)")
         else:
             end = line.find(delimiter, at)
-            cells.append(_plain(line[at : end if end >= 0 else len(line)]))
+            cells.append(_plain(line[at:end] if end >= 0 else line[at:].rstrip("\r\n"), number, notices))
         if end < 0:
             return cells
         at = end + 1
@@ -114,23 +130,34 @@ def _quoted(line: str, at: int, number: int, more: Iterator[tuple[int, str]], fo
         _, line = next(more, (0, ""))
         at = 0
         if not line or size > CELL_CHARS_MAX:
-            raise InterfaceError(0, f"{name}, line {number}: a quote is opened here, and never closed")
+            raise InterfaceError(
+                0, f"{name}, line {number}: a quote is opened here, and never closed (--no-quotes ignores quotes)"
+            )
     cell = "".join(parts).replace('""', '"')
     if form.backslashes:
         cell = _ESCAPE.sub(lambda found: _ESCAPED.get(found[1], found[1]), cell)
     return cell, line, match.end() + 1
 
 
-def recognised(lines: Iterable[str], name: str, delimiter: str | None = None) -> Format:
-    """How the file is written, by its first lines.  delimiter: what the user says."""
+def recognised(lines: Iterable[str], name: str, delimiter: str | None = None, *, quotes: bool = True) -> Format:
+    """How the file is written, by its first lines.  delimiter, quotes: what the user says."""
     sample = list(islice(lines, SAMPLE_LINES))
     first = _SEPARATOR_LINE.match(sample[0]) if sample else None
     if first:
-        return _with_backslashes(sample[1:], Format(delimiter or first[1]), name, told=True)
-    if delimiter is not None:
-        return _with_backslashes(sample, Format(delimiter), name)
-    best = max(DELIMITERS, key=lambda each: _fitness(sample, _with_backslashes(sample, Format(each), name), name))
-    return _with_backslashes(sample, Format(best), name)
+        return _with_backslashes(sample[1:], Format(delimiter or first[1], quotes=quotes), name, told=True)
+    if delimiter is not None and len(delimiter) != 1 and (not delimiter or quotes and any('"' in line for line in sample)):
+        raise InterfaceError(0, f"--delimiter is one character, not {delimiter!r}")
+    delimiters = [delimiter] if delimiter else [";"] if _is_one_column_of_numbers(sample) else list(DELIMITERS)
+    forms = [_with_backslashes(sample, Format(each, quotes=quotes), name) for each in delimiters]
+    return max(forms, key=lambda form: _fitness(sample, form, name))
+
+
+def _is_one_column_of_numbers(sample: list[str]) -> bool:
+    """Whether one name stands above lines such as 1,5: then their commas belong to the numbers."""
+    lines = [line.strip() for line in sample if line.strip()]
+    if len(lines) < 2 or any(delimiter in lines[0] for delimiter in DELIMITERS):
+        return False
+    return sum(bool(numbers.stripped(line)[0]) for line in lines[1:]) * 5 >= len(lines[1:]) * 4 and ";" not in "".join(lines)
 
 
 def quotes_all(lines: Iterable[str], form: Format) -> bool:
@@ -151,7 +178,7 @@ def _with_backslashes(sample: list[str], form: Format, name: str, *, told: bool 
 def _sampled(sample: list[str], form: Format, name: str) -> Iterator[Cells | Malformed]:
     """The rows of a sample, whose last one may be cut off."""
     try:
-        for _, cells in rows(sample, replace(form, told=False), name):
+        for _, cells in rows(sample, replace(form, told=False), name, Notices()):
             yield cells
     except InterfaceError:
         yield Malformed("")

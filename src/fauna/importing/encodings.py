@@ -38,6 +38,48 @@ _ODD: Final = re.compile(
 # A curly apostrophe and the letter behind it are a character of Japanese.
 _AMONG_ASCII: Final = re.compile(r"[A-Za-z][\u3040-\U0003ffff]")
 _LATIN_ACCENT: Final = re.compile(r"[\xc0-\u024f]")
+# The letters beyond ASCII of languages in Latin script.  A text that is read in a wrong set mixes those of several.
+_WESTERN: Final = ("àâæçéèêëîïôœùûüÿ", "äöüßé", "áéíñóúüªº", "áàâãçéêíóôõúªº", "àèéìòù", "åäöé", "æøåé", "àçèéíïòóúü")
+_ALPHABETS: Final = (
+    *_WESTERN, "áðéíóúýþæö", "áčďéěíňóřšťúůýž", "áäčďéíĺľňóôŕšťúýž", "ąćęłńóśźż", "áéíóöőúüű", "ăâîşţ", "čćđšž", "çğıİöşüâîû",
+    "ąčęėįšųūž", "āčēģīķļņšūž", "äöõüšž",
+)  # fmt: skip
+_LATIN: Final = ("cp1252", "cp1250", "cp1254", "cp1257")
+_ENOUGH_WORDS: Final = 12
+
+
+def readings(sample: bytes) -> tuple[list[str], bool]:
+    """Return the sets in which the sample is plausible, the likeliest first, and whether the evidence suffices to take it."""
+    best = recognised(sample)
+    if best is None or best in _WIDE:
+        return [best] if best else _wide_readings(sample), best is not None
+    words = {word for word in _WORD.findall(sample.decode(best)) if not word.isascii()}
+    few = len(words) < _ENOUGH_WORDS
+    if best not in _LATIN:
+        rivals = _wide_readings(sample) if few and not all(word.islower() or word.istitle() for word in words) else []
+        return [*rivals, best], not rivals
+    texts = {
+        text: codec for codec in reversed(_LATIN) if (text := _decoded(sample, codec)) and _is_one_language(text, _ALPHABETS)
+    }
+    fitting = sorted(texts.values(), key=_LATIN.index)
+    if "cp1252" in fitting and _is_one_language(sample.decode("cp1252"), _WESTERN) and (best == "cp1252" or few):
+        return fitting, True
+    if not fitting or list(texts) == [sample.decode(best)]:
+        return [best], True
+    if len(fitting) == 1 and not few:
+        return fitting, True
+    return fitting + [best] * (sample.decode(best) not in texts), False
+
+
+def _is_one_language(text: str, alphabets: tuple[str, ...]) -> bool:
+    letters = {char if char == "İ" else char.lower() for char in set(text) if char > "\x7f" and char.isalpha() and char != "µ"}
+    return any(letters <= set(alphabet) for alphabet in alphabets)
+
+
+def _wide_readings(sample: bytes) -> list[str]:
+    """Return the East Asian sets in which all characters beyond ASCII are ideographs, even rare ones."""
+    texts = {codec: _decoded(sample, codec) for codec in _WIDE}
+    return [codec for codec, text in texts.items() if text and re.fullmatch(r"[\x00-\x7f\u3000-\u9fff\uff00-\uff20]*", text)]
 
 
 def recognised(sample: bytes) -> str | None:

@@ -1,41 +1,48 @@
-"""Where the table is in a file: people put titles above it, sums below it, and empty rows anywhere."""
+"""The position of the table in a file: people put titles above it, margins beside it, and empty rows anywhere."""
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from fauna.importing import dates, numbers
-from fauna.importing.delimited import Cells, Malformed
+from fauna.importing.cells import Cells, Malformed
 from fauna.link.exceptions import InterfaceError
 
 NAME_CHARS_MAX: Final = 64
 COLUMNS_MAX: Final = 4096
 _FENCE: Final = "`" * 3
+_COMMENT: Final = re.compile(r"# (?!of )")
 
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """names   of the columns, each once
-    header  the line with them; 0: there is none
-    first   the line that the rows begin on
-    above   what stands above the table
-    fenced  it stands between lines of backquotes, as in Markdown"""
+    """names    of the columns, each once
+    header   the line with them; 0: there is none
+    first    the line that the rows begin on
+    above    what stands above the table
+    fenced   it stands between lines of backquotes, as in Markdown
+    renamed  names that had to be changed, as "old is new\""""
 
     names: tuple[str, ...]
     header: int
     first: int
     above: tuple[str, ...]
     fenced: bool = False
+    renamed: tuple[str, ...] = ()
 
     @property
     def width(self) -> int:
         return len(self.names)
 
-    def above_notes(self) -> list[str]:
-        return [f"above the table, and left out: {'; '.join(self.above[:3])}"] if self.above else []
+    def notes(self) -> list[str]:
+        more = f" and {len(self.above) - 3:,} more" if len(self.above) > 3 else ""
+        above = f"above the table, and left out: {'; '.join(self.above[:3])}{more}; --header-line N names another header"
+        renamed = f"column names must differ and have at most {NAME_CHARS_MAX} characters: {'; '.join(self.renamed[:5])}"
+        return [note for note, given in ((above, self.above), (renamed, self.renamed)) if given]
 
 
 Numbered = Sequence[tuple[int, Cells | Malformed]]
@@ -56,62 +63,173 @@ def is_fence(cells: Cells | Malformed) -> bool:
     return not isinstance(cells, Malformed) and filled(cells) == 1 and str(cells[0]).startswith(_FENCE)
 
 
-def recognised(sample: Numbered, name: str, *, header: bool | None = None) -> Layout:
-    """By the first rows.  header: what the user says of a row with names."""
-    full = [(line, cells) for line, cells in sample if filled(cells)]
+def recognised(sample: Numbered, name: str, *, header: bool | int | None = None, titles: bool = True) -> Layout:
+    """Find the table in the first rows.
+
+    header  what the user says: whether there is a row of names, or its line
+    titles  the format allows lines above the table"""
+    full = [(line, cells) for line, cells in sample if not isinstance(cells, Malformed) and filled(cells)]
     fenced = bool(full) and is_fence(full[0][1])
     if fenced:
         full = [(line, cells) for line, cells in full if not is_fence(cells)]
     if not full:
-        raise InterfaceError(0, f"{name}: there are no rows in it")
-    widths = Counter(filled(cells) for _, cells in full)
-    usual = max(widths, key=lambda width: (widths[width], width))
-    top = next(index for index, (_, cells) in enumerate(full) if _begins(cells, usual))
-    above = tuple(_shown(line, cells) for line, cells in full[:top])
+        broken = next((f"; line {line}: {cells.why}" for line, cells in sample if isinstance(cells, Malformed)), "")
+        raise InterfaceError(0, f"{name}: there are no rows in it{broken}")
+    rows = _Rows(full, name, no_header=header is False)
+    top = rows.at_line(header) if header and header is not True else rows.top() if titles else 0
     line, cells = full[top]
-    assert not isinstance(cells, Malformed)
-    if header if header is not None else _are_names(cells):
+    broken_above = [(each, row) for each, row in sample if each < line and isinstance(row, Malformed)]
+    if broken_above and not top and header in (None, True, False):  # the header, or a row: it is refused when it is read
+        raise InterfaceError(0, f"{name}, line {broken_above[0][0]}: {_why(broken_above[0][1])}; --skip-lines leaves it out")
+    above = tuple(_shown(*row) for row in sorted([*full[:top], *broken_above], key=lambda row: row[0]))
+    if header if header is not None else rows.are_names(top):
         first = next((below for below, _ in sample if below > line), line + 1)
-        return Layout(names_of(cells[: max(filled(cells), usual)]), line, first, above, fenced)
-    width = max(filled(row) for _, row in full)
-    return Layout(tuple(f"column_{number}" for number in range(1, width + 1)), 0, line, above, fenced)
+        width = max(filled(cells), rows.usual, min(len(cells), max(filled(row) for _, row in full[top:])))
+        given = [*cells, *[None] * width][:width]
+        given[0] = _COMMENT.sub("", given[0], 1) if given[0] and _COMMENT.match(given[0]) else given[0]
+        return named(given, line, first, above, fenced)
+    width = max(filled(row) for _, row in full[top:])
+    return Layout(tuple(f"column_{number}" for number in range(1, width + 1)), 0, line if top else 0, above, fenced)
 
 
-def _begins(cells: Cells | Malformed, usual: int) -> bool:
-    """Whether the table may begin with this row: it is as wide as most, and has no gaps to speak of."""
-    if isinstance(cells, Malformed):
-        return False
-    return filled(cells) >= usual and sum(cell is not None for cell in cells) * 2 > usual and not str(cells[0]).startswith("# ")
+class _Rows:
+    """The first rows that have something in them.
+
+    usual  the most frequent position of a row's last value
+    left   the number of empty columns on the left of the table"""
+
+    def __init__(self, rows: Sequence[tuple[int, Cells]], name: str, *, no_header: bool) -> None:
+        self._lines = [line for line, _ in rows]
+        self._rows = [cells for _, cells in rows]
+        self._name = name
+        self._no_header = no_header
+        widths = Counter(map(filled, self._rows))
+        self.usual = max(widths, key=lambda width: (widths[width], width))
+        self.left = min(_first_value(cells) for cells in self._rows if filled(cells) >= self.usual)
+
+    def at_line(self, line: int) -> int:
+        if line not in self._lines:
+            raise InterfaceError(0, f"{self._name}: --header-line {line}: no row with names begins on this line")
+        return self._lines.index(line)
+
+    def top(self) -> int:
+        """Return the index of the table's first row: the first dense one, or a sparse one directly above it."""
+        wide = [index for index, cells in enumerate(self._rows) if filled(cells) >= self.usual]
+        top = next((index for index in wide if self._is_dense(self._rows[index])), wide[0])
+        while top and not self._is_certain_header(top) and self._belongs(top - 1):
+            top -= 1
+        return top
+
+    def _is_dense(self, cells: Cells) -> bool:
+        return _count(cells) * 2 > self.usual - self.left and not _is_comment(cells)
+
+    def _is_certain_header(self, index: int) -> bool:
+        """Whether the row has names, and one of them stands above numbers or dates."""
+        if not self.are_names(index):
+            return False
+        columns = [self._below(index, place) for place, cell in enumerate(self._rows[index]) if cell]
+        return any(sum(map(_is_value, below)) * 2 > len(below) for below in columns)
+
+    def _belongs(self, index: int) -> bool:
+        """Whether a row is the header or a row of the table that continues below it."""
+        cells, span = self._rows[index], self.usual - self.left
+        count, texts = _count(cells), [cell for cell in cells if cell]
+        if self._lines[index + 1] > self._lines[index] + 1 + sum(cell.count("\n") for cell in texts):
+            return False
+        if _is_comment(cells):
+            return count == span > 1 and all(":" not in cell and len(cell.split()) <= 4 for cell in texts)
+        names_below = self.are_names(index + 1)
+        word = count == 1 and len(texts[0].split()) == 1
+        if len(cells) < self.usual:
+            if len(cells) == self.usual - 1 and names_below and (word or count > 1) and self.are_names(index):
+                raise self._short_header(index)
+            return False
+        if count > 1:
+            return count * 2 >= span or not names_below
+        in_first_column = _first_value(cells) <= self.left
+        return span == 2 and (word or not in_first_column) or not names_below and (_is_value(texts[0]) or not in_first_column)
+
+    def _short_header(self, index: int) -> InterfaceError:
+        line = self._lines[index]
+        return InterfaceError(
+            0, f"{self._name}, line {line}: this row has one cell fewer than those below it. If it is a title, --skip-lines "
+            f"{line} leaves it out; if it is the header, --header-line {line} takes it, and --delimiter names another delimiter"
+        )  # fmt: skip
+
+    def _below(self, index: int, place: int) -> list[str]:
+        return [cell for row in self._rows[index + 1 :] if place < len(row) and (cell := row[place])]
+
+    def are_names(self, index: int) -> bool:
+        cells = self._rows[index]
+        if self._no_header:
+            return False
+        if len(cells) > 1 and cells == [None, *map(str, range(len(cells) - 1))]:  # pandas numbers unnamed columns
+            return True
+        for place, cell in enumerate(cells):
+            if not cell:
+                continue
+            shape = _shape(cell)
+            if shape is None and _is_value(cell):
+                return False
+            if shape is not None and (below := self._below(index, place)) and all(_shape(each) == shape for each in below):
+                return False
+            if cells.count(cell) > 1 and cell in self._below(index, place):
+                return False
+        return True
 
 
-def _are_names(cells: Cells) -> bool:
-    given = [cell for cell in cells if cell]
-    return bool(given) and len(set(given)) == len(given) and not any(_is_value(cell) for cell in given)
+def _count(cells: Cells) -> int:
+    return len(cells) - cells.count(None)
+
+
+def _first_value(cells: Cells) -> int:
+    return next(place for place, cell in enumerate(cells) if cell is not None)
+
+
+def _is_comment(cells: Cells) -> bool:
+    return _COMMENT.match(cells[0] or "") is not None
+
+
+def _shape(cell: str) -> str | None:
+    """Classify the values that may also be names; they are names unless the column below has the same shape."""
+    if cell.isdigit() and len(cell) == 4 and cell[:2] in ("18", "19", "20"):
+        return "year"
+    if cell.isdigit() and len(cell) > 1 and cell[0] == "0":
+        return "code"
+    if dates.clock(cell) is not None:
+        return "time"
+    return "amount" if numbers.FORMS.fullmatch(cell) is None and numbers.stripped(cell)[0] else None
 
 
 def _is_value(cell: str) -> bool:
-    """A number or a date; years may be names."""
-    if cell.isdigit() and len(cell) == 4 and cell[:2] in ("18", "19", "20"):
-        return False
+    """A number, a date or a truth value."""
     return numbers.FORMS.fullmatch(cell) is not None or dates.moment(cell) is not None or cell.lower() in ("true", "false")
 
 
-def names_of(cells: Cells) -> tuple[str, ...]:
+def named(cells: Cells, header: int = 0, first: int = 1, above: tuple[str, ...] = (), fenced: bool = False) -> Layout:
+    """Make a layout whose names a server accepts: not empty, not too long, and each once."""
     if len(cells) > COLUMNS_MAX:
         raise InterfaceError(0, f"the table has {len(cells):,} columns; there may be {COLUMNS_MAX:,}")
     names: list[str] = []
+    renamed: list[str] = []
     taken: set[str] = set()
     for number, cell in enumerate(cells, 1):
-        name = " ".join((cell or f"column_{number}").split())[:NAME_CHARS_MAX].rstrip()
-        base, again = name, 1
+        given = " ".join((cell or "").replace("\0", " ").split()) or f"column_{number}"
+        name = base = given[:NAME_CHARS_MAX].rstrip()
+        again = 1
         while name.lower() in taken:
             again += 1
             name = f"{base[: NAME_CHARS_MAX - 5]}_{again}"
         taken.add(name.lower())
         names.append(name)
-    return tuple(names)
+        if name != given:
+            renamed.append(f"{given[:80]!r} is {name}")
+    return Layout(tuple(names), header, first, above, fenced, tuple(renamed))
+
+
+def _why(cells: Cells | Malformed) -> str:
+    return cells.why if isinstance(cells, Malformed) else " ".join(cell for cell in cells if cell)
 
 
 def _shown(line: int, cells: Cells | Malformed) -> str:
-    text = "" if isinstance(cells, Malformed) else " ".join(cell for cell in cells if cell)
-    return f"line {line}: {text[:40]!r}"
+    return f"line {line}: {_why(cells)[:40]!r}"

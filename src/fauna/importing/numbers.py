@@ -1,58 +1,77 @@
-"""Numbers as people and spreadsheets write them."""
+"""Numbers as people, programs and spreadsheets write them."""
 
 from __future__ import annotations
 
+import math
 import re
-import unicodedata
 from decimal import Decimal, InvalidOperation
 from typing import Final
 
 PLAIN: Final = re.compile(r"-?(?:0|[1-9][0-9]*)(\.[0-9]+)?")
+_EXPONENT: Final = r"[Ee][+-]?[0-9]{1,3}"
 # By their form.  What 1,234 and 1.234 are, only other numbers can tell.
 FORMS: Final = re.compile(
-    r"""-?(?:
+    rf"""-?(?:
       (?P<whole>0|[1-9][0-9]*)
-    | (?P<either_comma>[1-9][0-9]{0,2},[0-9]{3})
-    | (?P<either_point>[1-9][0-9]{0,2}\.[0-9]{3})
-    | (?P<comma>[0-9]+,[0-9]+ | [1-9][0-9]{0,2}(?:\.[0-9]{3})+,[0-9]+ | [1-9][0-9]{0,2}(?:\.[0-9]{3}){2,}
-               | [1-9][0-9]{0,2}(?:[ \xa0\u202f][0-9]{3})+,[0-9]+ | [0-9](?:,[0-9]+)[Ee][+-][0-9]+)
-    | (?P<point>[0-9]*\.[0-9]+ | [1-9][0-9]{0,2}(?:,[0-9]{3})+\.[0-9]+ | [1-9][0-9]{0,2}(?:,[0-9]{3}){2,}
-               | [1-9][0-9]{0,2}(?:[ \xa0\u202f'’][0-9]{3})+\.[0-9]+ | [0-9](?:\.[0-9]+)[Ee][+-][0-9]+)
-    | (?P<spaced>[1-9][0-9]{0,2}(?:[\xa0\u202f'’][0-9]{3})+ | [0-9][Ee][+-][0-9]+)
+    | (?P<either_comma>[1-9][0-9]{{0,2}},[0-9]{{3}})
+    | (?P<either_point>[1-9][0-9]{{0,2}}\.[0-9]{{3}})
+    | (?P<point>(?:0|[1-9][0-9]*)?\.[0-9]+(?:{_EXPONENT})? | [1-9][0-9]{{0,2}}(?:,[0-9]{{3}})+\.[0-9]+
+               | [1-9][0-9]{{0,2}}(?:,[0-9]{{3}}){{2,}} | [1-9][0-9]{{0,2}}(?:[ \xa0\u202f'’][0-9]{{3}})+\.[0-9]+)
+    | (?P<comma>(?:0|[1-9][0-9]*),[0-9]+(?:{_EXPONENT})? | [1-9][0-9]{{0,2}}(?:\.[0-9]{{3}})+,[0-9]+
+               | [1-9][0-9]{{0,2}}(?:\.[0-9]{{3}}){{2,}} | [1-9][0-9]{{0,2}}(?:[ \xa0\u202f][0-9]{{3}})+,[0-9]+)
+    | (?P<spaced>[1-9][0-9]{{0,2}}(?:[\xa0\u202f'’][0-9]{{3}})+)
+    | (?P<exponent>(?:0|[1-9][0-9]*){_EXPONENT})
     )""",
     re.VERBOSE,
 )
 MARKS: Final = {"comma": ",", "point": "."}
 """The decimal mark that a form shows."""
+DOUBLE_DIGITS: Final = 15
+"""A DOUBLE keeps every number of up to this many significant digits."""
 _UNIT: Final = re.compile(
-    r"(?P<sign>[$€£¥₹])?\s?(?P<number>[(\-]?[0-9][0-9.,'’\xa0\u202f ]*(?:[Ee][+-][0-9]+)?[)\-]?)"
-    r"(?P<unit>\s?%|\s?[$€£¥₹]|\s[A-Za-zµ°²³/]{1,5})?"
+    r"(?P<plus>\+)?(?P<sign>[$€£¥₹])?\s?(?P<number>[(\-]?[0-9][0-9.,'’\xa0\u202f ]*(?:[Ee][+-][0-9]+)?[)\-]?)"
+    r"(?P<unit>\s?%|\s?[$€£¥₹]|\s(?P<word>[A-Za-zµ°²³/]{1,7}))?"
+)
+# Any other word after a number makes the value a text, such as "12 Main".
+_UNIT_WORDS: Final = frozenset(
+    """µg mg g kg t oz lb lbs nm µm mm cm dm m km in ft yd mi ha ml cl dl l hl gal ns µs ms s sec min h hr hrs d day days
+    year years ° °c °f k pa hpa kpa mpa bar mbar psi mv v kv ma a mah ah w kw mw gw wh kwh mwh gwh j kj cal kcal n hz khz mhz
+    ghz rpm db b kb mb gb tb kib mib gib tib bytes mbps gbps mph kph px pt pc pcs stk ppm mol mmol usd eur gbp jpy cny rmb chf
+    cad aud nzd sek nok dkk pln czk huf inr brl mxn rub krw try zar hkd sgd kr""".split()
 )
 _GROUPS: Final = str.maketrans("", "", " \xa0\u202f'’")
+_NARROW: Final = {code: code - 0xFEE0 for code in range(0xFF01, 0xFF5F)} | str.maketrans("\u2212\uffe5\u2009", "-¥\u202f")
 
 
 def stripped(value: str) -> tuple[str, str]:
     """A number without what people write around it, and its unit; ("", "") for none.
 
-    `(12.50)`, `12.5-`, `−3`, `１２`, `$5`, `12 kg`"""
+    `(12.50)`, `12.5-`, `−3`, `+1.5`, `１２`, `$5`, `12 kg`"""
     if not value.isascii():
-        value = unicodedata.normalize("NFKC", value).replace("\u2212", "-")
+        value = value.translate(_NARROW)
     match = _UNIT.fullmatch(value)
+    minus = ""
     if match is None and value[:1] == "-":  # -$5
-        match = _UNIT.fullmatch(value[1:])
-        return (f"-{match['number']}", match["sign"] or "") if match and match["number"][0] not in "(-" else ("", "")
-    if match is None:
+        match, minus = _UNIT.fullmatch(value[1:]), "-"
+    if match is None or match["word"] and not _is_unit(match["word"]):
         return "", ""
     number = match["number"].strip()
     if number[0] == "(" and number[-1] == ")":
         number = f"-{number[1:-1]}"
     elif number[-1] == "-" and number[0] not in "(-":
         number = f"-{number[:-1]}"
-    return (number, (match["sign"] or match["unit"] or "").strip()) if FORMS.fullmatch(number) else ("", "")
+    number = minus + number
+    if FORMS.fullmatch(number) is None or match["plus"] and number[0] == "-":
+        return "", ""
+    return number, f"{match['sign'] or ''}{match['unit'] or ''}".strip()
+
+
+def _is_unit(word: str) -> bool:
+    return all(part.rstrip("²³").lower() in _UNIT_WORDS for part in word.split("/"))
 
 
 def number(value: str, mark: str) -> str:
-    """It as SQL has it; ValueError for what is none.  mark: its decimal mark."""
+    """Return it as a decimal literal without an exponent; raise ValueError if it is no number.  mark: its decimal mark."""
     match = PLAIN.fullmatch(value)
     if match is not None and (mark == "." or match[1] is None):
         return value
@@ -71,3 +90,22 @@ def number(value: str, mark: str) -> str:
         return f"{Decimal(whole.replace(groups, '') + ('.' + fraction if fraction else '')):f}"
     except InvalidOperation:
         raise ValueError(value) from None
+
+
+def converts_back(literal: str, stored: float) -> bool:
+    """Check that `stored`, printed with as many significant digits as the decimal `literal` has, is that number."""
+    digits = len(literal.replace(".", "").strip("-0"))
+    if not math.isfinite(stored):
+        return False
+    exact = Decimal(literal)
+    return Decimal(repr(stored)) == exact or Decimal(f"{stored:.{max(digits - 1, 0)}e}") == exact
+
+
+def fits_double(literal: str) -> bool:
+    return len(literal) <= DOUBLE_DIGITS or converts_back(literal, float(literal))
+
+
+def double_literal(value: float) -> str:
+    """Return a literal with an exponent: one without is a DECIMAL, whose number of digits is limited."""
+    text = repr(value)
+    return text if "e" in text else f"{text}e0"

@@ -14,7 +14,6 @@ import apsw
 
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.importing import dates
-from fauna.importing.columns import date_literal
 from fauna.importing.definitions import in_any_order
 from fauna.importing.fresh import Databases
 from fauna.importing.report import Report, Table
@@ -320,7 +319,7 @@ def _literal(value: Any, moment: bool) -> str:
     if value is None:
         return "NULL"
     if isinstance(value, str):
-        return date_literal("", value) if moment and dates.moment(value) is not None else quote_plain(value)
+        return quote_plain(found.literal("") if moment and (found := dates.moment(value)) else value)
     if isinstance(value, bytes):
         return f"X'{value.hex()}'"
     if isinstance(value, float) and not math.isfinite(value):

@@ -4,46 +4,40 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass, field
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
 
-from fauna.catalog.literals import quote_name, quote_plain
-from fauna.importing import typed
-from fauna.importing.columns import (
-    FORMULA_TEXT,
-    Ask,
-    Column,
-    Conventions,
-    Decided,
-    conventions,
-    decided,
-    only_dashes,
-    without_apostrophe,
-)
+from fauna.catalog.literals import quote_name
+from fauna.client.database import MAIN
+from fauna.exporting.snapshot import is_generated
+from fauna.importing import keys, typed
+from fauna.importing.cells import Cells, Notices
+from fauna.importing.columns import FORMULA_TEXT, Ask, Column, Conventions, only_dashes
+from fauna.importing.literals import Inexact
 from fauna.importing.report import Report, Table
-from fauna.importing.table_source import TableSource, opened
+from fauna.importing.table_source import SourceOptions, TableSource, opened
 from fauna.importing.target import (
     RefusedRow,
     Row,
-    current_database,
     insert,
     make_database,
     set_modes,
     transaction,
     value_of,
 )
-from fauna.link.exceptions import InterfaceError
+from fauna.importing.typed import Decided
+from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
 BAD_SHOWN: Final = 5
 PARTIAL_CHARS: Final = 50
 BAD_KEPT: Final = 1000
-SAMPLE_ROWS: Final = 200
 _SUM: Final = re.compile(
     r"(?:grand |sub)?totals?\b|sum\b|gesamt|summe\b|total |totale?\b|итого|合计|总计|總計|合計", re.IGNORECASE
 )
+_ABOUT_COLUMNS: Final = frozenset({1060, 1064, 1071, 1074, 1117, 1118, 1166, 1170, 4161})
 Told = Callable[[int, str], None]
 
 
@@ -58,11 +52,16 @@ class TableOptions:
     add       to a table that has rows already
     formulas  an apostrophe before a formula belongs to the text
     sheet     of a workbook
+    header    whether there is a row of names, or its line
+    rows      the member of a JSON object that holds the rows
+    quotes    False if quotes are ordinary characters
+    rounds    values that an existing column would round or cut are stored that way, instead of stopping
+    key       the columns of a new table's primary key; NAME=auto adds an AUTO_INCREMENT column
     """
 
     encoding: str | None = None
     delimiter: str | None = None
-    header: bool | None = None
+    header: bool | int | None = None
     conventions: Conventions = Conventions()
     types: dict[str, str] = field(default_factory=dict)
     skipped: frozenset[int] = frozenset()
@@ -71,6 +70,13 @@ class TableOptions:
     add: bool = False
     formulas: bool = False
     sheet: str | None = None
+    rows: str | None = None
+    quotes: bool = True
+    rounds: bool = False
+    key: tuple[str, ...] = ()
+
+    def source(self) -> SourceOptions:
+        return SourceOptions(self.encoding, self.delimiter, self.header, self.skipped, self.sheet, self.rows, self.quotes)
 
 
 class _Bad:
@@ -85,6 +91,9 @@ class _Bad:
         if len(self.shown) < BAD_KEPT:
             self.shown.append(f"line {line}: {why}")
 
+    def listed(self) -> list[str]:
+        return self.shown + ([f"{self.count - BAD_KEPT:,} more rows"] if self.count > BAD_KEPT else [])
+
     def stop(self, name: str, hint: str) -> None:
         more = f"\n  … {self.count - BAD_SHOWN:,} more" if self.count > BAD_SHOWN else ""
         lines = "".join(f"\n  {each}" for each in self.shown[:BAD_SHOWN])
@@ -95,50 +104,66 @@ def import_table(
     link: Link, path: Path, name: str, into: tuple[str | None, str], options: TableOptions, progress: Callable[[float, str], None]
 ) -> Report:
     """Read `path` into the table `into` (database, table), which is made when there is none.  All of its rows, or nothing."""
-    source = opened(
-        path, name, encoding=options.encoding, delimiter=options.delimiter, header=options.header, sheet=options.sheet,
-        skipped=options.skipped,
-    )  # fmt: skip
-    bad = _Bad()
-    seen = _seen(source, options, bad, lambda line: progress(0.0, f"{line:,} lines looked at"))
+    source = opened(path, name, options.source())
+    bad, notices = _Bad(), Notices(source.layout.first)
+    seen = _seen(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines looked at"))
     set_modes(link)
-    database = into[0] or current_database(link)
-    known = _columns_of(link, database, into[1])
-    given = Conventions(options.conventions.mark or source.mark, options.conventions.order)
-    try:
-        if known:
-            decisions, notes = _known_columns(seen.columns, known, options, given)
-        else:
-            decisions, notes = _new_columns(seen.columns, options, given), []
-    except Ask as question:
-        raise InterfaceError(0, f"{name}: {question}") from None
-    if not known:
-        _find_slips(seen.columns, options, bad)
+    database, table = into[0] or value_of(link, "SELECT DATABASE()") or MAIN, into[1]
+    known = _columns_of(link, database, table)
+    decisions, notes, key = _planned(source, seen.columns, known, options)
+    _report_slips(decisions, bad)
     if bad.count and not options.skip_bad:
         bad.stop(name, "--skip-bad leaves these rows out, --type COLUMN=text takes a column as it is")
-    if known and not options.add and value_of(link, f"SELECT 1 FROM {quote_name(database, into[1])} LIMIT 1") is not None:
-        raise InterfaceError(0, f"{database}.{into[1]} has rows already; --add adds these to them")
-    refused = _Bad()
-    with transaction(link) if known else _made(link, database, into[1], decisions) as made:
-        target = quote_name(database, made or into[1])
-        count = _write(link, target, source, decisions, options, refused, seen.rows, progress)
+    if known and not options.add and value_of(link, f"SELECT 1 FROM {quote_name(database, table)} LIMIT 1") is not None:
+        raise InterfaceError(0, f"{database}.{table} has rows already; --add adds these to them")
+    rows = _Rows(source, decisions, options, notices)
+    with transaction(link) if known else _made(link, database, table, decisions, key) as made:
+        count = _write(link, quote_name(database, made or table), rows, seen.rows, progress)
     columns = [(each.name, each.sql_type) for each in decisions if each.written]
-    notes = [*source.layout.above_notes(), *notes, *(note for each in decisions for note in each.notes)]
-    notes += [note for column in seen.columns for note in column.seen_spaces()]
-    return Report(name, "a table", database, source.recognised, [Table(into[1], count, columns)], notes, refused.shown)
+    notes = [
+        *source.notes,
+        *source.layout.notes(),
+        *notes,
+        *(note for each in decisions for note in each.notes),
+        *notices.notes(),
+    ]
+    left_out = [*source.left_out, *rows.bad.listed()]
+    return Report(name, "a table", database, source.recognised, [Table(table, count, columns)], notes, left_out)
+
+
+def _planned(
+    source: TableSource, columns: list[Column], known: list[typed.Known], options: TableOptions
+) -> tuple[list[Decided], list[str], list[str]]:
+    """Return the plan for each column, notes on columns that only one side has, and the clauses of a new table's key."""
+    given = replace(options.conventions, point=source.declares)
+    try:
+        _must_be_there(columns, [*(name.lower() for name in options.types), *given.marks, *given.orders])
+        if known and options.key:
+            raise Ask("--primary-key is for a new table; ALTER TABLE adds a key to one that exists")
+        if known:
+            return *_known_columns(columns, known, options, given), []
+        decisions, key = keys.laid_out(_new_columns(columns, options, given), columns, options.key)
+        return decisions, [], key
+    except Ask as question:
+        raise InterfaceError(0, f"{source.name}: {question}") from None
 
 
 @contextmanager
-def _made(link: Link, database: str, table: str, columns: list[Decided]) -> Iterator[str]:
+def _made(link: Link, database: str, table: str, columns: list[Decided], key: list[str]) -> Iterator[str]:
     """A name to write to, which becomes `table` when all went well.  Its database is made if there is none."""
     new = make_database(link, database)
     partial = f"{table[:PARTIAL_CHARS]}~importing"
     target = quote_name(database, partial)
+    parts = [*key, *(f"{quote_name(each.name)} {each.sql_type}" for each in columns if each.written)]
     try:
         link.run(f"DROP TABLE IF EXISTS {target}")  # of an import that was killed
-        link.run(
-            f"CREATE TABLE {target} ({', '.join(f'{quote_name(each.name)} {each.sql_type}' for each in columns if each.written)})"
-        )
+        try:
+            link.run(f"CREATE TABLE {target} ({', '.join(parts)})")
+        except Error as problem:
+            if problem.errno not in _ABOUT_COLUMNS:
+                raise
+            hint = "--type COLUMN=TYPE changes a column, and --type COLUMN=skip leaves it out"
+            raise InterfaceError(0, f"{database}.{table} cannot be created: {problem.message} ({hint})") from None
         yield partial
         link.run(f"RENAME TABLE {target} TO {quote_name(database, table)}")
     except BaseException:
@@ -153,16 +178,16 @@ class _Seen:
     rows: int
 
 
-def _seen(source: TableSource, options: TableOptions, bad: Told, progress: Callable[[int], None]) -> _Seen:
+def _seen(source: TableSource, options: TableOptions, bad: Told, notices: Notices, progress: Callable[[int], None]) -> _Seen:
     """Each value is looked at; the first row may be one of units, the last one of sums."""
-    guarded = not options.formulas  # the export puts an apostrophe before a name that looks like a formula
+    guarded = not (options.formulas or source.declares)  # an export to CSV puts an apostrophe before a name like a formula
     columns = [Column(name[1:] if guarded and FORMULA_TEXT.match(name) else name) for name in source.layout.names]
     count, last = 0, (0, list[str | None]())
-    for line, cells in source.rows(bad):
+    for line, cells in source.rows(bad, notices):
         if not count and options.sums is None and only_dashes(cells):
             raise _no_row(source, line, "nothing but dashes, as below the names of columns without units")
         for column, cell in zip(columns, cells, strict=True):
-            if cell:
+            if cell is not None:
                 column.see(line, cell)
         count += 1
         last = (line, cells)
@@ -181,15 +206,17 @@ def _no_row(source: TableSource, line: int, why: str) -> InterfaceError:
 
 def _new_columns(columns: list[Column], options: TableOptions, given: Conventions) -> list[Decided]:
     told = {name.lower(): sql_type for name, sql_type in options.types.items()}
-    _must_be_there(columns, told)
-    file = conventions(columns, given)
+    if all(told.get(column.name.lower()) == typed.SKIP for column in columns):
+        raise Ask("every column is skipped")
     found = []
     for number, column in enumerate(columns, 1):
         sql_type = typed.SKIP if column.is_nothing(number) else told.get(column.name.lower())
         if sql_type is None:
-            found.append(decided(column, file, given))
+            found.append(typed.inferred(column, given, formulas=options.formulas))
+        elif sql_type == typed.SKIP:
+            found.append(typed.without(column))
         else:
-            found.append(typed.without(column) if sql_type == typed.SKIP else typed.as_told(column, sql_type, file, given))
+            found.append(typed.as_told(column, sql_type, given, formulas=options.formulas))
     return found
 
 
@@ -203,8 +230,9 @@ def _known_columns(
     columns: list[Column], known: list[typed.Known], options: TableOptions, given: Conventions
 ) -> tuple[list[Decided], list[str]]:
     """The table's columns, and what to tell of those that only one side has."""
-    _must_be_there(columns, [name.lower() for name in options.types])
+    told = {name.lower() for name in options.types}
     skipped = {name.lower() for name, sql_type in options.types.items() if sql_type == typed.SKIP}
+    skipped |= {column.name for number, column in enumerate(columns, 1) if column.is_nothing(number)}
     places = typed.places([column.name for column in columns if column.name.lower() not in skipped], known)
     taken = [each.name for each in places.values()]
     absent = [each.name for each in known if each.name not in taken and not each.computed and not each.counted]
@@ -216,11 +244,12 @@ def _known_columns(
     if more and absent:
         hint = f"rename it there, or --type '{more[0]}=skip' leaves it out"
         raise Ask(f"the table has no column {more[0]!r}, and the file no {absent[0]!r}: {hint}")
-    file = conventions(columns, given)
     notes = [f"left out, for the table has no such column: {', '.join(more)}"] if more else []
     notes += [f"not in the file, so that they have their defaults: {', '.join(absent)}"] if absent else []
     return [
-        typed.into(column, places[column.name], file, given) if column.name in places else typed.without(column)
+        typed.into(column, places[column.name], given, formulas=options.formulas, told=column.name.lower() in told)
+        if column.name in places
+        else typed.without(column)
         for column in columns
     ], notes
 
@@ -232,69 +261,85 @@ def _columns_of(link: Link, database: str, table: str) -> list[typed.Known]:
         "table_name = ? "
         "ORDER BY ordinal_position", (database, table),
     )  # fmt: skip
+    rows = [[str(value) for value in row] for row in answer.rows]
+    checks = ""  # MariaDB and FaunaDB keep JSON as LONGTEXT with a check
+    if any(sql_type == "longtext" for _, sql_type, _, _ in rows):
+        with suppress(Error):  # an account with privileges on single columns may not read the definition
+            checks = str(next(iter(link.run(f"SHOW CREATE TABLE {quote_name(database, table)}").rows))[1])
     return [
         typed.Known(
-            str(name), str(sql_type), nullable == "NO", "GENERATED" in str(extra).upper(), "auto_increment" in str(extra).lower()
+            name, "json" if f"json_valid({quote_name(name)})" in checks else sql_type, nullable == "NO", is_generated(extra),
+            "auto_increment" in extra.lower(),
         )
-        for name, sql_type, nullable, extra in answer.rows
-    ]
+        for name, sql_type, nullable, extra in rows
+    ]  # fmt: skip
 
 
-def _find_slips(columns: list[Column], options: TableOptions, bad: Told) -> None:
-    told = {name.lower() for name in options.types}
-    for column in columns:
-        if column.name.lower() not in told:
-            kind = column.kind()
-            for slip in column.slips(kind):
-                what = "a spreadsheet's error" if slip is column.error else f"no {kind}"
-                bad(
-                    slip.line,
-                    f"{column.name} is {slip.value[:40]!r}, {what}" + (f" ({slip.count - 1:,} more)" if slip.count > 1 else ""),
-                )
+def _report_slips(decisions: list[Decided], bad: Told) -> None:
+    for column in decisions:
+        for slip, why in column.slips:
+            more = f" ({slip.count - 1:,} more)" if slip.count > 1 else ""
+            bad(slip.line, f"{column.name} is {slip.value[:40]!r}, {why}{more}")
 
 
-def _write(
-    link: Link, target: str, source: TableSource, decisions: list[Decided], options: TableOptions, bad: _Bad, total: int,
-    progress: Callable[[float, str], None],
-) -> int:  # fmt: skip
-    names = ", ".join(quote_name(each.name) for each in decisions if each.written)
+class _Rows:
+    """The file's rows as literals.  Rows that cannot be converted go to `bad`, and rounded values to `notices`."""
+
+    def __init__(self, source: TableSource, decisions: list[Decided], options: TableOptions, notices: Notices) -> None:
+        self.source = source
+        self.options = options
+        self.columns = [(place, each) for place, each in enumerate(decisions) if each.written]
+        self.bad = _Bad()
+        self._notices = notices
+
+    def __iter__(self) -> Iterator[Row]:
+        plans = [(place, each.literal, each.nothing) for place, each in self.columns]
+        for line, cells in self.source.rows(self.bad, Notices()):
+            try:
+                values = [nothing if (cell := cells[place]) is None else literal(cell) for place, literal, nothing in plans]
+            except ValueError:
+                converted = self._one_by_one(line, cells)
+                if converted is None:
+                    continue
+                values = converted
+            yield line, ",".join(values)
+
+    def _one_by_one(self, line: int, cells: Cells) -> list[str] | None:
+        """Convert a row with a value that does not fit; return None if the row is left out."""
+        values = []
+        for place, column in self.columns:
+            cell = cells[place]
+            try:
+                values.append(column.nothing if cell is None else column.literal(cell))
+            except Inexact as inexact:
+                if not (column.rounds or self.options.rounds):
+                    self._refuse(line, column, cell, "would round or cut it", "--round stores such values as the column does, ")
+                    return None
+                self._notices.add(f"{column.name}: rounded or cut to fit {column.sql_type}", line, cell or "")
+                values.append(inexact.literal)
+            except ValueError:
+                self._refuse(line, column, cell, "has no such value", "")
+                return None
+        return values
+
+    def _refuse(self, line: int, column: Decided, cell: str | None, why: str, hint: str) -> None:
+        self.bad(line, f"{column.name} is {(cell or '')[:40]!r}, and {column.sql_type} {why}")
+        if not self.options.skip_bad:
+            self.bad.stop(self.source.name, f"{hint}--skip-bad leaves such rows out")
+
+
+def _write(link: Link, target: str, rows: _Rows, total: int, progress: Callable[[float, str], None]) -> int:
+    names = ", ".join(quote_name(each.name) for _, each in rows.columns)
     refused: Callable[[RefusedRow], None] | None = None
-    if options.skip_bad:
+    if rows.options.skip_bad:
 
         def refused(row: RefusedRow) -> None:
-            bad(row.place, row.problem.message)
+            rows.bad(row.place, row.problem.message)
 
     count = 0
     try:
-        for count in insert(link, f"INSERT INTO {target} ({names}) VALUES", _literals(source, decisions, options, bad), refused):
+        for count in insert(link, f"INSERT INTO {target} ({names}) VALUES", rows, refused):
             progress(count / max(total, 1), f"{count:,} rows")
     except RefusedRow as row:
-        raise InterfaceError(0, f"{source.name}, {row}; nothing is imported (--skip-bad leaves such rows out)") from None
+        raise InterfaceError(0, f"{rows.source.name}, {row}; nothing is imported (--skip-bad leaves such rows out)") from None
     return count
-
-
-def _literals(source: TableSource, decisions: list[Decided], options: TableOptions, bad: _Bad) -> Iterator[Row]:
-    literals = [
-        (place, quote_plain if options.formulas and each.literal is without_apostrophe else each.literal, each.nothing)
-        for place, each in enumerate(decisions)
-        if each.written
-    ]
-    for line, cells in source.rows(bad):
-        try:
-            yield (
-                line,
-                ",".join([nothing if (cell := cells[place]) is None else literal(cell) for place, literal, nothing in literals]),
-            )
-        except ValueError:
-            for each, cell in zip(decisions, cells, strict=True):
-                _check(each, cell, line, bad)
-            if not options.skip_bad:
-                bad.stop(source.name, "--skip-bad leaves such rows out")
-
-
-def _check(column: Decided, cell: str | None, line: int, bad: _Bad) -> None:
-    try:
-        if cell is not None:
-            column.literal(cell)
-    except ValueError:
-        bad(line, f"{column.name} is {cell[:40]!r}, which is no {column.sql_type}" if cell else "")

@@ -1,54 +1,81 @@
-"""A file with a table in it, whatever its form: rows of cells as texts, which can be read as often as needed."""
+"""A file with a table in it, whatever its format: rows of cells, which can be read as often as needed."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import Final
 
 from fauna.importing import delimited, json_rows, layout, workbook
-from fauna.importing.delimited import DELIMITERS, Cells, Malformed
-from fauna.importing.text_file import text_file
+from fauna.importing.cells import Cells, Malformed, Notices
+from fauna.importing.delimited import DELIMITERS
+from fauna.importing.text_file import TextFile, text_file
 
 SAMPLE_ROWS: Final = 200
 Told = Callable[[int, str], None]
-Read = Callable[[], Iterator[tuple[int, Cells | Malformed]]]
+Read = Callable[[Notices], Iterator[tuple[int, Cells | Malformed]]]
+
+
+@dataclass(frozen=True, slots=True)
+class SourceOptions:
+    """What the user says about a file's format; None is recognised.
+
+    header   whether there is a row of names, or its line
+    skipped  lines whose rows are left out
+    sheet    of a workbook
+    rows     the member of a JSON object that holds the rows
+    quotes   False if quotes are ordinary characters"""
+
+    encoding: str | None = None
+    delimiter: str | None = None
+    header: bool | int | None = None
+    skipped: frozenset[int] = frozenset()
+    sheet: str | None = None
+    rows: str | None = None
+    quotes: bool = True
 
 
 @dataclass(frozen=True, slots=True)
 class TableSource:
     """read        gives all rows, with the number of the line that they begin on
     recognised  how the file is written, for people
-    mark        the decimal mark that its form has; None: it may be either
+    declares    the format declares the types of its cells
     skipped     lines whose rows are left out
     quotes_all  each cell is in quotes: then an empty text and nothing look the same
     cut_short   rows end at their last cell that has something
+    left_out    parts of the file that are not imported
+    notes       doubts about how it was recognised
     """
 
     name: str
     read: Read
     layout: layout.Layout
     recognised: dict[str, str]
-    mark: str | None = None
+    declares: bool = False
     skipped: frozenset[int] = frozenset()
     quotes_all: bool = False
     cut_short: bool = False
+    left_out: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
 
-    def rows(self, bad: Told) -> Iterator[tuple[int, Cells]]:
+    def rows(self, bad: Told, notices: Notices) -> Iterator[tuple[int, Cells]]:
         """The table's rows, as wide as it is.  bad: is told of those that are not."""
         width, first, skipped, fenced = self.layout.width, self.layout.first, self.skipped, self.layout.fenced
-        for line, cells in self.read():
+        for line, cells in self.read(notices):
             if line < first or line in skipped:
                 continue
             if isinstance(cells, Malformed):
                 bad(line, cells.why)
                 continue
-            if self.quotes_all:
+            if self.quotes_all and "" in cells:
                 cells = [cell or None for cell in cells]
                 if cells.count(None) == len(cells):
+                    notices.add(delimited.EMPTY_ROWS, line, "")
                     continue
+                notices.add('every cell has quotes, so "" is read as NULL', line, "")
             if fenced and layout.is_fence(cells):
                 continue
             if len(cells) != width:
@@ -61,38 +88,51 @@ class TableSource:
             yield line, cells
 
 
-def opened(
-    path: Path,
-    name: str,
-    *,
-    encoding: str | None,
-    delimiter: str | None,
-    header: bool | None,
-    sheet: str | None,
-    skipped: frozenset[int],
-) -> TableSource:
-    """Recognise what is not told (None)."""
+def opened(path: Path, name: str, options: SourceOptions) -> TableSource:
     if workbook.is_workbook(path):
-        book = workbook.Sheet(path, name, sheet)
-        return replace(_laid_out(name, book.rows, {"sheet": book.name}, header, skipped), mark=".", cut_short=True)
-    file = text_file(path, name, encoding)
-    told = {"encoding": f"{file.encoding} ({file.why})" if file.why else file.encoding}
-    if json_rows.is_json(file):
-        names = json_rows.names(file)
-        found = layout.Layout(layout.names_of(list(names)), 0, 1, ())
-        return TableSource(name, lambda: json_rows.rows(file, names), found, told | {"form": "JSON"}, ".", skipped)
-    form = delimited.recognised(file.lines(), name, delimiter)
-    quotes_all = delimited.quotes_all(file.lines(), form)
-    source = _laid_out(name, lambda: delimited.rows(file.lines(), form, name), told, header, skipped, quotes_all=quotes_all)
+        return _sheet(workbook.Sheet(path, name, options.sheet), name, options)
+    file = text_file(path, name, options.encoding)
+    source = _json(file, options) if options.delimiter is None and json_rows.is_json(file) else _delimited(file, options)
+    encoding = {"encoding": f"{file.encoding} ({file.why})" if file.why else file.encoding}
+    return replace(source, recognised=encoding | source.recognised, notes=file.doubts)
+
+
+def _sheet(sheet: workbook.Sheet, name: str, options: SourceOptions) -> TableSource:
+    def padded(notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
+        return ((line, _padded(cells, width)) for line, cells in sheet.rows(notices))
+
+    width = max((layout.filled(cells) for _, cells in islice(sheet.rows(Notices()), SAMPLE_ROWS)), default=0)
+    others = (f"the sheet {other}; --sheet NAME imports it" for other in sheet.others)
+    return replace(_laid_out(name, padded, {"sheet": sheet.name}, options), declares=True, cut_short=True, left_out=(*others,))
+
+
+def _padded(cells: Cells | Malformed, width: int) -> Cells | Malformed:
+    return cells if isinstance(cells, Malformed) else cells + [None] * (width - len(cells))
+
+
+def _json(file: TextFile, options: SourceOptions) -> TableSource:
+    records = json_rows.Records(file, options.rows)
+    told = {"form": "JSON"} | ({"rows": records.path} if records.path else {})
+    if records.arrays:
+        source = _laid_out(file.name, partial(records.rows, None), told, options, titles=False)
+    else:
+        names = records.names()
+        source = TableSource(file.name, partial(records.rows, names), layout.named(list(names)), told, skipped=options.skipped)
+    return replace(source, declares=True, left_out=tuple(records.left_out))
+
+
+def _delimited(file: TextFile, options: SourceOptions) -> TableSource:
+    form = delimited.recognised(file.lines(), file.name, options.delimiter, quotes=options.quotes)
+    source = _laid_out(file.name, lambda notices: delimited.rows(file.lines(), form, file.name, notices), {}, options)
     if source.layout.width > 1:
         source.recognised["delimiter"] = DELIMITERS.get(form.delimiter, form.delimiter)
-    return source
+    if form.backslashes:
+        source.recognised["escapes"] = "backslashes"
+    return replace(source, quotes_all=form.quotes and delimited.quotes_all(file.lines(), form))
 
 
-def _laid_out(
-    name: str, read: Read, told: dict[str, str], header: bool | None, skipped: frozenset[int], *, quotes_all: bool = False
-) -> TableSource:
-    sample = [row for row in islice(read(), SAMPLE_ROWS) if row[0] not in skipped]
-    found = layout.recognised(sample, name, header=header)
+def _laid_out(name: str, read: Read, told: dict[str, str], options: SourceOptions, *, titles: bool = True) -> TableSource:
+    rows = (row for row in read(Notices()) if row[0] not in options.skipped)
+    found = layout.recognised(list(islice(rows, SAMPLE_ROWS + (options.header or 0))), name, header=options.header, titles=titles)
     told["header"] = f"line {found.header}" if found.header else "none"
-    return TableSource(name, read, found, told, None, skipped, quotes_all)
+    return TableSource(name, read, found, told, skipped=options.skipped)

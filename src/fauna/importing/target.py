@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.link.exceptions import Error, InterfaceError
+from fauna.link.exceptions import Error
 from fauna.link.interface import Link
 
 STATEMENT_CHARS: Final = 1 << 18
@@ -29,13 +29,6 @@ def value_of(link: Link, sql: str) -> str | None:
 
 def set_modes(link: Link) -> None:
     link.run(f"SET NAMES utf8mb4, sql_mode = '{SQL_MODE}', time_zone = '+00:00'")
-
-
-def current_database(link: Link) -> str:
-    current = value_of(link, "SELECT DATABASE()")
-    if current is None:
-        raise InterfaceError(0, "into which database? --into DATABASE.TABLE or -D DATABASE tells")
-    return current
 
 
 def make_database(link: Link, database: str) -> bool:

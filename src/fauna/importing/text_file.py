@@ -11,7 +11,7 @@ from typing import Final
 
 from fauna.client.packed import reading, unpacked
 from fauna.client.sql_lines import WIDE_MARKS
-from fauna.importing.encodings import SAMPLE_BYTES, recognised
+from fauna.importing.encodings import SAMPLE_BYTES, readings
 from fauna.link.exceptions import InterfaceError
 
 LINE_BYTES_MAX: Final = 1 << 26
@@ -32,12 +32,14 @@ class TextFile:
     name      what messages call it
     encoding  Python's name of its character set
     why       how that is known, for people; "" where there is nothing to say
+    doubts    notes on other character sets that it may be in
     """
 
     path: Path
     name: str
     encoding: str
     why: str = ""
+    doubts: tuple[str, ...] = ()
 
     def lines(self) -> Iterator[str]:
         """With their ends, which are `\\n`, `\\r\\n` or `\\r`."""
@@ -79,7 +81,7 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
         return TextFile(path, name, *_by_content(content, name))
 
 
-def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str]:
+def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[str, ...]]:
     """UTF-8 when all lines are; else what those look like that have more than ASCII."""
     sample: list[bytes] = []
     size = valid = number = first = 0
@@ -96,17 +98,32 @@ def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str]:
                 sample.append(line)
                 size += len(line)
     if not first:
-        return "utf-8", ""
+        return "utf-8", "", ()
     if valid > len(sample):
         raise InterfaceError(
             0,
             f"{name}, line {first}: this is not UTF-8, but {valid:,} other lines are: mend the line, or tell with "
             f"--encoding what all are",
         )
-    found = recognised(b"".join(sample)[:SAMPLE_BYTES])
-    if found is None:
+    joined = b"".join(sample)[:SAMPLE_BYTES]
+    found, certain = readings(joined[: joined.rfind(b"\n") + 1] if len(joined) == SAMPLE_BYTES and b"\n" in joined else joined)
+    if not found:
         raise InterfaceError(
             0, f"{name}, line {first}: this is not UTF-8, and looks like nothing else: --encoding NAME tells what it is"
         )
-    shown = " ".join(sample[0].decode(found, "replace").split())
-    return found, f"as line {first} looks: {shown[:_SHOWN_CHARS]}"
+    if not certain:
+        raise InterfaceError(0, f"{name}, line {first}: its character set is not certain: {_options(sample, found)}")
+    doubts = (f"read as {found[0]}, but another character set is possible: {_options(sample, found)}",) if found[1:] else ()
+    return found[0], f"as line {first} looks: {_shown(sample[0], found[0])}", doubts
+
+
+def _options(sample: list[bytes], names: list[str]) -> str:
+    """Show how each set reads the line on which they differ most."""
+    line = max(sample, key=lambda line: len({_shown(line, codec) for codec in names}))
+    return "; ".join(f"--encoding {codec} reads {_shown(line, codec)!r}" for codec in names)
+
+
+def _shown(line: bytes, codec: str) -> str:
+    text = " ".join(line.decode(codec, "replace").split())
+    start = max(next((at for at, char in enumerate(text) if char > "\x7f"), 0) - _SHOWN_CHARS // 2, 0)
+    return text[start : start + _SHOWN_CHARS]

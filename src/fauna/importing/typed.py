@@ -1,34 +1,24 @@
-"""Columns whose type is known: of a table that is there, or as the user says."""
+"""The plan for each column of a file: its type, which is inferred, told by the user or that of an existing column, and the
+notes on what reading it as that type reinterprets."""
 
 from __future__ import annotations
 
+import contextlib
 import re
 import unicodedata
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from functools import partial
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from typing import Final
 
 from fauna.catalog.literals import quote_plain
-from fauna.importing import columns, dates, numbers
-from fauna.importing.columns import Column, Conventions, Decided
+from fauna.importing import dates, inference, literals, numbers
+from fauna.importing.cells import Seen
+from fauna.importing.columns import Column, Conventions
 
 WORDS: Final = ("text", "number", "date", "time", "boolean")
 """What a column can be said to be, beside MySQL's types."""
 SKIP: Final = "skip"
 """Said of a column that is left out."""
-_FAMILIES: Final = {
-    "number": "tinyint smallint mediumint int integer bigint decimal dec numeric fixed float double real bit year boolean "
-    "bool number",
-    "date": "date datetime timestamp",
-    "time": "time",
-    "binary": "binary varbinary tinyblob blob mediumblob longblob",
-}
-# As servers write them.
-_SERVERS_NUMBER: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?")
-_SERVERS_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?: [0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?)?")
-_SERVERS_TIME: Final = re.compile(r"-?[0-9]{2,3}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?")
-_HEX: Final = re.compile(r"0x(?:[0-9A-Fa-f]{2})*")
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,22 +32,85 @@ class Known:
     counted: bool = False
 
 
-def family(sql_type: str) -> str:
-    word = re.split(r"\W", sql_type.strip().lower(), maxsplit=1)[0]
-    return next((family for family, types in _FAMILIES.items() if word in types.split()), "text")
+@dataclass(frozen=True, slots=True)
+class Decided:
+    """sql_type  of the column
+    literal   converts a cell
+    notes     what the user should know
+    nothing   the literal for an empty cell
+    written   False if the column is left out, or the table computes it
+    slips     cells that keep the column from having its inferred type, each with the reason
+    rounds    the user chose the type, so that values which it rounds are reported instead of refused"""
+
+    name: str
+    sql_type: str
+    literal: literals.Literal
+    notes: tuple[str, ...] = ()
+    nothing: str = "NULL"
+    written: bool = True
+    slips: tuple[tuple[Seen, str], ...] = ()
+    rounds: bool = False
 
 
-def as_told(column: Column, sql_type: str, file: Conventions, given: Conventions) -> Decided:
-    """The column with the type that the user gives it: one of `WORDS`, or MySQL's."""
+def inferred(column: Column, given: Conventions, *, formulas: bool) -> Decided:
+    """Choose the type by the column's values.  Raises Ask if they can be read in several ways."""
+    kind, notes = inference.kind_of(column, given)
+    if kind == "number":
+        inference.check_units(column, inference.as_text(column))
+        inference.check_serials(column)
+    elif kind == "date":
+        inference.check_doubtful(column, given)
+        inference.check_zones(column, inference.as_text(column))
+    if kind in ("date", "time"):
+        inference.check_second_digits(column, "DATETIME" if kind == "date" else "TIME")
+    sql_type = _type_for({"truth": "boolean"}.get(kind, kind), column, given)
+    if kind == "date" and column.json_dates.count:
+        notes.append(f"{column.name}: JSON strings read as {sql_type} ({column.json_dates}); {inference.as_text(column)}")
+    elif kind == "number" and column.fraction and "," not in sql_type and sql_type != "DOUBLE":
+        notes.append(f"{column.name}: whole numbers, stored without their fraction .0")
+    found = _of_type(column, sql_type, given, formulas)
+    slips = tuple((seen, _why_not(seen, kind, column)) for seen in column.slips("text" if kind == "json" else kind))
+    return replace(found, notes=(*notes, *found.notes), slips=slips)
+
+
+def _why_not(seen: Seen, kind: str, column: Column) -> str:
+    if seen is column.error:
+        return "a spreadsheet's error"
+    infinite = kind == "number" and seen.value.lower().lstrip("+-") in ("inf", "infinity", "∞")
+    return "which no numeric column can hold" if infinite else f"no {kind}"
+
+
+def as_told(column: Column, sql_type: str, given: Conventions, *, formulas: bool) -> Decided:
+    """Give the column the type that the user names: one of `WORDS`, or MySQL's."""
     word = sql_type.strip().lower()
+    sql_type = _type_for(word, column, given) if word in WORDS else sql_type
+    return replace(_of_type(column, sql_type, given, formulas), rounds=True)
+
+
+def _type_for(word: str, column: Column, given: Conventions) -> str:
     if word == "number":
-        mark = columns.mark_of(column, file, given)
-        sql_type = columns.number_type(column, mark) if column.kinds["number"].count else "DOUBLE"
-    elif word == "text":
-        sql_type = columns.text_type(column.longest)
-    elif word == "date" and (column.has_time or "." in column.kinds["number"].value):
-        sql_type = f"DATETIME({column.digits})" if column.digits else "DATETIME"
-    return Decided(column.name, sql_type.upper() if word in WORDS else sql_type, literal_of(column, sql_type, file, given))
+        measured = column.kinds["number"].count or column.code.count
+        return inference.number_type(column, inference.mark_of(column, given)) if measured else "DOUBLE"
+    if word == "date":
+        return inference.with_digits("DATETIME", column) if column.has_time or column.cents else "DATE"
+    if word == "time":
+        return inference.with_digits("TIME", column)
+    return inference.text_type(column.longest) if word == "text" else word.upper()
+
+
+def into(column: Column, known: Known, given: Conventions, *, formulas: bool, told: bool) -> Decided:
+    """Read the column for one that exists.  An empty cell is an empty text where there can be no NULL.
+
+    told: the user named a type for it, and so accepts the loss of units and zones"""
+    if known.computed:
+        return replace(without(column), notes=(f"{known.name}: the table computes this column; the file's values are not used",))
+    kind = literals.family(known.sql_type)
+    if kind == "number" and not told:
+        inference.check_units(column, f"mend them; --type '{column.name}=number' drops the units")
+    elif kind == "date" and not told:
+        inference.check_zones(column, f"mend them; --type '{column.name}=date' takes those without a zone as UTC")
+    nothing = "''" if known.required and kind in ("text", "binary") else "NULL"
+    return replace(_of_type(column, known.sql_type, given, formulas), name=known.name, nothing=nothing)
 
 
 def without(column: Column) -> Decided:
@@ -76,49 +129,50 @@ def _key(name: str) -> str:
     return re.sub(r"[\W_]+", "", unicodedata.normalize("NFKC", name)).casefold()
 
 
-def into(column: Column, known: Known, file: Conventions, given: Conventions) -> Decided:
-    """Into a column that is there.  An empty cell is an empty text where there can be no NULL."""
-    nothing = "''" if known.required and family(known.sql_type) in ("text", "binary") else "NULL"
-    literal = literal_of(column, known.sql_type, file, given)
-    return Decided(known.name, known.sql_type, literal, nothing=nothing, written=not known.computed)
-
-
-def literal_of(column: Column, sql_type: str, file: Conventions, given: Conventions) -> columns.Literal:
-    """How values are written into a column of this type.  Ask: they can be read in several ways."""
-    kind = family(sql_type)
+def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool) -> Decided:
+    kind = literals.family(sql_type)
     if kind == "number":
-        return partial(_number, columns.mark_of(column, file, given))
-    if kind == "date":
-        return partial(_date, columns.order_of(column, file, given))
-    return _LITERALS.get(kind, columns.without_apostrophe)
+        mark = inference.mark_of(column, given)
+        literal, notes = literals.for_numbers(sql_type, mark), list(_number_notes(column, mark))
+    elif kind == "date":
+        order = inference.order_of(column, given)
+        literal, notes = literals.for_dates(sql_type, order, given.first_year), list(_date_notes(column, given.first_year))
+    elif kind == "time":
+        literal = literals.for_times(sql_type)
+        notes = [f"read as hours and minutes ({column.no_seconds})"] if column.no_seconds.count else []
+    else:
+        literal, notes = literals.for_texts(sql_type, formulas=formulas), list(_text_notes(column, formulas))
+    if kind in ("number", "date", "time"):
+        notes += [f"read as NULL: {seen}" for seen in (column.missing, column.empty) if seen.count]
+    return Decided(column.name, sql_type, literal, tuple(f"{column.name}: {note}" for note in notes))
 
 
-def _number(mark: str, value: str) -> str:
-    lowered = value.lower()
-    if mark == "." and _SERVERS_NUMBER.fullmatch(value):
-        return value
-    return columns.truth_literal(value) if lowered in ("true", "false") else columns.number_literal(mark, value)
+def _number_notes(column: Column, mark: str) -> Iterator[str]:
+    units = sorted(column.units - {""})
+    if units:
+        yield f"numbers without their unit {', '.join(map(repr, units))}"
+    forms = [column.marks.get(form) for form in ("comma", "either_comma", "either_point") if mark == ","]
+    for seen in (None if units else column.styled, next(filter(None, forms), None)):
+        if seen is not None and seen.count:
+            with contextlib.suppress(ValueError):  # such a value is refused with its row
+                yield f"{seen.value!r} is {numbers.number(seen.value, mark)} (line {seen.line})"
+    if column.code.count:
+        yield f"numbers without their leading zeros ({column.code})"
 
 
-def _date(order: str, value: str) -> str:
-    """Also of the number that a spreadsheet has for it."""
-    try:
-        return columns.date_literal(order, value)
-    except ValueError:
-        whole = value.partition(".")[0]
-        if _SERVERS_DATE.fullmatch(value):  # which may have a month 0; the server judges
-            return quote_plain(value)
-        if numbers.PLAIN.fullmatch(value) and len(whole) == 5 and int(whole) in dates.SERIALS:
-            return f"'{dates.of_serial(value)}'"
-        raise
+def _date_notes(column: Column, first_year: int) -> Iterator[str]:
+    if column.zoned.count:
+        yield f"times in UTC, converted from their zones ({column.zoned})"
+    if column.short_years.count:
+        years = f"{first_year} to {first_year + 99}"
+        yield f"years of two digits are read as {years} ({column.short_years}); --first-year YEAR moves this range"
+    seen = column.kinds["number"]
+    if dates.is_serial(seen.value):
+        yield f"numbers are read as a spreadsheet's days ({seen.value} is {dates.of_serial(seen.value)})"
 
 
-def _time(value: str) -> str:
-    return quote_plain(value) if _SERVERS_TIME.fullmatch(value) else columns.time_literal(value)
-
-
-def _binary(value: str) -> str:
-    return f"X'{value[2:]}'" if _HEX.fullmatch(value) else columns.without_apostrophe(value)
-
-
-_LITERALS: Final[dict[str, Callable[[str], str]]] = {"time": _time, "binary": _binary}
+def _text_notes(column: Column, formulas: bool) -> Iterator[str]:
+    if column.formula.count and not formulas:
+        yield f"without the apostrophe that keeps spreadsheets from running a text ({column.formula}); --formulas keeps it"
+    if column.hard_spaces.count:
+        yield f"with no-break spaces, as they are ({column.hard_spaces})"

@@ -1,29 +1,49 @@
-"""A sheet of an Excel workbook (.xlsx) as rows of cells, with the values that it was saved with."""
+"""A sheet of an Excel workbook (.xlsx) as rows of cells, with the values and types that it was saved with."""
 
 from __future__ import annotations
 
+import math
+import re
+import warnings
 import zipfile
+import zlib
 from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import datetime, time, timedelta
+from itertools import zip_longest
 from pathlib import Path
 from typing import Any, Final
 
-from fauna.importing.delimited import Cells, Malformed
+from fauna.importing.cells import Cells, Malformed, Notices, Number, Text
+from fauna.importing.delimited import EMPTY_ROWS
 from fauna.link.exceptions import InterfaceError
 
 UNPACKED_BYTES_MAX: Final = 4 << 30
 _BOOK: Final = "xl/workbook.xml"
+_CONTENT_TYPES: Final = "[Content_Types].xml"
+_CONTENT_TYPES_BYTES: Final = 1 << 20
+_NOISE_DIGITS: Final = 12
+_PADDED: Final = re.compile(r"0[0\\ -]*0")  # a format for codes, such as 00000 or 000\-0000
+_ESCAPE: Final = re.compile(r"_x([0-9A-Fa-f]{4})_")
+# openpyxl raises whatever its parsers do; xml.etree's ParseError and lxml's are SyntaxErrors.
+_DAMAGED: Final = (KeyError, IndexError, ValueError, TypeError, OSError, EOFError, SyntaxError, zipfile.BadZipFile, zlib.error)
 
 
 def is_workbook(path: Path) -> bool:
-    if not zipfile.is_zipfile(path):
+    try:
+        with zipfile.ZipFile(path) as archive:
+            if _BOOK in archive.namelist():
+                return True
+            with archive.open(_CONTENT_TYPES) as types:
+                return b"spreadsheetml.sheet.main" in types.read(_CONTENT_TYPES_BYTES)
+    except (*_DAMAGED, RuntimeError):
         return False
-    with zipfile.ZipFile(path) as archive:
-        return _BOOK in archive.namelist()
 
 
 class Sheet:
-    """The sheet of that name; without one the first that has a table: two rows and two columns."""
+    """The sheet of that name; without one the first visible sheet that has a table: two rows and two columns.
+
+    others  the other sheets that have values"""
 
     def __init__(self, path: Path, name: str, sheet: str | None) -> None:
         self._path = path
@@ -31,53 +51,97 @@ class Sheet:
         with zipfile.ZipFile(path) as archive:
             if sum(each.file_size for each in archive.infolist()) > UNPACKED_BYTES_MAX:
                 raise InterfaceError(0, f"{name}: it unpacks to more than {UNPACKED_BYTES_MAX >> 30} GiB; save the table as CSV")
-        book = self._open()
-        names = [each.title for each in book.worksheets]
-        if sheet is not None and sheet not in names:
-            raise InterfaceError(0, f"{name}: there is no sheet {sheet!r}; there are {', '.join(names)}")
-        tables = (each.title for each in book.worksheets if _has_table(each))
-        self.name = sheet or next(tables, names[0] if names else "")
-        book.close()
+        with self._opened() as book:
+            names = [each.title for each in book.worksheets]
+            if sheet is not None and sheet not in names:
+                raise InterfaceError(0, f"{name}: there is no sheet {sheet!r}; there are {', '.join(names)}")
+            used = [each for each in book.worksheets if _has_rows(each, 1, 1)]
+            visible = [each for each in used if each.sheet_state == "visible"]
+            if sheet is None and not visible:
+                hidden = f"; --sheet {used[0].title!r} imports a hidden one" if used else ""
+                raise InterfaceError(0, f"{name}: there are no rows in its visible sheets{hidden}")
+            self.name: str = sheet or next((each for each in visible if _has_rows(each, 2, 2)), visible[0]).title
+            self.others = [f"{each.title!r}{'' if each in visible else ' (hidden)'}" for each in used if each.title != self.name]
 
-    def _open(self, *, formulas: bool = False) -> Any:
+    @contextmanager
+    def _opened(self, *, formulas: bool = False) -> Iterator[Any]:
         from openpyxl import load_workbook  # type: ignore[import-untyped]
-        from openpyxl.utils.exceptions import InvalidFileException  # type: ignore[import-untyped]
 
+        warnings.filterwarnings("ignore", module="openpyxl")  # about styles and extensions, which are not imported
         try:
-            return load_workbook(self._path, read_only=True, data_only=not formulas)
-        except (InvalidFileException, KeyError, ValueError, zipfile.BadZipFile) as problem:
+            with self._path.open("rb") as file:
+                book = load_workbook(file, read_only=True, data_only=not formulas)
+                for sheet in book.worksheets:
+                    sheet.reset_dimensions()  # some programs declare a smaller range than they write
+                yield book
+        except _DAMAGED as problem:
             raise InterfaceError(0, f"{self._file}: this workbook cannot be read: {problem}; save the table as CSV") from None
 
-    def rows(self) -> Iterator[tuple[int, Cells | Malformed]]:
-        book, formulas = self._open(), self._open(formulas=True)
-        try:
-            pairs = zip(book[self.name].iter_rows(values_only=True), formulas[self.name].iter_rows(values_only=True), strict=True)
-            for number, (values, written) in enumerate(pairs, 1):
-                if any(value is None and text is not None for value, text in zip(values, written, strict=True)):
+    def rows(self, notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
+        with self._opened() as book, self._opened(formulas=True) as formulas:
+            pairs = zip(book[self.name].iter_rows(), formulas[self.name].iter_rows(values_only=True), strict=True)
+            last = 0
+            for number, (row, written) in enumerate(pairs, 1):
+                if any(_is_uncalculated(cell, text) for cell, text in zip_longest(row, written)):
                     yield number, Malformed("a formula that was never calculated; open the file in a spreadsheet, and save it")
-                elif any(value is not None for value in values):
-                    yield number, [_text(value) for value in values]
-        finally:
-            book.close()
-            formulas.close()
+                elif any(cell.value not in (None, "") for cell in row):
+                    for empty in range(last + 1, number):
+                        notices.add(EMPTY_ROWS, empty, "")
+                    yield number, [_cell(cell, number, notices) for cell in row]
+                else:
+                    continue
+                last = number
 
 
-def _has_table(sheet: Any) -> bool:
-    full = (row for row in sheet.iter_rows(values_only=True) if sum(value is not None for value in row) > 1)
-    return next(full, None) is not None and next(full, None) is not None
+def _is_uncalculated(cell: Any, written: Any) -> bool:
+    """A formula whose result is the empty text has no value either, but the type of a text."""
+    return written is not None and cell.value is None and cell.data_type == "n"
 
 
-def _text(value: Any) -> str | None:
-    """As a CSV file would have it, exact where the spreadsheet is."""
+def _has_rows(sheet: Any, rows: int, cells: int) -> bool:
+    full = (row for row in sheet.iter_rows(values_only=True) if sum(value is not None for value in row) >= cells)
+    return all(next(full, None) is not None for _ in range(rows))
+
+
+def _cell(cell: Any, line: int, notices: Notices) -> str | None:
+    value = cell.value
     if value is None or value == "":
         return None
+    if isinstance(value, str):
+        return value if cell.data_type == "e" else Text(_ESCAPE.sub(_unescaped, value))
     if isinstance(value, bool):
         return "true" if value else "false"
-    if isinstance(value, float):
-        return f"{value:.15g}"  # the digits that a spreadsheet keeps
+    if isinstance(value, int | float):
+        return _number(value, cell.number_format or "", line, notices)
     if isinstance(value, datetime):
         return value.date().isoformat() if value.time() == time() else value.isoformat(" ")
     if isinstance(value, timedelta):
-        hours, rest = divmod(round(value.total_seconds()), 3600)
-        return f"{hours:02}:{rest // 60:02}:{rest % 60:02}"
-    return str(value).strip() or None
+        hours, rest = divmod(abs(value), timedelta(hours=1))
+        return f"{'-' if value < timedelta() else ''}{hours:02}:{str(rest)[2:]}"
+    return str(value)
+
+
+def _unescaped(found: re.Match[str]) -> str:
+    """Workbooks write control characters as _x000D_; openpyxl leaves that to its caller."""
+    code = int(found[1], 16)
+    return chr(code) if code < 0x20 or code in (0x5F, 0xFFFE, 0xFFFF) else found[0]
+
+
+def _number(value: float, number_format: str, line: int, notices: Notices) -> str:
+    if not math.isfinite(value):
+        return repr(value)
+    if _PADDED.fullmatch(number_format) and value >= 0 and value == int(value):
+        digits, places = str(int(value)), number_format.count("0")
+        if len(digits) <= places:
+            padded = iter(digits.zfill(places))
+            shown = re.sub("0", lambda _: next(padded), number_format.replace("\\", ""))
+            return Text(shown) if shown != digits else Number(digits)
+    if isinstance(value, int):
+        return Number(value)
+    shown = f"{value:.15g}"
+    if float(shown) == value:
+        return Number(shown)
+    if float(f"{value:.{_NOISE_DIGITS}g}") != float(shown):
+        return Number(repr(value))
+    notices.add("binary rounding errors are removed, as the spreadsheet does on display", line, f"{value!r} is {shown}")
+    return Number(shown)

@@ -1,0 +1,76 @@
+"""Cells as the readers of tables deliver them, and the record of what a reader changed or skipped.
+
+A cell is a string, or None if it is empty.  A subclass of `str` carries the type that the source declares for the cell.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+Cells = list[str | None]
+
+
+class Text(str):
+    """A cell that the source declares to be text."""
+
+    __slots__ = ()
+
+
+class JsonString(Text):
+    """A JSON string.  JSON has no type for dates, so a column of ISO 8601 strings is a column of dates."""
+
+    __slots__ = ()
+
+
+class Document(Text):
+    """A JSON object or array."""
+
+    __slots__ = ()
+
+
+class Number(str):
+    """A cell that the source declares to be a number, written with a decimal point and without grouping."""
+
+    __slots__ = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Malformed:
+    """The place of a row that cannot be split into cells."""
+
+    why: str
+
+
+@dataclass(slots=True)
+class Seen:
+    """A count of similar values, with the first one as an example."""
+
+    count: int = 0
+    line: int = 0
+    value: str = ""
+
+    def add(self, line: int, value: str) -> None:
+        if not self.count:
+            self.line, self.value = line, value
+        self.count += 1
+
+    def __str__(self) -> str:
+        more = f" and {self.count - 1:,} more" if self.count > 1 else ""
+        return f"line {self.line}: {self.value[:40]!r}{more}"
+
+
+class Notices:
+    """What was changed or skipped from line `first` on, counted by kind."""
+
+    def __init__(self, first: int = 0) -> None:
+        self._first = first
+        self._seen: dict[str, Seen] = {}
+
+    def add(self, what: str, line: int, value: str) -> None:
+        if line >= self._first:
+            if what not in self._seen:
+                self._seen[what] = Seen()
+            self._seen[what].add(line, value)
+
+    def notes(self) -> list[str]:
+        return [f"{what} ({seen})" for what, seen in self._seen.items()]

@@ -1,0 +1,187 @@
+"""Type inference: a column gets a type only if every value converts back to what the file says.
+
+Each column is judged by its own values.  Where they can be read in several ways, the column stays text or `Ask` names the
+option that decides.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from fauna.importing import dates, numbers
+from fauna.importing.columns import Ask, Column, Conventions
+
+VARCHAR_CHARS: Final = 255
+SECOND_DIGITS: Final = 6
+_INT_DIGITS, _BIGINT_DIGITS, _DECIMAL_DIGITS, _DECIMAL_SCALE = 9, 18, 65, 30
+_NAMED_AS_DATE: Final = re.compile(
+    r"(?:^|[\W_])(?:date|day|datum|born|birth|fecha|geburt)|(?:date|_at|_on|datum|tag|time|zeit)$|日期|时间|時間|日付|날짜|дата",
+    re.IGNORECASE,
+)
+
+
+def as_text(column: Column) -> str:
+    return f"--type '{column.name}=text' takes them as they are"
+
+
+def kind_of(column: Column, given: Conventions) -> tuple[str, list[str]]:
+    """Return 'number', 'date', 'time', 'truth', 'json' or 'text', and why a column that looks like more stays text."""
+    if column.documents.count and column.documents.count == column.count and not column.missing.count + column.empty.count:
+        return "json", []
+    kind = column.kind()
+    reason = next(_reasons_for_text(column, kind, given), None)
+    return (kind, []) if reason is None else ("text", [f"{column.name}: text, {reason}"])
+
+
+def _reasons_for_text(column: Column, kind: str, given: Conventions) -> Iterator[str]:
+    convert = f"; --type '{column.name}={'boolean' if kind == 'truth' else kind}' converts them" if kind != "text" else ""
+    found = column.kinds["number"]
+    if column.documents.count:
+        yield f"because only some values are JSON objects or arrays ({column.documents})"
+    if column.declared.count:
+        yield f"as the file declares ({column.declared}){convert}"
+    code = column.code if column.code.count or column.signed else column.plus
+    if code.count and found.count:
+        yield f"because some values are codes: they begin with a zero or a plus sign, or are addresses ({code})"
+    if kind == "text" and found.count:
+        yield f"though some values are numbers ({found}); others are not ({column.kinds['text']})"
+    if column.json_dates.count and not _uniform_dates(column):
+        yield f"because not all values are dates of one form that DATE or DATETIME can hold ({column.json_dates})"
+    if kind == "number":
+        yield from _doubts_about_numbers(column, given, convert)
+    elif kind == "date" and column.doubtful.count and not _NAMED_AS_DATE.search(column.name):
+        mixed = column.kinds["date"].count < column.count
+        if column.name.lower() not in given.orders and (column.versions.count or mixed):
+            yield f"because its values may be versions or part numbers ({column.doubtful}){convert}"
+
+
+def _uniform_dates(column: Column) -> bool:
+    mixed = column.zoned.count and column.unzoned.count or column.has_time and column.lacks_time
+    return column.kinds["date"].count == column.count and not (mixed or column.missing.count or column.digits > SECOND_DIGITS)
+
+
+def _doubts_about_numbers(column: Column, given: Conventions, convert: str) -> Iterator[str]:
+    mark, shown = given.mark_for(column), _marks_shown(column)
+    if column.like_code and given.mark_for(column) != ",":
+        yield f"because its values look like addresses, phone numbers or identifiers ({column.kinds['number']}){convert}"
+    if column.respelled.count:
+        yield f"because different values would become equal numbers ({column.respelled}){convert}"
+    if column.beyond_double.count and not _fits_decimal(column.whole, column.fraction):
+        yield f"because no numeric type keeps all digits ({column.beyond_double}){convert}"
+    if mark is not None and len(shown) == 1 and mark not in shown and column.name.lower() not in given.marks:
+        ((other, example),) = shown.items()
+        yield f"because its values lack the decimal mark {mark!r} ({example}); --decimal '{column.name}={other}' converts them"
+
+
+def text_type(chars: int) -> str:
+    if chars <= VARCHAR_CHARS:
+        return f"VARCHAR({VARCHAR_CHARS})"
+    return "TEXT" if chars * 4 < 1 << 16 else "LONGTEXT"
+
+
+def _marks_shown(column: Column) -> dict[str, str]:
+    return {numbers.MARKS[form]: str(seen) for form, seen in column.marks.items() if form in numbers.MARKS}
+
+
+def mark_of(column: Column, given: Conventions) -> str:
+    """Return the column's decimal mark; raise Ask if its values do not show it."""
+    mark, shown = given.mark_for(column), _marks_shown(column)
+    if mark is not None:
+        return mark
+    if len(shown) == 2:
+        raise Ask(
+            f"{column.name} has decimal points and decimal commas ({shown['.']}; {shown[',']}): --decimal . or , tells "
+            f"which is meant; {as_text(column)}"
+        )
+    either = column.marks.get("either_comma") or (None if given.point else column.marks.get("either_point"))
+    if shown or either is None:
+        return next(iter(shown), ".")
+    readings = " or ".join(numbers.number(either.value, mark) for mark in ".,")
+    raise Ask(
+        f"{column.name}, line {either.line}: {either.value} can be {readings}: --decimal . or --decimal , tells which "
+        f"mark is the decimal one (for this column alone: --decimal '{column.name}=.')"
+    )
+
+
+def number_type(column: Column, mark: str) -> str:
+    decimal, grouped = ("either_point", "either_comma") if mark == "." else ("either_comma", "either_point")
+    whole = max(column.whole, 3 * (decimal in column.marks), 6 * (grouped in column.marks))
+    scale = max(column.fraction, 3) if decimal in column.marks else column.fraction if column.cents else 0
+    if not _fits_decimal(whole, scale):
+        return "DOUBLE"
+    if not scale:
+        return "INT" if whole <= _INT_DIGITS else "BIGINT" if whole <= _BIGINT_DIGITS else f"DECIMAL({whole})"
+    return f"DECIMAL({max(whole + scale, 10)},{scale})"
+
+
+def _fits_decimal(whole: int, scale: int) -> bool:
+    return scale <= _DECIMAL_SCALE and whole + scale <= _DECIMAL_DIGITS
+
+
+def check_units(column: Column, way_out: str) -> None:
+    """Raise Ask if the numbers would become comparable by losing their units."""
+    if len(column.units) > 1:
+        shown = ", ".join(sorted(unit or "none" for unit in column.units))
+        raise Ask(f"{column.name} has numbers of several units ({shown}; {column.styled}): {way_out}")
+    if column.units - {""} and column.bare:
+        raise Ask(f"{column.name}: some numbers have a unit, and some have none ({column.styled}): {way_out}")
+
+
+def check_serials(column: Column) -> None:
+    """Raise Ask if a column that is named like a date has the numbers by which spreadsheets count days."""
+    seen = column.kinds["number"]
+    if _NAMED_AS_DATE.search(column.name) and column.whole == 5 and dates.is_serial(seen.value):
+        raise Ask(
+            f"{column.name} has numbers such as {seen.value} (line {seen.line}), as spreadsheets store dates; this would be "
+            f"{dates.of_serial(seen.value)}: --type '{column.name}=date' reads them so, --type '{column.name}=number' leaves them"
+        )
+
+
+def check_zones(column: Column, way_out: str) -> None:
+    if column.zoned.count and column.unzoned.count:
+        raise Ask(f"{column.name} has times with their zone and times without ({column.zoned}; {column.unzoned}): {way_out}")
+
+
+def check_second_digits(column: Column, sql_type: str) -> None:
+    if column.digits > SECOND_DIGITS:
+        example = column.zoned.value or column.unzoned.value or column.kinds["time"].value
+        raise Ask(
+            f"{column.name} has fractions of seconds of over 6 digits ({example!r}): {as_text(column)}, "
+            f"--type '{column.name}={sql_type}(6)' cuts them to 6"
+        )
+
+
+def check_doubtful(column: Column, given: Conventions) -> None:
+    """Raise Ask for values such as 10-11-12, unless the user or the column's name says that they are dates."""
+    if column.doubtful.count and given.order_for(column) is None and not _NAMED_AS_DATE.search(column.name):
+        raise _which_order(column, column.doubtful.line, column.doubtful.value)
+
+
+def with_digits(sql_type: str, column: Column) -> str:
+    return f"{sql_type}({min(column.digits, SECOND_DIGITS)})" if column.digits else sql_type
+
+
+def order_of(column: Column, given: Conventions) -> str:
+    """Return the order of day, month and year in the column; raise Ask if its values do not show it."""
+    order = given.order_for(column)
+    if order is not None:
+        return order
+    if len(column.orders) > 1:
+        shown = "; ".join(f"{dates.ORDERS[order]}: {seen}" for order, seen in column.orders.items())
+        raise Ask(f"{column.name} has dates of several orders ({shown}): mend them, or {as_text(column)}")
+    if column.orders or not column.open_dates.count:
+        return next(iter(column.orders), "dmy")
+    if len(column.open_orders) == 1:
+        return next(iter(column.open_orders))
+    raise _which_order(column, column.open_dates.line, column.open_dates.value)
+
+
+def _which_order(column: Column, line: int, value: str) -> Ask:
+    found = dates.moment(value)
+    assert found is not None
+    orders = [order for order in found.orders if order in (column.orders or column.open_orders)] or list(found.orders)
+    readings = " or ".join(found.literal(order) for order in orders)
+    options = " or ".join(f"--dates {order}" for order in orders)
+    return Ask(f"{column.name}, line {line}: {value} can be {readings}: {options} tells the order; {as_text(column)}")

@@ -1,0 +1,205 @@
+"""Conversion of cells to SQL literals for a column of a given type.
+
+A converter raises ValueError for a cell that is no value of the type, and `Inexact` for one that the type would change.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import struct
+from collections.abc import Callable
+from decimal import Decimal
+from functools import partial
+from typing import Final
+
+from fauna.catalog.literals import quote_plain
+from fauna.importing import dates, numbers
+from fauna.importing.cells import JsonString, Number, Text
+from fauna.importing.columns import FORMULA_TEXT, MISSING, TRUTH
+
+Literal = Callable[[str], str]
+
+_FAMILIES: Final = {
+    "number": "tinyint smallint mediumint int integer bigint serial decimal dec numeric fixed float double real bit year "
+    "boolean bool number",
+    "date": "date datetime timestamp",
+    "time": "time",
+    "binary": "binary varbinary tinyblob blob mediumblob longblob",
+}
+_TYPE: Final = re.compile(r"\s*(?P<word>\w*)(?:\s+precision)?\s*(?:\(\s*(?P<size>\d+)\s*(?:,\s*(?P<scale>\d+)\s*)?\))?")
+# As servers write them: with ZEROFILL, and with a month or day 0.
+_SERVERS_NUMBER: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,3})?")
+_SERVERS_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?: [0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?)?")
+_HEX: Final = re.compile(r"0x(?:[0-9A-Fa-f]{2})*")
+_FLOAT_BITS: Final = 24
+_FLOAT_MAX: Final = 3.4028235e38
+
+
+class Inexact(ValueError):
+    """The column would round or cut the value; `literal` stores it that way."""
+
+    def __init__(self, literal: str) -> None:
+        super().__init__(literal)
+        self.literal = literal
+
+
+def _parts(sql_type: str) -> tuple[str, int, int | None]:
+    found = _TYPE.match(sql_type.lower())
+    assert found is not None
+    return found["word"], int(found["size"] or 0), int(found["scale"]) if found["scale"] else None
+
+
+def family(sql_type: str) -> str:
+    """Return 'number', 'date', 'time', 'binary' or 'text'."""
+    word = _parts(sql_type)[0]
+    return next((family for family, types in _FAMILIES.items() if word in types.split()), "text")
+
+
+def for_numbers(sql_type: str, mark: str) -> Literal:
+    word, size, scale = _parts(sql_type)
+    if word in ("float", "double", "real") and scale is None:
+        return partial(_number, mark, _float if word == "float" and size <= _FLOAT_BITS else _double)
+    return partial(_number, mark, _year if word == "year" else partial(_fixed, scale or 0))
+
+
+def for_dates(sql_type: str, order: str, first_year: int) -> Literal:
+    word, digits, _ = _parts(sql_type)
+    return partial(_date, order, first_year, None if word == "date" else digits)
+
+
+def for_times(sql_type: str) -> Literal:
+    return partial(_time, _parts(sql_type)[1])
+
+
+def for_texts(sql_type: str, *, formulas: bool) -> Literal:
+    """formulas: an apostrophe before a formula belongs to the text"""
+    text = quote_plain if formulas else _without_apostrophe
+    if family(sql_type) == "binary":
+        return partial(_binary, text)
+    word, size, _ = _parts(sql_type)
+    if word in ("enum", "set"):
+        return partial(_member, text, sql_type)
+    if word in ("char", "varchar"):
+        return partial(_spaces_kept, text, size if word == "varchar" else 0)
+    return partial(_json, text) if word == "json" else text
+
+
+def _is_missing(value: str) -> bool:
+    return value.lower() in MISSING or not value.strip()
+
+
+def _number(mark: str, fit: Literal, value: str) -> str:
+    if mark == "." and numbers.PLAIN.fullmatch(value):
+        return fit(value)
+    if (mark == "." or isinstance(value, Number) or value.isdigit()) and _SERVERS_NUMBER.fullmatch(value):
+        return fit(f"{Decimal(value):f}")
+    return "NULL" if _is_missing(value) else TRUTH.get(value.lower()) or fit(numbers.number(value.strip(), mark))
+
+
+def _fixed(scale: int, literal: str) -> str:
+    point = literal.find(".")
+    if point >= 0 and len(literal.rstrip("0")) - point - 1 > scale:
+        raise Inexact(literal[: point + scale + 2])  # the server rounds by the first digit that it drops
+    return literal
+
+
+def _year(literal: str) -> str:
+    if 0 < float(literal) < 100:
+        raise Inexact(literal)
+    return _fixed(0, literal)
+
+
+def _double(literal: str) -> str:
+    stored = float(literal)
+    if abs(stored) == float("inf"):
+        raise ValueError(literal)
+    if not numbers.fits_double(literal):
+        raise Inexact(numbers.double_literal(stored))
+    return numbers.double_literal(stored)
+
+
+def _float(literal: str) -> str:
+    stored = float(literal)
+    if abs(stored) > _FLOAT_MAX:
+        raise ValueError(literal)
+    if not numbers.converts_back(literal, struct.unpack("f", struct.pack("f", stored))[0]):
+        raise Inexact(numbers.double_literal(stored))
+    return numbers.double_literal(stored)
+
+
+def _date(order: str, first_year: int, digits: int | None, value: str) -> str:
+    """digits: of a second's fraction; None for a column without a time of day"""
+    found = dates.moment(value)
+    if found is not None:
+        text = found.literal(order, first_year)
+    elif _SERVERS_DATE.fullmatch(value) and "-00" in value:
+        text = value
+    elif dates.is_serial(value):
+        text = dates.of_serial(value)
+    elif _is_missing(value):
+        return "NULL"
+    else:
+        raise ValueError(value)
+    if digits is not None:
+        return _with_fraction(text, digits)
+    day, _, clock = text.partition(" ")
+    if clock.strip("0:."):
+        raise Inexact(f"'{day}'")
+    return f"'{day}'"
+
+
+def _time(digits: int, value: str) -> str:
+    found = dates.clock(value)
+    if found is not None:
+        return _with_fraction(found, digits)
+    if _is_missing(value):
+        return "NULL"
+    raise ValueError(value)
+
+
+def _with_fraction(text: str, digits: int) -> str:
+    seconds, _, fraction = text.partition(".")
+    literal = f"'{seconds}.{fraction[:digits]}'" if fraction and digits else f"'{seconds}'"
+    if fraction[digits:].strip("0"):
+        raise Inexact(literal)
+    return literal
+
+
+def _without_apostrophe(value: str) -> str:
+    """Remove the apostrophe that keeps a spreadsheet from running a text; only files without declared types have it."""
+    guarded = value[:1] == "'" and not isinstance(value, Text) and FORMULA_TEXT.match(value)
+    return quote_plain(value[1:] if guarded else value)
+
+
+def _spaces_kept(text: Literal, chars: int, value: str) -> str:
+    """Servers drop trailing spaces beyond a column's length without an error, and all of them in a CHAR column."""
+    if value[-1:] == " " and len(value) > chars >= (len(value.rstrip(" ")) if chars else 0):
+        raise Inexact(text(value))
+    return text(value)
+
+
+def _member(text: Literal, sql_type: str, value: str) -> str:
+    """Servers take digits that are no member of an ENUM or SET for a position."""
+    if value.isdigit() and f"'{value}'" not in sql_type:
+        raise ValueError(value)
+    return text(value)
+
+
+def _json(text: Literal, value: str) -> str:
+    """A JSON string stays a string, unless it holds an object or array that was encoded twice."""
+    if isinstance(value, JsonString) and not (value[:1] in ("{", "[") and _is_json(value)):
+        return quote_plain(json.dumps(value, ensure_ascii=False))
+    return text(value)
+
+
+def _is_json(value: str) -> bool:
+    try:
+        json.loads(value)
+    except (ValueError, RecursionError):
+        return False
+    return True
+
+
+def _binary(text: Literal, value: str) -> str:
+    return f"X'{value[2:]}'" if _HEX.fullmatch(value) else text(value)
