@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from openpyxl import load_workbook
 
 from fauna import database
 from fauna.cli import main
@@ -111,3 +112,31 @@ def test_a_file_that_is_there_stays(data: Path, tmp_path: Path, capsys: pytest.C
 def test_refused(words: list[str], message: str, data: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["export", "--path", str(data), "-D", "shop", *words]) == 1
     assert message in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("name", ["t.json", "t.xlsx"])
+def test_formats_with_types(name: str, data: Path, tmp_path: Path) -> None:
+    with database.connect(path=data, database="shop") as db:
+        db.execute("ALTER TABLE t ADD big BIGINT, ADD at DATETIME(6), ADD span TIME, ADD d DOUBLE")
+        db.execute(
+            "UPDATE t SET big = 9007199254740993, at = '2025-03-17 01:02:03.25', span = '30:00:01', d = 1e0 / 3 WHERE id = 1"
+        )
+        db.execute("""UPDATE t SET v = CHAR(27, 13), j = '[0.10000000000000000001]', at = '1850-01-01' WHERE id = 8""")
+        rows = [tuple(row) for row in db.query("SELECT * FROM t")]
+        db.execute("CREATE TABLE again LIKE t")
+        assert main(["export", "--path", str(data), "-D", "shop", "t", "-o", str(tmp_path / name)]) == 0
+        assert main(["import", str(tmp_path / name), "--path", str(data), "--into", "shop.again"]) == 0
+        assert [tuple(row) for row in db.query("SELECT * FROM again")] == rows
+    assert (tmp_path / name).stat().st_mode & 0o077 == 0
+    if name == "t.json":
+        assert json.loads((tmp_path / name).read_text())[0]["v"] == "=1+1"
+    else:
+        first = load_workbook(tmp_path / name)["t"][2]
+        assert [(cell.value, cell.data_type) for cell in first[:3]] == [(1, "n"), ("=1+1", "s"), (-1.234, "n")]
+
+
+def test_a_workbook_has_a_sheet_for_each_table(data: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    command = ["export", "--path", str(data), "-D", "shop", "-o", str(tmp_path / "all.xlsx")]
+    assert main([*command, "--query", "SELECT REPEAT('x', 40000) AS v"]) == 1
+    assert "a cell holds 32,767" in capsys.readouterr().err and not (tmp_path / "all.xlsx").exists()
+    assert main(command) == 0 and load_workbook(tmp_path / "all.xlsx").sheetnames == ["alone", "t"]

@@ -12,6 +12,7 @@ import pytest
 
 from fauna import database
 from fauna.cli import main
+from tests.importing.importer import Importer
 
 SCHEMA = """
 CREATE TABLE "a user" (
@@ -82,3 +83,64 @@ def test_a_damaged_file_leaves_nothing(tmp_path: Path, capsys: pytest.CaptureFix
     (tmp_path / "app.db").write_bytes(b"SQLite format 3\0" + b"x" * 5000)
     assert main(["import", str(tmp_path / "app.db"), "--path", str(tmp_path / "data")]) == 1
     assert "SQLite cannot open it" in capsys.readouterr().err
+
+
+def imported(importer: Importer, script: str) -> str:
+    importer.clear()
+    connection = apsw.Connection(str(importer.file("t.sqlite")))
+    connection.execute(script)
+    connection.close()
+    outcome = importer.run(importer.directory / "t.sqlite")
+    assert not outcome.refused, outcome.told
+    importer.db.execute("USE x")
+    return outcome.told
+
+
+def test_keys_keep_their_meaning(importer: Importer) -> None:
+    told = imported(
+        importer,
+        """
+        CREATE TABLE Parent (id INTEGER PRIMARY KEY, code TEXT, mail TEXT, name TEXT COLLATE NOCASE UNIQUE);
+        CREATE UNIQUE INDEX by_mail ON Parent (mail COLLATE NOCASE);
+        INSERT INTO Parent VALUES (1, 'c', 'a@b', 'Noel'), (2, 'c', NULL, 'Noël');
+        CREATE TABLE child (p INT REFERENCES parent (ID), code TEXT REFERENCES parent (code), n INT DEFAULT '');
+        CREATE TABLE wide (a TEXT, b TEXT, c TEXT, d TEXT, e VARCHAR(9000), f VARCHAR(9000), PRIMARY KEY (a, b, c, d));
+        CREATE INDEX long ON wide (e, f);
+        CREATE TABLE cased (s TEXT COLLATE NOCASE PRIMARY KEY);
+        INSERT INTO cased VALUES ('é'), ('É'), (NULL);
+        """,
+    )
+    for each in (
+        "from code to parent",
+        "child.n: its default ''",
+        "TEXT instead of VARCHAR",
+        "cased.s: COLLATE NOCASE",
+        "NULL values",
+    ):
+        assert each in told
+    assert len(told.splitlines()) == 5
+    importer.db.execute("INSERT INTO child (p) VALUES (1)")
+    for sql in ("child (p) VALUES (3)", "Parent (mail) VALUES ('A@B')", "Parent (name) VALUES ('NOEL')", "cased VALUES ('é')"):
+        with pytest.raises(database.IntegrityError):
+            importer.db.execute(f"INSERT INTO {sql}")
+
+
+def test_values_and_expressions_keep_their_meaning(importer: Importer) -> None:
+    told = imported(
+        importer,
+        """
+        CREATE TABLE t (a INT, twice INT AS (a * 2), half AS (a / 2), big, n INTEGER, at DATETIME, s TEXT CHECK (length(s) < 2));
+        INSERT INTO t VALUES (7, 9007199254740995, 1, '2025-03-17 01:02:03.1234567', 'é'), (8, 0.25, '', NULL, NULL);
+        CREATE VIEW v AS SELECT length(s) AS chars, a / 2 AS half FROM t;
+        """,
+    )
+    for each in (
+        "t.half: AS (a / 2)",
+        "t.n: LONGTEXT",
+        "t.at: LONGTEXT instead of DATETIME",
+        "the view v may give other results",
+    ):
+        assert each in told
+    importer.db.execute("UPDATE t SET a = 5 WHERE a = 7")
+    assert importer.texts()[0] == ("5", "10", "3", "9007199254740995.00", "1", "2025-03-17 01:02:03.1234567", "é")
+    assert importer.texts("SELECT chars FROM v")[0] == ("1",)

@@ -1,4 +1,4 @@
-"""Take data out: tables as CSV or JSON lines, a database as SQL statements or an SQLite file.
+"""Take data out: tables as CSV, JSON or a workbook, a database as SQL statements or an SQLite file.
 
   faunadb export --path ./shop-data -D shop orders -o orders.csv       a table; the file's name tells the form
   faunadb export -u root -D shop --query "SELECT …" --format jsonl     an answer, to standard output
@@ -30,10 +30,11 @@ from fauna.printable import printable, printable_json
 from fauna.progress import Progress
 
 _FORMS: Final = {
-    ".csv": "csv", ".tsv": "tsv", ".jsonl": "jsonl", ".ndjson": "jsonl", ".sql": "sql",
+    ".csv": "csv", ".tsv": "tsv", ".jsonl": "jsonl", ".ndjson": "jsonl", ".json": "json", ".xlsx": "xlsx", ".sql": "sql",
     ".sqlite": "sqlite", ".sqlite3": "sqlite", ".db": "sqlite",
 }  # fmt: skip
-_TEXT: Final = ("csv", "tsv", "jsonl")
+_TEXT: Final = ("csv", "tsv", "json", "jsonl")
+_CHOICES: Final = (*_TEXT, "xlsx", "sql", "sqlite")
 _PACKED: Final = (".gz", ".bz2", ".xz", ".zst")
 _DELIMITERS: Final = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";", "pipe": "|"}
 
@@ -42,7 +43,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("tables", nargs="*", metavar="TABLE", help="tables [all of the database]")
     parser.add_argument("--query", metavar="SQL", help="the rows of this SELECT, instead of a table's")
     parser.add_argument("-o", "--output", metavar="FILE", help="where to; NAME/ is a directory [standard output]")
-    parser.add_argument("--format", choices=(*_TEXT, "sql", "sqlite"), help="[by the file's name, else csv, or sql for all]")
+    parser.add_argument("--format", choices=_CHOICES, help="[by the file's name, else csv, or sql for all]")
     parser.add_argument("--replace", action="store_true", help="write over a file that is there")
     parser.add_argument("--delimiter", metavar="CHAR", help="what stands between cells: , ; | or tab")
     parser.add_argument("--bom", action="store_true", help="begin with a byte-order mark, by which Excel knows UTF-8")
@@ -67,7 +68,9 @@ def run(args: argparse.Namespace) -> int:
             progress(min(sum(counts.values()) / total, 1.0), f"{table}: {count:,} rows")
 
         try:
-            left_out = [] if args.tables or args.query is not None else hidden_objects(source, programs=form != "sqlite")
+            left_out = (
+                [] if args.tables or args.query is not None else hidden_objects(source, programs=form not in ("sqlite", "xlsx"))
+            )
             left_out += _export(source, form, args, told)
         finally:
             progress.end()
@@ -76,7 +79,7 @@ def run(args: argparse.Namespace) -> int:
 
 
 def _form(args: argparse.Namespace) -> str:
-    """csv, tsv, jsonl, sql or sqlite."""
+    """Return one of `_CHOICES`."""
     into_directory = (args.output or "").endswith("/")
     one = args.query is not None or len(args.tables) == 1
     form: str | None = args.format
@@ -84,10 +87,12 @@ def _form(args: argparse.Namespace) -> str:
         endings = [ending.lower() for ending in Path(args.output).suffixes if ending.lower() not in _PACKED]
         form = _FORMS.get(endings[-1] if endings else "")
         if form is None:
-            raise StartError(f"--format tells what {args.output} is to be: csv, tsv, jsonl, sql or sqlite")
+            raise StartError(f"--format tells what {args.output} is to be: {', '.join(_CHOICES)}")
     form = form or ("csv" if one or into_directory else "sql")
     if form == "sqlite" and (one or args.tables or not args.output or into_directory):
         raise StartError("an SQLite file is of all of a database, and needs -o FILE")
+    if form == "xlsx" and (not args.output or into_directory or args.output.lower().endswith(_PACKED)):
+        raise StartError("a workbook is one file, which is compressed already: -o NAME.xlsx")
     if form == "sql" and (args.query is not None or into_directory):
         raise StartError("SQL statements are of tables, and go into one file")
     if form in _TEXT and not one and not into_directory:
@@ -116,6 +121,8 @@ def _export(source: Snapshot, form: str, args: argparse.Namespace, told: tables.
                 out.write(text)
     elif args.query is not None:
         tables.write_answer(source, args.query, path, _text_form(form, args), told)
+    elif form == "xlsx" and path is not None:
+        tables.write_workbook(source, args.tables, path, _text_form(form, args), told)
     elif path is not None and args.output.endswith("/"):
         left_out = tables.write_tables(source, args.tables, path, _text_form(form, args), told)
     else:

@@ -52,7 +52,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("source", help="a file, also one that is packed (.gz, .zst, .zip …); '-': standard input; or "
                         "mysql://user:password@host/database")  # fmt: skip
     parser.add_argument("--into", metavar="DB.TABLE",
-                        help="the table [named after the file, in the database of -D or `main`], or for a dump the database")  # fmt: skip
+                        help="the table [the file's name, in the database of -D or main]; for a dump the database")  # fmt: skip
     parser.add_argument("--add", action="store_true", help="add to a table that has rows, or to a database that has tables")
     parser.add_argument("--skip-bad", action="store_true", help="leave out what cannot be read, instead of stopping")
     parser.add_argument("--primary-key", metavar="COLUMNS", default="",

@@ -1,4 +1,4 @@
-"""Rows as JSON, one object on each line.
+"""Rows as JSON, one object on each line, alone or in an array.
 
 Whole numbers and floating point ones are numbers; DECIMAL, dates and times are texts, so that nothing is rounded; JSON is
 what it is; bytes that are no text are written in hexadecimal, 0x…
@@ -7,6 +7,7 @@ what it is; bytes that are no text are written in hexadecimal, 0x…
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
@@ -14,6 +15,7 @@ from fauna.exporting.delimited import text_of
 from fauna.exporting.snapshot import Column, short_float
 
 _PLAIN: Final = frozenset("tinyint smallint mediumint int bigint double year bit".split())
+_ZEROFILL: Final = re.compile(r"\A0+(?=[0-9])")
 
 
 def lines(columns: Sequence[Column], rows: Iterable[Sequence[Any]]) -> Iterator[str]:
@@ -26,17 +28,25 @@ def lines(columns: Sequence[Column], rows: Iterable[Sequence[Any]]) -> Iterator[
         )
 
 
+def array(columns: Sequence[Column], rows: Iterable[Sequence[Any]]) -> Iterator[str]:
+    yield "["
+    for number, line in enumerate(lines(columns, rows)):
+        yield (",\n" if number else "\n") + line[:-1]
+    yield "\n]\n"
+
+
 def _json(value: Any, column: Column) -> str:
     if value is None:
         return "null"
     if column.data_type in _PLAIN:
-        return str(int(value)) if column.data_type == "year" else str(value)
+        return _ZEROFILL.sub("", str(value))
     if column.data_type == "float":
         return short_float(value)
     text = text_of(value, binary=column.is_binary)
     if column.is_json:
         try:
-            return json.dumps(json.loads(text), ensure_ascii=False)
-        except ValueError:
+            json.loads(text, parse_int=str, parse_float=str)
+            return re.sub(r"[\r\n][ \t\r\n]*", " ", text)  # as it is stored, so that no number passes through a float
+        except (ValueError, RecursionError):
             pass
     return json.dumps(text, ensure_ascii=False)

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from fauna.exporting import delimited, json_lines
-from fauna.exporting.output import text_output
+from fauna.exporting import delimited, json_lines, workbook
+from fauna.exporting.output import complete, text_output
 from fauna.exporting.snapshot import Column, Snapshot
 from fauna.exporting.statements import statements
 from fauna.link.exceptions import InterfaceError
@@ -20,13 +20,13 @@ Told = Callable[[str, int], None]
 # MySQL's type numbers, for answers: their columns have no types by name.
 _TYPES: Final = {
     0: "decimal", 1: "tinyint", 2: "smallint", 3: "int", 4: "double", 5: "double", 8: "bigint", 9: "mediumint", 13: "year",
-    16: "varbinary", 245: "json", 246: "decimal", 255: "geometry",
+    7: "timestamp", 10: "date", 11: "time", 12: "datetime", 16: "varbinary", 245: "json", 246: "decimal", 255: "geometry",
 }  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True)
 class Form:
-    """name      csv, tsv or jsonl: the ending of files, too
+    """name      csv, tsv, json, jsonl or xlsx: the ending of files, too
     encoding  Python's; utf-8-sig has a byte-order mark"""
 
     name: str
@@ -35,6 +35,8 @@ class Form:
     replace: bool = False
 
     def lines(self, columns: Sequence[Column], rows: Iterable[Sequence[Any]]) -> Iterator[str]:
+        if self.name == "json":
+            return json_lines.array(columns, rows)
         return json_lines.lines(columns, rows) if self.name == "jsonl" else delimited.lines(columns, rows, self.delimited)
 
 
@@ -62,13 +64,25 @@ def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form:
     directory.mkdir(0o700, parents=True, exist_ok=True)
     if any(directory.iterdir()) and not form.replace:
         raise InterfaceError(0, f"{directory} is there already, and has files; --replace writes over them")
-    kinds = source.objects()
-    for table in tables or [name for name, kind in kinds.items() if kind not in ("VIEW", "SEQUENCE")]:
+    for table in tables or _all_tables(source):
         write_table(source, table, directory / f"{file_name(table)}.{form.name}", form, told)
     with text_output(directory / SCHEMA, replace=form.replace) as out:
         for text in statements(source, tables or None, rows=False, progress=told, left_out=left_out):
             out.write(text)
     return left_out
+
+
+def write_workbook(source: Snapshot, tables: Sequence[str], path: Path, form: Form, told: Told) -> None:
+    """Write a sheet for each table, for all tables if `tables` is empty."""
+    with complete(path, replace=form.replace) as partial, workbook.written(partial) as book:
+        for table in tables or _all_tables(source):
+            columns = source.columns(table, computed=True)
+            with source.rows(table, columns) as rows:
+                book.add_sheet(table, columns, _counted(rows, table, told))
+
+
+def _all_tables(source: Snapshot) -> list[str]:
+    return [name for name, kind in source.objects().items() if kind not in ("VIEW", "SEQUENCE")]
 
 
 def file_name(table: str) -> str:
@@ -79,17 +93,19 @@ def file_name(table: str) -> str:
 def _write(
     form: Form, path: Path | None, columns: Sequence[Column], rows: Iterable[Sequence[Any]], name: str, told: Told
 ) -> None:
-    count = 0
-
-    def counted() -> Iterator[Sequence[Any]]:
-        nonlocal count
-        for row in rows:
-            yield row
-            count += 1
-            if not count % STEP_ROWS:
-                told(name, count)
-
+    if form.name == "xlsx" and path is not None:
+        with complete(path, replace=form.replace) as partial, workbook.written(partial) as book:
+            book.add_sheet(name, columns, _counted(rows, name, told))
+        return
     with text_output(path, replace=form.replace, encoding=form.encoding) as out:
-        for line in form.lines(columns, counted()):
+        for line in form.lines(columns, _counted(rows, name, told)):
             out.write(line)
+
+
+def _counted(rows: Iterable[Sequence[Any]], name: str, told: Told) -> Iterator[Sequence[Any]]:
+    count = 0
+    for count, row in enumerate(rows, 1):
+        yield row
+        if not count % STEP_ROWS:
+            told(name, count)
     told(name, count)

@@ -11,13 +11,14 @@ from urllib.parse import unquote
 from fauna.importing import dump
 from fauna.importing.columns import Conventions
 from fauna.importing.fresh import Databases
-from fauna.importing.report import Report
+from fauna.importing.report import Report, Table
 from fauna.importing.table import TableOptions, import_table
 from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
 
 SCHEMA: Final = "schema.sql"
-_FORMS: Final = {"csv": ",", "tsv": "\t"}
+_FORMS: Final = {"csv": ",", "tsv": "\t", "json": None, "jsonl": None}
+_EMPTY_JSON_BYTES: Final = len("\ufeff[\n]\n".encode())
 
 
 def import_directory(
@@ -41,7 +42,11 @@ def import_directory(
         report.left_out += schema.left_out
         link.run("SET foreign_key_checks = 0")
         for number, path in enumerate(files):
-            options = replace(exact, delimiter=delimiter or _FORMS[path.suffix[1:]])
+            usual = _FORMS[path.suffix[1:]]
+            if usual is None and path.stat().st_size <= _EMPTY_JSON_BYTES:
+                report.tables.append(Table(unquote(path.stem)))
+                continue
+            options = replace(exact, delimiter=usual and (delimiter or usual))
             progress(number / len(files), path.name)
             done = import_table(link, path, str(path), (into, unquote(path.stem)), options, lambda done, what: None)
             report.tables += done.tables

@@ -81,7 +81,7 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
     broken_above = [(each, row) for each, row in sample if each < line and isinstance(row, Malformed)]
     if broken_above and not top and header in (None, True, False):  # the header, or a row: it is refused when it is read
         raise InterfaceError(0, f"{name}, line {broken_above[0][0]}: {_why(broken_above[0][1])}; --skip-lines leaves it out")
-    above = tuple(_shown(*row) for row in sorted([*full[:top], *broken_above], key=lambda row: row[0]))
+    above = (*(_shown(*row) for row in full[:top]), *(_shown(*row) for row in broken_above))
     if header if header is not None else rows.are_names(top):
         first = next((below for below, _ in sample if below > line), line + 1)
         width = max(filled(cells), rows.usual, min(len(cells), max(filled(row) for _, row in full[top:])))

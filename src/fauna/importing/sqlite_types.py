@@ -6,9 +6,12 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
+from fauna.importing.keys import KEY_CHARS
+from fauna.importing.literals import family
+
 INT_BITS: Final = {"tinyint": 8, "smallint": 16, "mediumint": 24, "int": 32, "bigint": 64}
 VARCHAR_MAX: Final = 16_383
-KEY_CHARS_MAX: Final = 768
+_DIGITS_MAX, _SCALE_MAX = 65, 30
 SCALES: Final = (0, 1, 2, 3, 4, 6, 8, 10)
 _PARTS: Final = re.compile(
     r"\s*(?P<word>[A-Za-z_ ]*?)\s*(?:\(\s*(?P<size>\d+)\s*(?:,\s*(?P<scale>\d+)\s*)?\))?\s*(?P<unsigned>unsigned)?\s*", re.I
@@ -22,7 +25,10 @@ class Facts:
     """What a column holds: how many values of each storage class, and their bounds.
 
     moments  texts that are dates or times as ISO 8601 has them; days: without a time
+    zoned    those of them that name their zone
     scale    the fewest decimals that keep each number; None: no few do
+    padded   a text ends with a space
+    beyond_double  an integer has more digits than a DOUBLE keeps
     """
 
     integers: int = 0
@@ -36,20 +42,50 @@ class Facts:
     days: int = 0
     clocks: int = 0
     scale: int | None = None
+    nulls: int = 0
+    zoned: int = 0
+    fractions: bool = False  # of a second
+    padded: bool = False
+    infinite: bool = False
+    beyond_double: bool = False
 
     @property
     def count(self) -> int:
         return self.integers + self.reals + self.texts + self.blobs
 
 
+def _word(declared: str) -> str:
+    match = _PARTS.fullmatch(declared)
+    return match["word"].lower() if match else ""
+
+
+def is_temporal(declared: str) -> bool:
+    return _word(declared) in _MOMENTS
+
+
+def type_note(declared: str, sql_type: str, facts: Facts) -> str | None:
+    """Say why a column does not have the kind of type that it declares, or what its type reinterprets."""
+    counts = {"integer": facts.integers, "real": facts.reals, "text": facts.texts, "blob": facts.blobs}
+    held = " and ".join(f"{count:,} {kind}" for kind, count in counts.items() if count)
+    stored, meant = family(sql_type), family(declared)
+    if stored == "text" and not facts.texts and facts.count:
+        return f"{sql_type}, because no numeric type holds all of its {held} values exactly"
+    if stored in ("text", "binary") and max(counts.values()) < facts.count:
+        return f"{sql_type}, because it holds {held} values; they all compare and sort as strings now"
+    if meant in ("number", "date", "time") and stored != meant:
+        detail = ", not all in the form of ISO 8601 with at most 6 decimals" if meant != "number" and facts.texts else ""
+        return f"{sql_type} instead of {declared}, because it holds {held} values{detail}"
+    return f"{facts.zoned:,} times are converted from their zones to UTC" if stored == "date" and facts.zoned else None
+
+
 def type_of(declared: str, facts: Facts, *, in_key: bool) -> str:
     """Which type keeps all values as they are.  Whole numbers in keys are all of one type, for foreign keys want that."""
     match = _PARTS.fullmatch(declared)
-    word = match["word"].lower() if match else ""
+    word = _word(declared)
     size, scale = (int(match[name] or 0) if match else 0 for name in ("size", "scale"))
     if facts.blobs:
         return _binary(facts, in_key) if facts.blobs == facts.count else "LONGBLOB"
-    if facts.texts:
+    if facts.texts or facts.infinite:
         return _text(word, size, facts, in_key)
     if facts.reals or word in ("real", "double", "float", "double precision", "decimal", "numeric"):
         return _fraction(word, size, scale, facts)
@@ -70,13 +106,14 @@ def _integer(word: str, size: int, facts: Facts, *, unsigned: bool, in_key: bool
 
 
 def _fraction(word: str, size: int, scale: int, facts: Facts) -> str:
-    if word not in ("decimal", "numeric") or facts.scale is None:
-        return "DOUBLE"
     whole = len(str(max(abs(facts.least), abs(facts.greatest))))
-    if size and facts.scale <= scale and whole <= size - scale:
-        return f"DECIMAL({size},{scale})"
-    scale = max(scale, facts.scale, 0 if size else 2)
-    return f"DECIMAL({max(size, whole + scale, 20)},{scale})"
+    if word in ("decimal", "numeric") or facts.beyond_double:
+        if facts.scale is not None and facts.scale <= scale <= _SCALE_MAX and whole + scale <= size <= _DIGITS_MAX:
+            return f"DECIMAL({size},{scale})"
+        scale = min(max(scale, facts.scale or 0, 0 if size else 2), _SCALE_MAX)
+        if facts.scale is not None and whole + scale <= _DIGITS_MAX:
+            return f"DECIMAL({min(max(size, whole + scale, 20), _DIGITS_MAX)},{scale})"
+    return "LONGTEXT" if facts.beyond_double else "DOUBLE"
 
 
 def _text(word: str, size: int, facts: Facts, in_key: bool) -> str:
@@ -84,13 +121,13 @@ def _text(word: str, size: int, facts: Facts, in_key: bool) -> str:
         if facts.days == facts.texts and word != "time":
             return "DATE" if word == "date" else "DATETIME"
         if facts.moments == facts.texts:
-            return "DATETIME(6)" if facts.chars > 20 else "DATETIME"
+            return "DATETIME(6)" if facts.fractions or facts.chars > 20 else "DATETIME"
         if facts.clocks == facts.texts and word == "time":
-            return "TIME(6)" if facts.chars > 8 else "TIME"
-    if word in _TEXTS and facts.chars <= size <= VARCHAR_MAX:
-        return f"{'CHAR' if word == 'char' and size < 256 else 'VARCHAR'}({size})"
-    if in_key and facts.chars <= KEY_CHARS_MAX:
-        return f"VARCHAR({255 if facts.chars <= 255 else KEY_CHARS_MAX})"
+            return "TIME(6)" if facts.fractions or facts.chars > 8 else "TIME"
+    if word in _TEXTS and 0 < size <= VARCHAR_MAX and facts.chars <= size:
+        return f"{'CHAR' if word == 'char' and size < 256 and not facts.padded else 'VARCHAR'}({size})"
+    if in_key and facts.chars <= KEY_CHARS:
+        return f"VARCHAR({255 if facts.chars <= 255 else KEY_CHARS})"
     return "LONGTEXT"
 
 

@@ -106,6 +106,8 @@ def _has_rows(sheet: Any, rows: int, cells: int) -> bool:
 def _cell(cell: Any, line: int, notices: Notices) -> str | None:
     value = cell.value
     if value is None or value == "":
+        if cell.data_type != "n":
+            notices.add("empty texts are read as NULL", line, "")
         return None
     if isinstance(value, str):
         return value if cell.data_type == "e" else Text(_ESCAPE.sub(_unescaped, value))

@@ -1,0 +1,84 @@
+"""Expressions from SQLite's definitions: finding them, respelling them, and naming what means something else in MySQL."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from fauna.exporting.sql_text import group_end, masked
+
+DIALECT: Final = "ANSI_QUOTES,PIPES_AS_CONCAT,NO_BACKSLASH_ESCAPES"
+"""The sql_mode in which the respelled text is run."""
+_QUOTED: Final = re.compile(r"""'(?:[^']|'')*'|"(?:[^"]|"")*"|`[^`]*`|\[[^\]]*\]|--[^\n]*|/\*.*?\*/""", re.DOTALL)
+_TOKEN: Final = re.compile(rf"{_QUOTED.pattern}|\w+(?:\.[0-9]+)?|\|\||==|\S", re.DOTALL)
+_DIFFERENT: Final = {
+    "/": "/ keeps the fraction of whole numbers",
+    "%": "% keeps the fractions of its operands",
+    "like": "LIKE minds letter case unless the column is NOCASE",
+}
+# Functions that both have, with different results for some arguments.
+_DIFFERENT_FUNCTIONS: Final = frozenset(
+    "avg cast char concat date format greatest hex log lower ltrim quote round rtrim substr substring time trim upper".split()
+)
+
+
+def _tokens(sql: str) -> Iterator[tuple[re.Match[str], bool]]:
+    """Yield each token, and whether a parenthesis follows it."""
+    return ((token, sql[token.end() : token.end() + 20].lstrip()[:1] == "(") for token in _TOKEN.finditer(sql))
+
+
+def respelled(sql: str) -> str:
+    """Return the text for `DIALECT`."""
+    parts, at = [], 0
+    for token, called in _tokens(sql):
+        text = token[0]
+        if text[0] == "[":
+            text = '"' + text[1:-1].replace('"', '""') + '"'
+        elif text[:2] in ("--", "/*"):
+            text = " "
+        elif called and text.lower() == "length":
+            text = "char_length"
+        parts += [sql[at : token.start()], "=" if text == "==" else text]
+        at = token.end()
+    return "".join(parts)
+
+
+def differences(sql: str) -> str:
+    """Name the operators and functions in it whose results may differ from SQLite's; "" if there are none."""
+    words = [(token[0].lower(), called) for token, called in _tokens(sql)]
+    found = [_DIFFERENT[word] for word, _ in words if word in _DIFFERENT]
+    found += [f"{word}() follows MySQL's rules" for word, called in words if called and word in _DIFFERENT_FUNCTIONS]
+    return "; ".join(dict.fromkeys(found))
+
+
+def checks(definition: str) -> Iterator[str]:
+    """Yield the conditions of a table's CHECK constraints, in their parentheses."""
+    mask = masked(definition, _QUOTED)
+    for found in re.finditer(r"\bCHECK\s*(?=\()", mask, re.IGNORECASE):
+        yield definition[found.end() : group_end(mask, found.end())]
+
+
+def generation(definition: str, place: int) -> str | None:
+    """Return the expression of the table's column at this place, counted from 0, in its parentheses."""
+    mask = masked(definition, _QUOTED)
+    depth = column = 0
+    for found in re.finditer(r"[(),]|\bAS\s*(?=\()", mask, re.IGNORECASE):
+        depth += {"(": 1, ")": -1}.get(found[0], 0)
+        if depth == 1 and found[0] == ",":
+            column += 1
+        elif depth == 1 and column == place and found[0] not in "()":
+            return definition[found.end() : group_end(mask, found.end())]
+    return None
+
+
+def means_the_same(expression: str, families: Mapping[str, str], family: str) -> bool:
+    """Check that an expression only adds, subtracts and multiplies numbers, or only joins texts.
+
+    families  of the table's columns, by their names in lower case, as `literals.family` has them
+    family    of the result"""
+    allowed = {"number": r"[-+*()]|[0-9]+(?:\.[0-9]+)?", "text": r"[()]|\|\||'.*'"}.get(family)
+    return allowed is not None and all(
+        re.fullmatch(allowed, token[0], re.DOTALL) or not called and families.get(token[0].strip('"`[]').lower()) == family
+        for token, called in _tokens(expression)
+    )

@@ -1,0 +1,136 @@
+"""Read access to an SQLite file as of one moment: its schema, its rows, and statistics of its columns."""
+
+from __future__ import annotations
+
+import math
+import re
+import unicodedata
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, Final
+
+import apsw
+
+from fauna.importing import dates
+from fauna.importing.inference import SECOND_DIGITS
+from fauna.importing.sqlite_types import SCALES, Facts, is_temporal
+from fauna.link.exceptions import InterfaceError
+
+_ISO_DAY: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
+_ZERO_DATE: Final = re.compile(r"[0-9]{4}-(?:00-[0-9]{2}|[0-9]{2}-00)(?: 00:00:00(?:\.0+)?)?")
+
+
+@dataclass(frozen=True, slots=True)
+class Index:
+    """columns     None stands for an expression
+    collations  of each column, in upper case"""
+
+    name: str
+    unique: bool
+    primary: bool
+    partial: bool
+    columns: tuple[str | None, ...]
+    collations: tuple[str, ...]
+
+
+def quoted(name: str) -> str:
+    return '"' + name.replace('"', '""') + '"'
+
+
+def _folded(value: Any) -> Any:
+    """Approximate a case-insensitive Unicode collation, which equates more texts than NOCASE does."""
+    if not isinstance(value, str):
+        return value
+    return "".join([char for char in unicodedata.normalize("NFKD", value).casefold() if char.isprintable() or char.isspace()])
+
+
+class SqliteFile:
+    """objects: the type, name, table and SQL text of everything in the schema"""
+
+    def __init__(self, path: Path, name: str) -> None:
+        try:
+            self._connection = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY)
+            self._connection.create_scalar_function("fauna_folded", lambda *values: _folded(values[0]), 1)
+            self.run("BEGIN")
+            self.objects = self.run("SELECT type, name, tbl_name, sql FROM sqlite_schema ORDER BY rowid")
+        except apsw.Error as problem:
+            raise InterfaceError(0, f"{name}: SQLite cannot open it: {problem}") from None
+
+    def run(self, sql: str, values: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
+        return list(self._connection.execute(sql, values))
+
+    def rows(self, table: str, columns: Sequence[str]) -> Iterator[tuple[Any, ...]]:
+        return iter(self._connection.execute(f"SELECT {', '.join(map(quoted, columns))} FROM {quoted(table)}"))
+
+    def close(self) -> None:
+        self._connection.close()
+
+    def definition(self, table: str) -> str:
+        return str(next(sql for kind, name, _, sql in self.objects if (kind, name) == ("table", table)))
+
+    def collation(self, table: str, column: str) -> str:
+        return str(self._connection.column_metadata("main", table, column)[1]).upper()
+
+    def next_row_id(self, table: str) -> int:
+        """Return the next value of AUTOINCREMENT; 1 for a table without it."""
+        if not any(name == "sqlite_sequence" for _, name, _, _ in self.objects):
+            return 1
+        found = self.run("SELECT seq FROM sqlite_sequence WHERE name = ?", (table,))
+        return int(found[0][0] or 0) + 1 if found else 1
+
+    def indexes(self, table: str) -> list[Index]:
+        found = []
+        for _, name, unique, origin, partial in self.run(f"PRAGMA index_list({quoted(table)})"):
+            parts = [row for row in self.run(f"PRAGMA index_xinfo({quoted(name)})") if row[5]]
+            columns, collations = tuple(row[2] for row in parts), tuple(str(row[4]).upper() for row in parts)
+            found.append(Index(name, bool(unique), origin == "pk", bool(partial), columns, collations))
+        return found
+
+    def collides(self, table: str, columns: Sequence[str], folded: set[str]) -> bool:
+        """Check whether two rows are equal in `columns` once the `folded` ones ignore the case of all letters."""
+        groups = ", ".join(f"fauna_folded({quoted(name)})" if name in folded else quoted(name) for name in columns)
+        present = " AND ".join(f"{quoted(name)} IS NOT NULL" for name in columns)
+        return bool(self.run(f"SELECT 1 FROM {quoted(table)} WHERE {present} GROUP BY {groups} HAVING COUNT(*) > 1 LIMIT 1"))
+
+    def has_orphans(self, table: str, columns: Sequence[str], parent: str, targets: Sequence[str]) -> bool:
+        present = " AND ".join(f"c.{quoted(name)} IS NOT NULL" for name in columns)
+        equal = " AND ".join(f"p.{quoted(target)} = c.{quoted(name)}" for name, target in zip(columns, targets, strict=True))
+        missing = f"NOT EXISTS (SELECT 1 FROM {quoted(parent)} AS p WHERE {equal})"
+        return bool(self.run(f"SELECT 1 FROM {quoted(table)} AS c WHERE {present} AND {missing} LIMIT 1"))
+
+    def facts(self, table: str, column: str, declared: str) -> Facts:
+        """Collect a column's statistics in one pass; a column of dates or times takes a second one."""
+        name = quoted(column)
+        number, real, text = f"typeof({name}) IN ('integer', 'real')", f"typeof({name}) = 'real'", f"typeof({name}) = 'text'"
+        classes = ", ".join(f"TOTAL(typeof({name}) = '{kind}')" for kind in ("integer", "real", "text", "blob", "null"))
+        scales = ", ".join(f"TOTAL({real} AND ROUND({name}, {scale}) <> {name})" for scale in SCALES)
+        length = f"LENGTH(IIF(INSTR({name}, CHAR(0)), CAST({name} AS BLOB), {name}))"  # LENGTH stops at a NUL
+        found = self.run(
+            f"SELECT {classes}, MIN({name}) FILTER (WHERE {number}), MAX({name}) FILTER (WHERE {number}), MAX({length}), "
+            f"TOTAL({text} AND UNICODE(SUBSTR({name}, -1)) = 32), "
+            f"TOTAL(typeof({name}) = 'integer' AND {name} NOT BETWEEN -{1 << 53} AND {1 << 53}), {scales} FROM {quoted(table)}"
+        )[0]
+        integers, reals, texts, blobs, nulls = (int(count) for count in found[:5])
+        bounds = [value if value is not None and math.isfinite(value) else 0 for value in found[5:7]]
+        facts = Facts(
+            integers=integers, reals=reals, texts=texts, blobs=blobs, nulls=nulls, least=math.floor(bounds[0]),
+            greatest=math.ceil(bounds[1]), infinite=any(value in (math.inf, -math.inf) for value in found[5:7]),
+            chars=found[7] or 0, padded=bool(found[8]), beyond_double=bool(found[9]),
+            scale=next((scale for scale, lost in zip(SCALES, found[10:], strict=True) if not lost), None),
+        )  # fmt: skip
+        return self._with_dates(facts, table, column) if texts and texts == facts.count and is_temporal(declared) else facts
+
+    def _with_dates(self, facts: Facts, table: str, column: str) -> Facts:
+        moments = days = clocks = zoned = 0
+        fractions = False
+        for (value,) in self.rows(table, [column]):
+            if value is None:
+                continue
+            fractions = fractions or "." in value or "," in value
+            found = dates.moment(value) if _ISO_DAY.match(value) else None
+            if found is not None and found.digits <= SECOND_DIGITS or _ZERO_DATE.fullmatch(value):
+                moments, days, zoned = moments + 1, days + (len(value) == len("2024-01-31")), zoned + bool(found and found.zoned)
+            elif (clock := dates.clock(value)) and len(clock.partition(".")[2]) <= SECOND_DIGITS:
+                clocks += 1
+        return replace(facts, moments=moments, days=days, clocks=clocks, zoned=zoned, fractions=fractions)

@@ -1,0 +1,166 @@
+"""A file gives the right rows, or a message with the cause and the option that decides."""
+
+from __future__ import annotations
+
+import shlex
+from datetime import timedelta
+from pathlib import Path
+
+import pytest
+from openpyxl import Workbook
+
+from fauna import database
+from fauna.cli import main
+from tests.importing.importer import Importer
+
+
+@pytest.mark.parametrize(
+    ("cells", "options", "sql_type", "stored", "told"),
+    [
+        ("2e-07|4e-07", "", "DECIMAL(10,7)", "0.0000002|0.0000004", ""),
+        ("0.5|7.5e-80", "", "DOUBLE", "0.5|7.5e-80", ""),
+        ("2.5E8|3e2|+1.5", "", "DECIMAL(10,1)", "250000000.0|300.0|1.5", "'+1.5' is 1.5"),
+        ("1e999|1.5", "", "VARCHAR(255)", None, "no numeric type keeps all digits"),
+        ("9" * 70, "", "VARCHAR(255)", None, "no numeric type keeps all digits"),
+        ("12E3|47E1", "", "VARCHAR(255)", None, "identifiers"),
+        ("7,654,321,000|1,000", "", "BIGINT", "7654321000|1000", ""),
+        ("12.345.678|1.000", "", "INT", "12345678|1000", "is 12345678"),
+        ("10.200.100.150|10.0.0.1", "", "VARCHAR(255)", None, "addresses"),
+        ("555.010.199", "", "VARCHAR(255)", None, "phone numbers"),
+        ("003.1|250.0", "", "VARCHAR(255)", None, "begin with a zero"),
+        ("3.1|3.10", "", "VARCHAR(255)", None, "would become equal"),
+        ("7 Elm|9 Oak", "", "VARCHAR(255)", None, ""),
+        ("10²|10³", "", "VARCHAR(255)", None, ""),
+        ('5|""|6', "", "INT", "5||6", "read as NULL"),
+        ("2,50|3,10", "--decimal .", "VARCHAR(255)", None, "--decimal 'v=,'"),
+        ("2,50|3,10", "--decimal . --decimal v=,", "DECIMAL(10,2)", "2.50|3.10", "is 2.50"),
+        ("00:00:07.5|31:00:00", "", "TIME(1)", "00:00:07.5|31:00:00.0", ""),
+        ("4/30/52", "", "DATE", "2052-04-30", "1970 to 2069"),
+        ("4/30/52", "--first-year 1930", "DATE", "1952-04-30", "1930 to 2029"),
+        ("2.7.18|3.11.14", "--dates dmy", "VARCHAR(255)", None, "versions"),
+        ("25-03-17", "--dates ymd", "DATE", "2025-03-17", "two digits"),
+        ("2025-03-17T01:02:03.123456789+01:00", "--type 'v=DATETIME(6)'", "DATETIME(6)", "2025-03-17 00:02:03.123456", "cut"),
+        (" a|b", "", "VARCHAR(255)", "a|b", "spaces around cells"),
+    ],
+)
+def test_a_column(cells: str, options: str, sql_type: str, stored: str | None, told: str, importer: Importer) -> None:
+    importer.clear()
+    text = "n;v\n" + "".join(f"1;{cell}\n" for cell in cells.split("|"))
+    outcome = importer.run(importer.file("t.csv", text), *shlex.split(options))
+    assert outcome.types[1:] == [sql_type] and told in outcome.told and bool(told) == bool(outcome.told), outcome
+    assert "|".join(row[1] or "" for row in importer.texts()) == (stored or cells)
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "message"),
+    [
+        ("t.csv", "a;b\n1,50;47.376\n", "--decimal 'b=.'"),
+        ("t.csv", "a,b\n31/01/2025,01/02/2025\n", "--dates dmy or --dates mdy"),
+        ("t.csv", "a,b\n1,25-03-17\n", "--dates ymd"),
+        ("t.csv", "a,b\n1,11-22-33\n", "--type 'b=text'"),
+        ("t.csv", "a,b\n1,2025-03-17T01:02:03.1234567Z\n", "over 6 digits"),
+        ("t.csv", "a,b\n1,1.5\n2,2.5\n3,inf\n", "no numeric column can hold"),
+        ("t.csv", "a,b\nx,y,z\nu,v,w\n", "--header-line 1"),
+        ("t.csv", "n;s\n1;Třebíč\n2;Kroměříž\n".encode("cp1250"), "--encoding cp1250 reads"),
+        ("t.csv", "n;s\n1;İnegöl\n2;Iğdır\n".encode("cp1254"), "--encoding cp1254 reads"),
+        ("t.json", '{"a": [{"x": 1}], "b": [{"x": 2}]}', "--rows a or --rows b"),
+        ("t.json", '{"a": {"0": 1}, "b": {"0": 2}}', "orient='records'"),
+        ("t.jsonl", '{"a": "x"}\n{"a": "\\ud800"}\n', "line 2: a string has half of a surrogate pair"),
+    ],
+)
+def test_refused(name: str, content: str | bytes, message: str, importer: Importer) -> None:
+    importer.clear()
+    outcome = importer.run(importer.file(name, content))
+    assert outcome.refused and message in outcome.told, outcome
+
+
+@pytest.mark.parametrize(
+    ("text", "options", "names", "rows"),
+    [
+        ("a,b,\nx,y,z\nu,v,w\n", "", "a b column_3", 2),
+        ("a,\nx,y\nu,v\n", "", "a column_2", 2),
+        (",a\nx,y\nu,v\n", "--header", "column_1 a", 2),
+        (",0\n0,x\n1,y\n", "", "column_1 0", 2),
+        ("# a,b\nx,y\nu,v\n", "", "a b", 2),
+        ("a,b,b\nx,1,2\n", "", "a b b_2", 1),
+        ("a\n2,5\n3\n", "", "a", 2),
+        ("7,,,\n8,x,y,z\n9,u,v,w\n", "", "column_1 column_2 column_3 column_4", 3),
+        ("x,1985\ny,1990\n", "", "column_1 column_2", 2),
+        ("a,2024,2025\nx,1,2\n", "", "a 2024 2025", 1),
+        (",,,a\n,,,x\n", "", "a", 1),
+        ("Sales,\na,b\nx,1\n", "", "a b", 1),
+        ("from,to\na,b\nx,y\n", "--header-line 2", "a b", 1),
+        ('a\tb\n"x\t1\ny"\t2\n', "--no-quotes", "a b", 2),
+        ('[["a", "b"], [1, "x"]]', "", "a b", 1),
+        ('// by hand\n{"a": 1}\n{"a": 2}\n', "", "a", 2),
+        ('{"page": 1, "result": {"items": [{"a": 1}, {"a": 2}]}}', "", "a", 2),
+        ('{\n"a": 1\n}\n{\n"a": 2\n}\n', "", "a", 2),
+    ],
+)
+def test_no_row_is_lost(text: str, options: str, names: str, rows: int, importer: Importer) -> None:
+    importer.clear()
+    outcome = importer.run(importer.file("t.txt", text), *options.split())
+    assert outcome.names == names.split() and len(importer.texts()) == rows, outcome
+
+
+def test_json_keeps_its_types(importer: Importer) -> None:
+    importer.clear()
+    text = '{"s": "2.50", "f": "\'=x", "o": {"n": 0.10000000000000000001}, "e": 1E2}\n{"s": "7", "f": "true", "o": [], "e": ""}'
+    assert importer.run(importer.file("t.jsonl", text)).types == ["VARCHAR(255)", "VARCHAR(255)", "JSON", "INT"]
+    assert importer.texts() == [("2.50", "'=x", '{"n": 0.10000000000000000001}', "100"), ("7", "true", "[]", None)]
+
+
+def test_a_workbook_keeps_its_types_and_names_other_sheets(importer: Importer) -> None:
+    importer.clear()
+    book = Workbook()
+    book.active.append(["a", "b"])
+    book.active.append([1, 2])
+    book.active.sheet_state = "hidden"
+    sheet = book.create_sheet("shown")
+    sheet.append([None, None, None, None, "zip", "text", "small", "span"])
+    sheet.append([None, None, None, None, 501, "1,200", 2e-6, timedelta(hours=30, milliseconds=250)])
+    sheet["E2"].number_format = "00000"
+    book.active = 1
+    book.save(importer.file("t.xlsx"))
+    assert "the sheet 'Sheet' (hidden)" in importer.run(importer.directory / "t.xlsx").told
+    assert importer.texts() == [("00501", "1,200", "0.000002", "30:00:00.25")]
+
+
+@pytest.mark.parametrize(
+    ("sql_type", "cells", "option", "stored"),
+    [
+        ("DECIMAL(6,2)", "$5|€5", "--type v=number", "5.00|5.00"),
+        ("DECIMAL(6,2)", "0.005", "--round", "0.01"),
+        ("INT", "2.7", "--round", "3"),
+        ("FLOAT", "16777217", "--round", "16777200"),
+        ("YEAR", "24", "--round", "2024"),
+        ("DATE", "2025-03-17 23:59:00", "--round", "2025-03-17"),
+        ("TIME", "01:02:03.9", "--round", "01:02:03"),
+    ],
+)
+def test_an_existing_column_changes_nothing_untold(
+    sql_type: str, cells: str, option: str, stored: str, importer: Importer
+) -> None:
+    importer.clear(f"CREATE TABLE t (v {sql_type})")
+    path = importer.file("t.csv", "v\n" + cells.replace("|", "\n"))
+    refusal = importer.run(path)
+    assert refusal.refused and option.split()[0] in refusal.told and not importer.texts()
+    assert importer.run(path, *option.split()).told.startswith("v: ")
+    assert "|".join(row[0] for row in importer.texts()) == stored
+
+
+def test_a_wide_table_with_a_key(importer: Importer) -> None:
+    importer.clear()
+    path = importer.file("t.csv", ",".join(f"q{number}" for number in range(80)) + "\n" + ",".join(["yes"] * 80))
+    assert "--primary-key 'id=auto'" in importer.run(path, "--primary-key", "id").told
+    assert not importer.run(path, "--primary-key", "q0,q1,q2,q3").refused
+    assert "Duplicate entry" in importer.run(path, "--add").told
+    assert not importer.run(path, "--primary-key", "id=auto", "--into", "x.u").refused
+    assert importer.texts("SELECT id, q79 FROM x.u") == [("1", "yes")]
+
+
+def test_the_default_database(tmp_path: Path) -> None:
+    (tmp_path / "people.csv").write_text("a\n1\n")
+    assert main(["import", str(tmp_path / "people.csv"), "--path", str(tmp_path / "data")]) == 0
+    with database.connect(path=tmp_path / "data") as db:
+        assert db.query("SELECT a FROM main.people")[0][0] == 1
