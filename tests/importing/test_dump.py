@@ -243,3 +243,17 @@ def test_a_table_that_cannot_be_created_is_named(here: Here) -> None:
     dump = "CREATE TABLE t (a INT, s TIMESTAMP(6) AS ROW START);\nINSERT INTO t (a) VALUES (1);"
     code, err = here.bring(dump, "--into", "shop")
     assert code == 1 and "line 1: the table t cannot be created" in err and "with all its rows" in err
+
+
+def test_the_default_collations_of_mariadb_11(here: Here) -> None:
+    dump = """\
+/*M!999999\\- enable the sandbox mode */
+CREATE DATABASE /*!32312 IF NOT EXISTS*/ `shop` /*!40100 DEFAULT CHARACTER SET utf8mb4 COLLATE utf8mb4_uca1400_ai_ci */;
+USE `shop`;
+CREATE TABLE `t` (`a` varchar(9) DEFAULT NULL) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_uca1400_ai_ci;
+INSERT INTO `t` VALUES ('Émile');
+/*!50001 SET collation_connection      = utf8mb3_uca1400_ai_ci */;
+/*!50001 SET collation_connection      = utf8mb4_uca1400_ai_ci */;
+/*!50001 CREATE VIEW `v` AS select `t`.`a` AS `a` from `t` where `t`.`a` = 'emile' */;
+"""
+    assert here.bring(dump) == (0, "") and here.rows("SELECT a FROM shop.v") == [("Émile",)]

@@ -87,7 +87,7 @@ def _nearest_collation(name: str) -> str | None:
     """Replace a language's collation by the general one, and a general one by the other server family's."""
     found = _UNICODE_COLLATION.fullmatch(name)
     if found is None:
-        return None
+        return "utf8mb4_0900_bin" if name == "utf8mb4_nopad_bin" else None
     charset, level = found["charset"], found["level"]
     if found["family"] == "0900":
         if not level.endswith("_ci"):

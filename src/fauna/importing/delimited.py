@@ -101,7 +101,7 @@ def _with_quotes(
         if line[start : start + 1] == '"':
             cell, line, at = _quoted(line, start + 1, number, more, form, name)
             cells.append(cell)
-            if delimiter == "\t" and ("\n" in cell or "\r" in cell):
+            if ("\n" in cell or "\r" in cell) and _may_be_rows(cell, delimiter):
                 notices.add(_SPANS_LINES, number, cell)
             end = line.find(delimiter, at)
             between = line[at : end if end >= 0 else len(line)]
@@ -113,6 +113,11 @@ def _with_quotes(
         if end < 0:
             return cells
         at = end + 1
+
+
+def _may_be_rows(cell: str, delimiter: str) -> bool:
+    """Check whether a cell of several lines may be rows between two inch marks.  TSV files rarely have quoting."""
+    return delimiter == "\t" or all(delimiter in line for line in cell.splitlines()[1:])
 
 
 def _quoted(line: str, at: int, number: int, more: Iterator[tuple[int, str]], form: Format, name: str) -> tuple[str, str, int]:

@@ -56,7 +56,9 @@ def readings(sample: bytes) -> tuple[list[str], bool]:
     words = {word for word in _WORD.findall(sample.decode(best)) if not word.isascii()}
     few = len(words) < _ENOUGH_WORDS
     if best not in _LATIN:
-        rivals = _wide_readings(sample) if few and not all(word.islower() or word.istitle() for word in words) else []
+        signs = any(char > "\x7f" and not char.isalpha() for char in sample.decode(best))
+        like_words = not signs and all(word.islower() or word.istitle() for word in words)
+        rivals = _wide_readings(sample) if few and not like_words else []
         return [*rivals, best], not rivals
     texts = {
         text: codec for codec in reversed(_LATIN) if (text := _decoded(sample, codec)) and _is_one_language(text, _ALPHABETS)

@@ -20,7 +20,7 @@ WHOLE: Final = "."
 _DEPTH_MAX: Final = 31  # of values in a JSON column
 _WRAPPERS_MAX: Final = 3
 _BEGINNING: Final = re.compile(r'\{\s*(?:["}]|$)|\[\s*(?:[\[{"]|$)')
-_COMMENT: Final = ("#", "//")
+_COMMENT: Final = ("#", "//", "`" * 3)  # with the fence that Markdown has around a block
 _SPACE: Final = re.compile(r"\s*")
 
 

@@ -146,8 +146,17 @@ class _Rows:
             return False
         if count > 1:
             return count * 2 >= span or not names_below
-        in_first_column = _first_value(cells) <= self.left
-        return span == 2 and (word or not in_first_column) or not names_below and (_is_value(texts[0]) or not in_first_column)
+        if _first_value(cells) > self.left:  # a title would stand on the left
+            return span == 2 or not names_below
+        if names_below:
+            return word and (span == 2 or texts[0].islower())
+        if word and span > 2 and not self._no_header and not _is_value(texts[0]) and not texts[0].islower():
+            line = self._lines[index]
+            raise InterfaceError(
+                0, f"{self._name}, line {line}: {texts[0][:40]!r} may be a title (--skip-lines {line}), the header "
+                f"(--header-line {line}) or a row (--no-header)"
+            )  # fmt: skip
+        return word or _is_value(texts[0])
 
     def _short_header(self, index: int) -> InterfaceError:
         line = self._lines[index]

@@ -102,7 +102,7 @@ def converts_back(literal: str, stored: float) -> bool:
 
 
 def fits_double(literal: str) -> bool:
-    return len(literal) <= DOUBLE_DIGITS or converts_back(literal, float(literal))
+    return len(literal) <= DOUBLE_DIGITS or repr(float(literal)) == literal or converts_back(literal, float(literal))
 
 
 def double_literal(value: float) -> str:

@@ -151,7 +151,7 @@ def _number_notes(column: Column, mark: str) -> Iterator[str]:
     units = sorted(column.units - {""})
     if units:
         yield f"numbers without their unit {', '.join(map(repr, units))}"
-    forms = [column.marks.get(form) for form in ("comma", "either_comma", "either_point") if mark == ","]
+    forms = [column.marks.get(form) for form in (("comma", "either_comma", "either_point") if mark == "," else ("either_comma",))]
     for seen in (None if units else column.styled, next(filter(None, forms), None)):
         if seen is not None and seen.count:
             with contextlib.suppress(ValueError):  # such a value is refused with its row
