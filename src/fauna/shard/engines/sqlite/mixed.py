@@ -139,16 +139,46 @@ class MixedMode:
         """Restore the rows that others have changed, except those that this transaction has overwritten since."""
         changed, writer = self._changed[table], self._shard.writer
         assert changed is not None
-        rowids = changed - {rowid for change in writer.noted.changes if change[0] == table for rowid in change[2:4]}
+        mine = changed & {rowid for change in writer.noted.changes if change[0] == table for rowid in change[2:4]}
+        overwritten = self._in_snapshot(table, mine) if mine else mine
         connection = writer.handle.connection
         columns = _columns(self._reader.connection, table)
         names = ", ".join(f'"{column}"' for column in columns)
         marks = ", ".join("?" * len(columns))
-        keys = [(rowid,) for rowid in rowids]
-        connection.executemany(f'DELETE FROM "{table}" WHERE rowid = ?', keys)
-        for key in keys:
-            for row in self._reader.connection.execute(f'SELECT {names} FROM "{table}" WHERE rowid = ?', key):
-                connection.execute(f'INSERT INTO "{table}" ({names}) VALUES ({marks})', row)
+        connection.executemany(f'DELETE FROM "{table}" WHERE rowid = ?', [(rowid,) for rowid in changed - mine])
+        for rowid in [*(changed - mine - overwritten), *(mine - overwritten)]:
+            for row in self._reader.connection.execute(f'SELECT {names} FROM "{table}" WHERE rowid = ?', (rowid,)):
+                values = (None, *row[1:]) if rowid in mine else row  # another row has its number now
+                connection.execute(f'INSERT INTO "{table}" ({names}) VALUES ({marks})', values)
+
+    def _in_snapshot(self, table: str, mine: set[int]) -> set[int]:
+        """Return the rowids that the rows which this transaction has written have in the snapshot.
+
+        A hidden rowid is no identity: REPLACE gives a key a new one, and that of a deleted last row is used again."""
+        snapshot = self._reader.connection
+        key = _visible_key(snapshot, table)
+        if not key:
+            return mine
+        names, equal = ", ".join([f'"{name}"' for name in key]), " AND ".join([f'"{name}" = ?' for name in key])
+        key_of, found = f'SELECT {names} FROM "{table}" WHERE rowid = ?', set()
+        for rowid in mine:
+            committed = self._shard.read_latest(key_of, (rowid,), inline=False, watch=None)
+            for values in (*committed, *self._shard.writer.handle.connection.execute(key_of, (rowid,))):
+                found.update([row[0] for row in snapshot.execute(f'SELECT rowid FROM "{table}" WHERE {equal}', values)])
+        return found
+
+
+def _visible_key(connection: apsw.Connection, table: str) -> list[str]:
+    """Return the columns of the first unique key without NULLs, if the table has a hidden rowid as its first column."""
+    if _columns(connection, table)[0] not in ("rowid", "_rowid"):
+        return []
+    required = {name for (name,) in connection.execute('SELECT name FROM pragma_table_info(?) WHERE "notnull"', (table,))}
+    unique = 'SELECT name FROM pragma_index_list(?) WHERE "unique" AND NOT partial ORDER BY length(name), name'
+    for (index,) in connection.execute(unique, (table,)).fetchall():
+        key = [name for (name,) in connection.execute("SELECT name FROM pragma_index_info(?) ORDER BY seqno", (index,))]
+        if required.issuperset(key):
+            return key
+    return []
 
 
 def _columns(connection: apsw.Connection, table: str) -> list[str]:
