@@ -51,6 +51,7 @@ from fauna.session.state_changes import StateChanges, state_changes
 from fauna.session.statement import Params, Statement
 from fauna.session.supplies import supplied
 from fauna.session.transaction_words import WORDS_CHARACTERS_MAX, of_words
+from fauna.session.variables import UserVariables
 from fauna.shard.engine_errors import NoSuchObject, Overflow
 from fauna.shard.postponed import Postponed
 from fauna.sql import ast
@@ -265,8 +266,18 @@ class Session(State):
 
     def guarded(self, attempt: Callable[[], Found]) -> Found:
         """Plan and run; anew when the schema moved under it, a DECIMAL did not fit 64 bits, or a sequence ran short."""
+        saved = self.variables.save_user_defined()
+        try:
+            return self._attempts(attempt, saved)
+        except (MustWait, MustMove):
+            self.variables.restore_user_defined(saved)
+            raise
+
+    def _attempts(self, attempt: Callable[[], Found], saved: UserVariables | None) -> Found:
         statement = self.statement
         for wanted in range(REPLANS_MAX):
+            if wanted:
+                self.variables.restore_user_defined(saved)
             if statement.past_states:
                 statement.past_states = []
             try:
@@ -426,12 +437,18 @@ class Session(State):
             if sql_type is not types[len(args)]:
                 return None
             args.append(value)
+        saved = self.variables.save_user_defined()
         try:
             return run_plans.run(self, plan, args, self.packet_forms)
         except Postponed as postponed:
+            self.variables.restore_user_defined(saved)
             postponed.let_go()
             raise
+        except (MustWait, MustMove):
+            self.variables.restore_user_defined(saved)
+            raise
         except ANEW:
+            self.variables.restore_user_defined(saved)
             self.transactions.statement_failed()
             return None
 

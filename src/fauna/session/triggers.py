@@ -106,16 +106,15 @@ def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Bod
 def done_once(session: State) -> Iterator[None]:
     """Of a statement that writes rows and what triggers write, which is undone with them.  When it has to begin anew user
     variables are as they were before it."""
-    variables, transactions = session.variables.user_defined, session.transactions
-    before, part = dict(variables), transactions.part
+    variables, transactions = session.variables, session.transactions
+    before, part = variables.save_user_defined(), transactions.part
     transactions.part = True
     try:
         yield
     except SqlError:
         raise
     except BaseException:
-        variables.clear()
-        variables.update(before)
+        variables.restore_user_defined(before)
         raise
     finally:
         transactions.part = part

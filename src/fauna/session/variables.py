@@ -507,6 +507,9 @@ def _assign(values: dict[str, Value], variable: Variable, value: Value, given_na
         values[f"collation_{level}"] = must_charset(value).default_collation
 
 
+UserVariables = dict[str, tuple[SqlType, Stored]]
+
+
 class SessionVariables:
     """A session's own values over the global ones.
 
@@ -526,7 +529,17 @@ class SessionVariables:
         self.values: dict[str, Value] = dict(globals_.values)
         self.results_collation = ""
         self.literal_collation: str | None = None
-        self.user_defined: dict[str, tuple[SqlType, Stored]] = {}
+        self.user_defined: UserVariables = {}
+
+    def save_user_defined(self) -> UserVariables | None:
+        """Copy the user variables before a statement that may have to run again; None: there are none."""
+        return dict(self.user_defined) if self.user_defined else None
+
+    def restore_user_defined(self, saved: UserVariables | None) -> None:
+        """Undo the assignments of an attempt, so that `@n := @n + 1` counts each row once."""
+        self.user_defined.clear()
+        if saved is not None:
+            self.user_defined.update(saved)
 
     def get(self, name: str, scope: str | None = None) -> Value:
         variable = must_variable(name)

@@ -295,7 +295,8 @@ class SqliteBranch:
             self.deadlock()
         if self.siblings is not None:
             self.siblings.let_go(self)
-        if (self.reads_lock or not self.pausable) and snapshot.reads and snapshot.reader is None:
+        # A transaction of one statement reads everything again, so its reads need not stay valid.
+        if (self.reads_lock or not self.pausable and not self.terms.alone) and snapshot.reads and snapshot.reader is None:
             snapshot.open_all()  # nobody else can commit just now: what was read is still so
         work.undo_statement()
         work.locked = False
