@@ -116,12 +116,15 @@ class _Load:
         statement = self.statement
         markers: dict[str, ast.Expr] = {}  # by '@name', or by the name of a column that SET has not changed yet
         values: dict[str, ast.Expr] = {}
+        assigned = [_column(self.table, assignment.column) for assignment in statement.assignments]
         for i, target in enumerate(self.targets):
             column = target.column
             if column is None:
                 markers[f"@{target.variable}"] = ast.Marker(i)
             elif not column.generated:
-                markers[column.name.lower()] = values[column.name] = ast.Marker(i)
+                values[column.name] = ast.Marker(i)
+                if column.secret or column in assigned:  # INSERT itself reads the others, as the columns that they are
+                    markers[column.name.lower()] = ast.Marker(i)
         for assignment in statement.assignments:
             column = _column(self.table, assignment.column)
             value = self._copied(column, _with_fields(assignment.value, markers))

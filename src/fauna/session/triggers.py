@@ -22,6 +22,9 @@ from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked, Surroundings
 from fauna.session.routines.within import run_within
 from fauna.sql.ast.triggers import RowEvent, Time
+from fauna.sql.bind.forms import column_form
+from fauna.sql.bind.stored_functions import variable_type
+from fauna.sql.declared import TEXTUAL
 from fauna.sql.routines.triggers import Body, body_of, check_columns, columns_set
 
 if TYPE_CHECKING:
@@ -55,7 +58,7 @@ class Firing:
         for row, name, slot in body.given:
             column, known = table.by_name[name], new if row == "NEW" else old
             value = known[name] if name in known else self._computed(table, column, known)
-            values[slot] = _JSON if column.declared_json else column.sql_type, value
+            values[slot] = _type_in_body(table, column), value
         return values
 
     def _computed(self, table: Table, column: Column, row: RowValues) -> Stored:
@@ -68,6 +71,14 @@ class Firing:
         sql = f"SELECT {text} FROM (SELECT {source})"
         rows = list(session.node.means.without_tables.query(sql, values, inline=False, watch=session.watch))
         return held(rows[0][0])
+
+
+def _type_in_body(table: Table, column: Column) -> SqlType:
+    """Return the type of a column of NEW or OLD, which tells the binder the column's form."""
+    form = column_form(table, column)
+    if form == "json" and (column.declared_json or column.sql_type.with_(kind=Kind.JSON) == _JSON):
+        return _JSON
+    return variable_type(column.sql_type, form) if form in TEXTUAL else column.sql_type
 
 
 def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linked]:

@@ -375,7 +375,7 @@ def has_aggregate(node: Typed) -> bool:
 
 
 _RANDOM: Final = frozenset({"RAND", "UUID", "UUID_SHORT", "SYS_GUID", "RANDOM_BYTES", "NEXTVAL", "SYSDATE"})
-_WITH_EFFECT: Final = frozenset({":=", "SETVAL", "SLEEP", "GET_LOCK", "RELEASE_LOCK"})
+_WITH_EFFECT: Final = frozenset({":=", "SETVAL", "SLEEP", "GET_LOCK", "RELEASE_LOCK", "INSERT ID"})
 
 
 def is_random_call(node: object) -> bool:

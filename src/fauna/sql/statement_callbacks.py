@@ -4,7 +4,8 @@ um(changed)                 an UPDATE's row matched; counts it, and whether it c
 um_row()                    asked before it where computing the new values may warn, which they then do once a row
 tick()                      the next row of INSERT … SELECT begins, for messages that number rows
 uv_get(name, type)  uv_set(name, value, type)   user variables inside a statement
-set_insert_id(n)            LAST_INSERT_ID(n)
+uv_true(text)               whether the text that `:=` has assigned is true; it never warns
+set_insert_id(n)            LAST_INSERT_ID(n); get_insert_id(before) what it has set in this statement, else `before`
 null_for(column, zero)      NULL for a NOT NULL column: error 1048, or `zero` with a warning
 onerow(count, value)        a scalar subquery's value; error 1242 when there is a second row
 row_key(…)                  one blob of several values
@@ -41,6 +42,7 @@ from fauna.sql import index_bounds
 from fauna.sql.arithmetic import rounded
 from fauna.sql.convert import Mode, StoreLabel, conversion, timestamp_from_utc
 from fauna.sql.convert.modes import report
+from fauna.sql.convert.numbers import double_prefix, text_of_bytes
 from fauna.sql.convert.operand import decoded
 from fauna.sql.convert.timestamp import store_timestamp
 from fauna.sql.convert.whole_numbers import leading_integer
@@ -112,6 +114,15 @@ def _uv_get(name: str, key: str) -> Any:
 def _set_insert_id(value: Any) -> Any:
     current().insert_id = value if isinstance(value, int) else int.from_bytes(value or b"\0", "big")
     return value
+
+
+def _get_insert_id(before: Any) -> Any:
+    value = current().insert_id
+    return before if value is None else to_unsigned(value % (1 << 64))
+
+
+def _uv_true(text: Any) -> int | None:
+    return None if text is None else int(double_prefix(text_of_bytes(text))[0] != 0)
 
 
 def _rows_read(alias: str, rowid: Any, *columns: Any) -> int:
@@ -343,6 +354,8 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("uv_get", _uv_get, 2, False),
     ("uv_set", _uv_set, 3, False),
     ("set_insert_id", _set_insert_id, 1, False),
+    ("get_insert_id", _get_insert_id, 1, False),
+    ("uv_true", _uv_true, 1, True),
     ("null_for", _null_for, 2, False),
     ("um_row", _um_row, 0, False),
     ("tick", _tick, 0, False),

@@ -12,10 +12,11 @@ from fauna.catalog.values import has_own_text, implicit_default
 from fauna.errors import SqlError, error
 from fauna.plan.context import current
 from fauna.shard.operations import SAME, Converted, Native, NeverNull, Ours
-from fauna.shard.typed import ColumnRef, Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
+from fauna.shard.typed import Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
 from fauna.sql.bind.coerce import hex_to_store, is_hex, mapped, retyped, to_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import in_bytes
+from fauna.sql.bind.forms import is_column
 from fauna.sql.bind.hashed import stored_hash
 from fauna.sql.bind.instants import instant_to_store
 from fauna.sql.bind.long_decimals import with_all_decimals
@@ -37,7 +38,7 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
         zone = "UTC"
     if is_hex(node) and holds_numbers(column):
         node = hex_to_store(node)
-    if is_stored_as_shown(node.type, target) and (isinstance(node, ColumnRef) or isinstance(node, Slot) and node.declared):
+    if is_stored_as_shown(node.type, target) and (is_column(node) or isinstance(node, Slot) and node.declared):
         node = to_text(node, context.scope.collation)
     node = as_selected(node, node)
     if target.kind in BYTES:

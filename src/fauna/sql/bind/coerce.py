@@ -60,6 +60,7 @@ from fauna.shard.typed import (
     Const,
     Convert,
     Op,
+    QueryOp,
     RawText,
     SessionValue,
     Slot,
@@ -488,7 +489,16 @@ def to_boolean(node: Typed) -> Typed:
         return Op(BIGINT_TYPE, node.nullable, "TRUTH", (node,), NotZero(wide=True))
     if kind in DATETIMES:
         return to_boolean(exact_number(node))
+    if kind in STRINGS and _is_assignment(node):  # MariaDB reads the variable's number without a warning
+        return Op(BIGINT_TYPE, node.nullable, "TRUTH", (node,), Ours("uv_true"))
     return to_real(node)
+
+
+def _is_assignment(node: Typed) -> bool:
+    """Tell whether the expression is `@name := value`, or a subquery that selects one."""
+    if isinstance(node, QueryOp) and node.name == "SUBQUERY":
+        return _is_assignment(node.query.outputs[0].expr)
+    return isinstance(node, Op) and node.name == ":="
 
 
 def wide_of(node: Typed) -> Typed:

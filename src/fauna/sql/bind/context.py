@@ -144,6 +144,7 @@ class BindContext:
     compiler: Compiler
     anew: BoundAnew = BoundAnew()
     volatile: bool = False  # set when the plan must not be reused (user variables, sequences)
+    sets_insert_id: bool = False  # set when LAST_INSERT_ID(n) has been bound
     alias_count: int = 0
     view_depth: int = 0
     statement: ast.Statement | None = None

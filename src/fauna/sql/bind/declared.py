@@ -8,16 +8,24 @@ from dataclasses import replace
 from fauna.answer import BYTES, CHARS, Kind, SqlType
 from fauna.errors import error
 from fauna.shard.operations import SAME, Ours
-from fauna.shard.typed import Const, Op, Typed
+from fauna.shard.typed import Const, Op, Slot, Typed
 from fauna.sql.bind.coerce import mapped, retyped
-from fauna.sql.bind.forms import form_of
+from fauna.sql.bind.forms import form_of, is_column
 from fauna.sql.declared import BYTES_IN, DECLARED, TEXTUAL, compared
 
 
 def in_declared_form(nodes: list[Typed]) -> list[Typed]:
     """The operands of a comparison, texts in the form of the declared type that one of them is of."""
     word = compared_word(nodes)
-    return [_formed(node, word) for node in nodes] if word else nodes
+    if not word:
+        return nodes
+    # Constants are converted before the comparison, so `NEW.id IS NULL OR NEW.id = ''` would warn where MariaDB never compares.
+    quiet = any(declared_word(node) and _is_variable(node) for node in nodes)
+    return [_formed(node, word, quiet=quiet) for node in nodes]
+
+
+def _is_variable(node: Typed) -> bool:
+    return isinstance(node, Op) and is_column(node) and isinstance(node.args[0], Slot) and node.args[0].declared
 
 
 def compared_word(nodes: Sequence[Typed]) -> str:
@@ -67,12 +75,12 @@ def declared_word(node: Typed) -> str:
     return form if form in TEXTUAL else ""
 
 
-def _formed(node: Typed, word: str) -> Typed:
+def _formed(node: Typed, word: str, *, quiet: bool) -> Typed:
     if declared_word(node) == word or node.type.kind not in CHARS | BYTES:
         return node
     own = DECLARED[word.upper()]  # in another collation the comparison could not use the column's index
     target = node.type.with_(collation=own.collation) if node.type.kind in CHARS else own
     # A constant is converted once per execution, as a parameter is, so both warn equally often.
-    operation = SAME if isinstance(node, Const) else Ours("declared_form", (word, 0))
-    formed = mapped(node, target, compared(word), "DECLARED", operation)
+    operation = SAME if isinstance(node, Const) else Ours("declared_form", (word, int(quiet)))
+    formed = mapped(node, target, compared(word, quiet=quiet), "DECLARED", operation)
     return replace(formed, nullable=True) if isinstance(formed, Op) else formed

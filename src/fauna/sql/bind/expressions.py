@@ -107,11 +107,11 @@ def _default_value(binder: ExpressionBinder, node: ast.DefaultValue) -> Typed:
 
 
 def _stored_default(binder: ExpressionBinder, node: ast.DefaultValue) -> Typed:
-    if node.column is None or binder.default_of is None and not binder.scope.sources:
+    if node.column is None or binder.default_of is None and not binder.scope.sources and binder.scope.parent is None:
         raise error("PARSE", "DEFAULT", 1)
     if binder.default_of is not None:
         return binder.default_of(node.column.parts[-1])
-    column = binder.scope.resolve(node.column.parts)
+    column, assigned = binder.scope.before_assignments(node.column.parts)
     binder.context.needed.read(column)
     if not isinstance(column, ColumnRef) or column.column is None:
         raise error("BAD_FIELD", node.column.parts[-1], "field list")
@@ -125,7 +125,7 @@ def _stored_default(binder: ExpressionBinder, node: ast.DefaultValue) -> Typed:
             (c.name, replace(column, type=c.sql_type, nullable=True, physical=c.physical, name=c.name, column=c))
             for c in table.columns
         ]
-        value = default_value(binder.context, table, column.column, row)
+        value = default_value(binder.context, table, column.column, assigned if assigned and column.table else row)
         assert value is not None
         return value
     return Const(column.type, True, column.column.default)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from fauna.answer import CHARS, Kind
+from fauna.answer import CHARS, Kind, SqlType
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Table
 from fauna.shard.operations import SAME
@@ -29,6 +29,7 @@ _CHOOSERS: Final = frozenset({
 """They give one of their arguments as it is."""
 _UNIFIERS: Final = frozenset({"COALESCE", "IF", "CASE"})
 IN_FORM: Final = "FORM "
+_AS_COLUMN: Final = "COLUMN "
 
 
 HASHED: Final = "hashed"
@@ -67,6 +68,25 @@ def in_form(node: Typed, form: str) -> Typed:
     return Op(node.type, node.nullable, IN_FORM + form, (node,), SAME)
 
 
+def read_as_column(node: Typed, table: Table, column: Column) -> Typed:
+    """Return a value that was converted for `column` as an expression reads that column, whatever made the value.
+
+    It has the column's type, form and coercibility, and is no literal and no truth value.  A hash is left to `bind.hashed`."""
+    if column.is_hashed or exact_form(node) in (HASH, HASHED):
+        return node
+    return column_value(node, column.sql_type, column_form(table, column))
+
+
+def column_value(node: Typed, sql_type: SqlType, form: str) -> Typed:
+    """Mark a value as that of a column with this type and form."""
+    return Op(sql_type, node.nullable, _AS_COLUMN + form, (node,), SAME)
+
+
+def is_column(node: Typed) -> bool:
+    """Tell whether MariaDB's rules for columns apply to the expression: it names a column, or holds the value of one."""
+    return isinstance(node, ColumnRef) or isinstance(node, Op) and node.name.startswith(_AS_COLUMN)
+
+
 def _is_shown(node: Typed) -> bool:
     return isinstance(node, Op) and node.name == "HASHED"
 
@@ -82,8 +102,8 @@ def _form_of(node: Typed) -> str:
         return exact_form(node.function)
     if not isinstance(node, (Op, AggregateOp)):
         return ""
-    if node.name.startswith(IN_FORM):
-        return node.name.removeprefix(IN_FORM)
+    if node.name.startswith((IN_FORM, _AS_COLUMN)):
+        return node.name.partition(" ")[2]
     if node.name == ":=":
         return HASH if exact_form(node.args[0]) in (HASH, HASHED) else ""
     if node.name in JSON_RESULTS:
@@ -122,7 +142,7 @@ def output_form(output: OutputColumn) -> str:
 
 
 def _is_long(node: Typed) -> bool:
-    if node.type.kind not in _SHORT_STRINGS or node.type.length <= _VARCHAR_MAX or isinstance(node, ColumnRef):
+    if node.type.kind not in _SHORT_STRINGS or node.type.length <= _VARCHAR_MAX or is_column(node):
         return False
     if isinstance(node, AggregateOp) and node.name in _OF_COLUMNS:
         return _is_long(node.args[0])

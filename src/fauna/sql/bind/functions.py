@@ -643,9 +643,12 @@ def _interval(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 def _last_insert_id(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     if not args:
         binder.context.volatile = True
-        return SessionValue(UBIGINT_TYPE, False, "last_insert_id")
+        before = SessionValue(UBIGINT_TYPE, False, "last_insert_id")
+        if binder.context.sets_insert_id and binder.scope.clause in ("SET", "VALUES"):  # assignments run from left to right
+            return Op(UBIGINT_TYPE, False, "INSERT ID", (before,), Ours("get_insert_id"), deterministic=False)
+        return before
     value = to_integer(args[0])
-    binder.context.volatile = True
+    binder.context.volatile = binder.context.sets_insert_id = True
     return Op(UBIGINT_TYPE, value.nullable, "LAST_INSERT_ID", (value,), Ours("set_insert_id"), deterministic=False)
 
 

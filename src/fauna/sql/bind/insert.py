@@ -41,10 +41,11 @@ from fauna.sql.bind.coerce import hex_to_store, is_hex
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder
-from fauna.sql.bind.forms import HASH, HASHED, in_form, output_form
+from fauna.sql.bind.forms import HASH, HASHED, column_value, exact_form, in_form, output_form, read_as_column
 from fauna.sql.bind.hashed import as_hash, carried, kept
 from fauna.sql.bind.insert_target import InsertTarget
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
+from fauna.sql.bind.merge import is_coercible
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.new_rows import Given, assigns_twice, checked_changes, checked_row, only_into, with_new_values
 from fauna.sql.bind.other_shards import set_keys, set_references, sets_shard_key
@@ -198,9 +199,11 @@ class InsertBinder:
         may_skip = self.statement.ignore or bool(self.statement.on_duplicate)
         scope = Scope(clause="VALUES", row_number=0 if may_skip else number)
         source = ScopeSource(self.target.name, self.target.schema, "", [])
+        may_name_columns = not all(isinstance(expr, (ast.Literal, ast.Marker)) for expr in row)
         for name, column in self.target.columns.items():
-            if not column.is_hashed:  # whose value is no hash yet
-                source.columns.append((name, in_session_zone(self.context, self._placeholder(column))))
+            if may_name_columns and not column.is_hashed:  # whose value is no hash yet
+                held = read_as_column(self._placeholder(column), self.table, column)
+                source.columns.append((name, in_session_zone(self.context, held)))
         scope.add(source)
         values: dict[str, Typed] = {}
         shared = AssignedValues(self.context)
@@ -213,12 +216,12 @@ class InsertBinder:
             else:
                 self._note_named(expr)
                 binder = ExpressionBinder(self.context, scope, self.queries.subquery)
-                binder.default_of = lambda name: self._default_of(name, shared.references(self._so_far(values)))
+                binder.default_of = lambda name: self._default_of(name, shared.references(self.table, self._so_far(values)))
                 value = stored(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "INSERT"), insert=True)
             values[column.name] = value
             for i, (name, _) in enumerate(source.columns):
                 if name == self.target.name_of(column):
-                    source.columns[i] = (name, in_session_zone(self.context, shared.reference(value)))
+                    source.columns[i] = (name, in_session_zone(self.context, shared.reference(self.table, column, value)))
         given = shared.saved([(column, values[column.name]) for column in named if column.name in values])
         return {column.name: value for column, value in given}
 
@@ -348,7 +351,11 @@ class InsertBinder:
             return carried(value, output.expr)
         if form == HASH:
             return in_form(value, HASH)
-        return in_session_zone(self.context, value) if output.form == INSTANT else value
+        if output.form == INSTANT:
+            return in_session_zone(self.context, value)
+        form = exact_form(output.expr)
+        is_literal = value.type.kind in CHARS and is_coercible(output)
+        return in_form(value, form) if is_literal else column_value(value, value.type, form)
 
     def _check_updated(self, column: Column, value: Typed) -> None:
         """Check the secrets that an assignment of ON DUPLICATE KEY UPDATE writes, those from the query included."""
@@ -418,13 +425,13 @@ class InsertBinder:
             if column.generated:
                 must_be_default(self.context, table, column, assignment.value, ignore=self.statement.ignore)
                 continue
-            seen = shared.references(sets)
+            seen = shared.references(table, sets)
             value = self._assigned(scope, assignment.value, column, inserted, with_new_values(source, seen))
             value = self.target.of_row(value, "a0", seen)
             sets.append((column, value))
             self._check_updated(column, value)
             name = self.target.name_of(column)
-            new = shared.reference(value)
+            new = shared.reference(table, column, value)
             new = as_hash(new) if column.is_hashed else in_session_zone(self.context, new)
             own.columns[:] = [(n, new if n == name else v) for n, v in own.columns]
         sets = shared.saved(sets) or with_new_values(source, ())[:1]

@@ -35,11 +35,13 @@ from fauna.shard.typed import Const, Convert, Op, RawText, Slot, Typed
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import ListOutOfPlace, SessionScope
+from fauna.sql.bind.forms import column_value
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literal_widths import widest_type
 from fauna.sql.bind.long_decimals import LongDecimal
 from fauna.sql.convert import Mode, conversion
 from fauna.sql.convert.operand import read_text
+from fauna.sql.declared import TEXTUAL, word_of_variable
 from fauna.sql.parse.raw_text import as_text, is_text, kept, raw
 from fauna.sql.parse.temporal_literals import has_parts_of
 
@@ -123,6 +125,8 @@ def marker(binder: Binder, node: ast.Marker) -> Typed:
         declared=is_local and variable is not None and variable.name != "",
         implicit=variable is not None and not is_local and sql_type.kind in STRINGS,
     )  # fmt: skip
+    if is_local and (word := word_of_variable(sql_type)) in TEXTUAL:
+        return column_value(slot, sql_type, word)
     value = in_session_zone(binder.context, slot) if is_local else slot
     return Op(sql_type, True, "VALUE", (value,), SAME) if slot.conditional and binder.context.anew.constants_by_row else value
 

@@ -33,6 +33,7 @@ from fauna.catalog.charsets import charset_of
 from fauna.errors import SqlError, error
 from fauna.shard.operations import Named, Ours
 from fauna.shard.typed import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, SessionValue, Slot, Typed, WindowOp
+from fauna.sql.bind.forms import is_column
 
 _TEXT_ORDER = (Kind.VARCHAR, Kind.TINYTEXT, Kind.TEXT, Kind.MEDIUMTEXT, Kind.LONGTEXT)
 _BLOB_ORDER = (Kind.TINYBLOB, Kind.BLOB, Kind.MEDIUMBLOB)
@@ -84,7 +85,7 @@ def value_type(node: Typed) -> SqlType:
 
 def _is_declared(node: Typed) -> bool:
     """Whether the length of an integer comes from a declaration, and not from the digits that its values can have."""
-    if isinstance(node, ColumnRef):
+    if is_column(node):
         return _is_integer_column(node)
     if isinstance(node, Slot):
         return node.declared
@@ -121,6 +122,8 @@ def operand_precision(node: Typed) -> int:
 
 def _is_integer_column(node: Typed) -> bool:
     """Not an ENUM or SET column that is taken for its number."""
+    if isinstance(node, Op):
+        return is_column(node) and node.type.kind in INTEGERS and node.args[0].type.kind in INTEGERS
     return isinstance(node, ColumnRef) and node.type.kind in INTEGERS and (
         node.column is None or node.column.sql_type.kind in INTEGERS
     )
@@ -257,7 +260,7 @@ def coercibility(node: Typed, *, lenient: bool = False) -> int:
         return IMPLICIT
     if isinstance(node, ColumnRef):
         return LITERAL if node.coercible else IMPLICIT
-    if isinstance(node, Slot) and node.declared:
+    if is_column(node) or isinstance(node, Slot) and node.declared:
         return IMPLICIT
     if isinstance(node, (Slot, Const)):
         return LITERAL

@@ -100,7 +100,8 @@ class Scope:
     inserted: finds the value of VALUES(column), in ON DUPLICATE KEY UPDATE
     select: of a SELECT's own scope
     selected: finds a column of the select list for a subquery, given the name and the clause of the subquery
-    row_number: of the row of VALUES that is being bound; 0 elsewhere"""
+    row_number: of the row of VALUES that is being bound; 0 elsewhere
+    unassigned: the only source of an UPDATE as it was before SET put new values in the place of its columns"""
 
     sources: list[ScopeSource] = field(default_factory=list)
     parent: Scope | None = None
@@ -116,6 +117,7 @@ class Scope:
     select: SelectState | None = None
     selected: Callable[[str, str], Typed | None] | None = None
     row_number: int = 0
+    unassigned: ScopeSource | None = None
 
     def aliases(self) -> set[str]:
         """Return the SQL aliases of its sources."""
@@ -171,6 +173,19 @@ class Scope:
                 return with_outer(node, scope.aliases(), True)  # type: ignore[no-any-return]
             scope = scope.parent
         raise error("BAD_FIELD", ".".join(parts), clause_name(self.clause))
+
+    def before_assignments(self, parts: tuple[str, ...]) -> tuple[Typed, list[tuple[str, Typed]]]:
+        """Resolve a name to the column itself, even if UPDATE has assigned it.
+
+        Also return the column's row with the new values, which is empty where nothing has been assigned."""
+        found, scope = self.resolve(parts), self
+        while scope.parent is not None and scope.lookup_here(parts) is None:
+            scope = scope.parent
+        if scope.unassigned is None:
+            return found, []
+        both = scope.unassigned.find(parts[-1]) or found, tuple(scope.sources[0].columns)
+        column, row = both if scope is self else with_outer(both, scope.aliases(), True)
+        return column, list(row)
 
 
 def clause_name(clause: str) -> str:

@@ -37,7 +37,6 @@ from fauna.sql.bind.barrier import fenced, is_silent, is_silent_over
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder
-from fauna.sql.bind.forms import column_form, in_form
 from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
 from fauna.sql.bind.instants import in_session_zone
@@ -157,7 +156,7 @@ def _assignments(
         if column.generated:
             must_be_default(context, table, column, assignment.value, ignore=statement.ignore)
             continue
-        seen = [] if several else shared.references(earlier)
+        seen = [] if several else shared.references(table, earlier)
         if isinstance(assignment.value, ast.DefaultValue) and assignment.value.column is None:
             value = _default(context, target.source, column, seen, ignore=statement.ignore)
         else:
@@ -166,9 +165,9 @@ def _assignments(
             value = views.substituted(value, {(alias, each.physical): new for each, new in seen})
         earlier.append((column, value))
         if not several:
-            held = shared.reference(value)
-            held = as_hash(held) if column.is_hashed else in_form(held, column_form(table, column))
-            _substitute(scope, before[0], ref, in_session_zone(context, held))
+            held = shared.reference(table, column, value)
+            _substitute(scope, before[0], ref, as_hash(held) if column.is_hashed else in_session_zone(context, held))
+    scope.unassigned = None
     for each, columns in zip(scope.sources, before, strict=True):
         each.columns[:] = columns
     for alias, chosen in sets.items():
@@ -242,6 +241,7 @@ def _default(context: BindContext, source: TableSource, column: Column, earlier:
 def _substitute(scope: Scope, original: list[tuple[str, Typed]], ref: ColumnRef, value: Typed) -> None:
     """Let later assignments of a one-table UPDATE see the new value, as MySQL's left-to-right rule has it."""
     columns = scope.sources[0].columns
+    scope.unassigned = replace(scope.sources[0], columns=original)
     for index, (name, node) in enumerate(original):
         if node is ref:
             columns[index] = name, value

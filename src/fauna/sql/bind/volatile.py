@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 
 from fauna.answer import BOOL_TYPE
-from fauna.catalog.schema import Column
+from fauna.catalog.schema import Column, Table
 from fauna.shard.operations import Case, Ours
 from fauna.shard.typed import (
     BoundQuery,
@@ -19,7 +19,7 @@ from fauna.shard.typed import (
 )
 from fauna.sql.bind.bound_trees import contains, everything
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.forms import HASH, HASHED, IN_FORM, form_of
+from fauna.sql.bind.forms import HASH, HASHED, IN_FORM, form_of, read_as_column
 
 
 def evaluated_once(context: BindContext, operand: Typed, build: Callable[[Typed], Typed]) -> Typed:
@@ -66,17 +66,20 @@ class AssignedValues:
         self._context = context
         self._variables: dict[int, tuple[Op, Op]] = {}  # by the id of the value, which its `save` keeps alive
 
-    def reference(self, value: Typed) -> Typed:
-        """Return what stands for `value` in later assignments."""
+    def reference(self, table: Table, column: Column, value: Typed) -> Typed:
+        """Return what stands for `column` in later assignments, once it has been assigned `value`."""
+        return read_as_column(self._recalled(value), table, column)
+
+    def _recalled(self, value: Typed) -> Typed:
         if not contains(value, is_volatile_call):
             return value
         if id(value) not in self._variables:
             self._variables[id(value)] = _variable(self._context, value)
         return self._variables[id(value)][1]
 
-    def references(self, sets: Sequence[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
+    def references(self, table: Table, sets: Sequence[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
         """Do the same for each assignment."""
-        return [(column, self.reference(value)) for column, value in sets]
+        return [(column, self.reference(table, column, value)) for column, value in sets]
 
     def saved(self, sets: Sequence[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
         """Return the assignments, of which those that others refer to also save their value."""

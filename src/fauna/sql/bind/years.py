@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from fauna.answer import CHARS, INTEGERS, Kind, Stored
 from fauna.shard.operations import SAME
-from fauna.shard.typed import ColumnRef, Const, Slot, Typed
+from fauna.shard.typed import Const, Slot, Typed
 from fauna.sql.bind.coerce import mapped
+from fauna.sql.bind.forms import is_column
 
 _TWO_DIGITS = 2
 _FIRST_OF_1900 = 70
@@ -13,7 +14,7 @@ _FIRST_OF_1900 = 70
 
 def with_years(operands: list[Typed]) -> list[Typed]:
     """`operands` of a comparison, constants of two digits as years when the only other operand is a YEAR column."""
-    if not any(n.type.kind is Kind.YEAR and isinstance(n, ColumnRef) for n in operands):
+    if not any(n.type.kind is Kind.YEAR and is_column(n) for n in operands):
         return operands
     if not all(n.type.kind is Kind.YEAR or isinstance(n, (Slot, Const)) for n in operands):
         return operands
