@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from tests.oracle.load_data import differences
@@ -11,3 +13,27 @@ from tests.servers import Server
 @pytest.mark.parametrize("first", [0, 50, *[pytest.param(first, marks=pytest.mark.long) for first in range(100, 2000, 50)]])
 def test_files_made_at_random(mariadb_server: Server, faunadb_server: Server, first: int) -> None:
     assert [found for seed in range(first, first + 50) if (found := differences(mariadb_server, faunadb_server, seed))] == []
+
+
+def test_set_reads_loaded_fields_as_their_columns(mariadb_server: Server, faunadb_server: Server, tmp_path: Path) -> None:
+    file = tmp_path / "rows.tsv"
+    file.write_text('{"a":1}\tAb\t10.0.0.9\t2020\t2020-01-01 10:00:00\t5\n' + "\t".join(["\\N"] * 6) + "\n")
+    found = []
+    for server in (mariadb_server, faunadb_server):
+        with server.connect(local_infile=True) as connection, connection.cursor() as cursor:
+            cursor.execute("CREATE DATABASE loaded_columns")
+            cursor.execute("USE loaded_columns")
+            cursor.execute("SET time_zone = '+02:00'")
+            cursor.execute(
+                "CREATE TABLE t (j JSON, token VARCHAR(9) COLLATE utf8mb4_bin, ip INET4, y YEAR, made TIMESTAMP NULL,"
+                " n INT NOT NULL, summary TEXT, copied TIMESTAMP NULL)"
+            )
+            cursor.execute(
+                "LOAD DATA LOCAL INFILE %s INTO TABLE t (j, token, ip, y, made, n)"
+                " SET summary = JSON_ARRAY(j, token = 'ab', HEX(ip), y = 20, made, n), copied = made",
+                (str(file),),
+            )
+            cursor.execute("SELECT summary, made, copied FROM t ORDER BY n")
+            found.append(cursor.fetchall())
+            cursor.execute("DROP DATABASE loaded_columns")
+    assert found[0] == found[1]
