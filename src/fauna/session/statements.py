@@ -125,6 +125,8 @@ def _kill(session: State, statement: ast.Kill) -> Result:
 
 def _do(session: State, statement: ast.Do) -> Result:
     """Compute the expressions in one query, so that a failure undoes what the functions of all of them have written."""
+    if not statement.exprs:  # a prepared text that is only a comment
+        return session.done()
     try:
         evaluate_all(session, statement.exprs)
     except SqlError as problem:
