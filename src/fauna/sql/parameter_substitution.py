@@ -74,9 +74,7 @@ def deciding(tree: object) -> frozenset[int]:
             found.update(_alone(node.expr))
         elif isinstance(node, ast.AggregateCall):
             found.update(_below(node.limit))
-        elif isinstance(node, ast.Call) and node.name == "STR_TO_DATE":
-            found.update(arg.index for arg in node.args[1:] if isinstance(arg, ast.Variable))
-        elif isinstance(node, ast.Call) and node.name.upper() in _ROUNDING:
+        elif isinstance(node, ast.Call) and (node.name == "STR_TO_DATE" or node.name.upper() in _ROUNDING):
             found.update(index for arg in node.args[1:] for index in _of_constant(arg))
         elif isinstance(node, (ast.Insert, ast.Delete)) and node.returning:
             found.update(_below(node.returning))

@@ -55,7 +55,7 @@ def _rank(condition: Condition, caught: Caught) -> int:
     if kind == "SQLSTATE":
         return 2 if condition.value == caught.sqlstate else 0
     if kind == "SQLWARNING":
-        return int(state == "01" or caught.level == "Warning" and state != "02")
+        return int(state == "01" or caught.level == "Warning")
     if kind == "NOT FOUND":
         return int(state == "02")
     return int(caught.level == "Error" and state not in ("00", "01", "02"))

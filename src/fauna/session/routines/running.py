@@ -261,7 +261,12 @@ def _assigned(run: Running, frame: Frame, slot: code.Target, name: str, value: c
             frame.values[slot] = own, found
             return None
     with OwnWarnings(session, storing=True) as context:
-        assign(session, frame, slot, name, evaluated(session, frame, value))
+        try:
+            assign(session, frame, slot, name, evaluated(session, frame, value))
+        except SqlError:
+            if type(slot) is int:  # a handler may go on, and must not find the earlier value
+                frame.values[slot] = frame.values[slot][0], None
+            raise
     return frame.at if context.warnings_count and run.warned(frame) else None
 
 

@@ -31,6 +31,7 @@ from fauna.sql.bind.extracted import json_typed
 from fauna.sql.bind.merge import NOT_FIXED, value_type
 from fauna.sql.functions.registry import Arg, ArgInfo
 from fauna.sql.functions.results import DateText
+from fauna.sql.functions.temporal_format import GET_FORMATS
 
 DATE_SUMS: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD"})
 
@@ -44,6 +45,9 @@ def info_of(node: Typed, syntax: ast.Expr | None = None, binder: Binder | None =
         if syntax is not None and binder is not None and isinstance(syntax, (ast.Literal, ast.Unary)):
             value = binder.constant(syntax)
             return Decimal(str(value)) if isinstance(syntax, ast.Literal) and syntax.kind is ast.LiteralKind.DECIMAL else value
+        if binder is not None and isinstance(syntax, ast.Call) and syntax.name == "GET_FORMAT":
+            kind, region = syntax.args
+            return GET_FORMATS.get((kind.name, str(binder.constant(region)).upper())) if isinstance(kind, ast.UnitArg) else None
         return None
 
     if (fraction := _fraction(node, syntax, binder)) is not None:

@@ -33,7 +33,7 @@ from fauna.sql.ast import (
 from fauna.sql.parse.clauses import limit_clause, order_items
 from fauna.sql.parse.core import BIT_OR, PRODUCT, Stream
 from fauna.sql.parse.keywords import AGGREGATES, INTERVAL_UNITS
-from fauna.sql.parse.lexer import END
+from fauna.sql.parse.lexer import BIT, END, HEX
 from fauna.sql.parse.names import any_word, at_identifier, identifier, identifier_after_dot, table_name
 from fauna.sql.parse.types import cast_type
 
@@ -125,7 +125,7 @@ def _aggregate(p: Stream, name: str) -> Expr:
         if p.accept_by("ORDER"):
             order_by = order_items(p)
         if name == "GROUP_CONCAT" and p.accept("SEPARATOR"):
-            separator = p.string()
+            separator = _separator(p)
         if p.at("LIMIT"):
             limit = limit_clause(p)
     p.depth -= 1
@@ -322,6 +322,15 @@ def _char(p: Stream) -> Expr:
     p.expect(")")
     p.depth -= 1
     return Call("CHAR", tuple(args))
+
+
+def _separator(p: Stream) -> str:
+    if p.token.kind not in (HEX, BIT):
+        return p.string()
+    value = p.advance().value
+    if not isinstance(value, bytes) or not value.isascii():
+        raise unsupported("a SEPARATOR of bytes that are not ASCII; write it as a string")
+    return value.decode()
 
 
 def _get_format(p: Stream) -> Expr:
