@@ -164,6 +164,6 @@ class RecordedPast:
     def is_ready(self, time_us: int) -> bool:
         return not self.behind
 
-    def catch_up(self, time_us: int) -> None:
+    def catch_up(self, time_us: int, stop_reason: object = None) -> None:
         self.behind = False
         self.caught_up.append(time_us)
