@@ -168,7 +168,8 @@ static int begin_run(Query *self, const Wanted *wanted) {
 /* Read the rows if all is `bound`, and leave the statement as it was.  None: not by this way, and nothing was done; an exception is
    one that a function of ours raised within SQLite, so as to stop it. */
 static PyObject *finish_run(Query *self, const Wanted *wanted, int bound) {
-  int done = bound && read_result(&self->result, self->statement, wanted);
+  /* An aggregate's step can raise without failing the statement, whose rows are then wrong. */
+  int done = bound && read_result(&self->result, self->statement, wanted) && !PyErr_Occurred();
   self->count = self->result.count;
   PyObject *problem_type = NULL, *problem = NULL, *trace = NULL;
   if (!done) PyErr_Fetch(&problem_type, &problem, &trace); /* resetting may run functions too */
