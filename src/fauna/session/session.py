@@ -51,7 +51,7 @@ from fauna.session.state_changes import StateChanges, state_changes
 from fauna.session.statement import Params, Statement
 from fauna.session.supplies import supplied
 from fauna.session.transaction_words import WORDS_CHARACTERS_MAX, of_words
-from fauna.session.variables import UserVariables
+from fauna.session.variables import UserDefined
 from fauna.shard.engine_errors import NoSuchObject, Overflow
 from fauna.shard.postponed import Postponed
 from fauna.sql import ast
@@ -273,7 +273,7 @@ class Session(State):
             self.variables.restore_user_defined(saved)
             raise
 
-    def _attempts(self, attempt: Callable[[], Found], saved: UserVariables | None) -> Found:
+    def _attempts(self, attempt: Callable[[], Found], saved: UserDefined | None) -> Found:
         statement = self.statement
         for wanted in range(REPLANS_MAX):
             if wanted:

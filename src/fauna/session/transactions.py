@@ -266,7 +266,7 @@ class Transactions:
     def pause(self, *, retried: bool = False) -> None:
         """A statement is over, its transaction is not: others may write meanwhile.
 
-        retried: the statement will run again, and keeps its lock requests.  A retry can end without returning to them."""
+        retried: the statement will run again, so its pending lock requests stay.  Otherwise they are withdrawn."""
         if self.within:
             return
         if self.part:

@@ -507,7 +507,7 @@ def _assign(values: dict[str, Value], variable: Variable, value: Value, given_na
         values[f"collation_{level}"] = must_charset(value).default_collation
 
 
-UserVariables = dict[str, tuple[SqlType, Stored]]
+UserDefined = dict[str, tuple[SqlType, Stored]]
 
 
 class SessionVariables:
@@ -529,13 +529,13 @@ class SessionVariables:
         self.values: dict[str, Value] = dict(globals_.values)
         self.results_collation = ""
         self.literal_collation: str | None = None
-        self.user_defined: UserVariables = {}
+        self.user_defined: UserDefined = {}
 
-    def save_user_defined(self) -> UserVariables | None:
+    def save_user_defined(self) -> UserDefined | None:
         """Copy the user variables before a statement that may have to run again; None: there are none."""
         return dict(self.user_defined) if self.user_defined else None
 
-    def restore_user_defined(self, saved: UserVariables | None) -> None:
+    def restore_user_defined(self, saved: UserDefined | None) -> None:
         """Undo the assignments of an attempt, so that `@n := @n + 1` counts each row once."""
         self.user_defined.clear()
         if saved is not None:

@@ -10,6 +10,7 @@ from fauna.shard.typed import BoundSelect, has_window
 
 
 def is_merged(query: object, view: View | None) -> bool:
+    """Tell whether MariaDB merges `query`, which is the text of `view` or a derived table."""
     if not isinstance(query, BoundSelect) or view is not None and view.algorithm == "TEMPTABLE":
         return False
     is_grouped = query.aggregate or query.group_by or query.distinct or query.having is not None

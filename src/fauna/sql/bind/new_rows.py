@@ -46,7 +46,7 @@ from fauna.sql.routines.triggers import assigned_columns
 ROW: Final = "row"
 CHANGE: Final = "change"
 PARTITION: Final = "partition"
-_NEW_NUMBER: Final = "AUTO"  # an AUTO_INCREMENT value that is yet to be drawn, which no row has
+_NEW_NUMBER: Final = "AUTO"  # marks an AUTO_INCREMENT value that is not generated yet; it cannot collide with a row
 Given = Sequence[tuple[Column, Typed]]
 
 
@@ -144,6 +144,10 @@ def as_column(node: Typed, table: Table, column: Column) -> Typed:
     return replace(named, table=table, column=plain, unwritten=True)
 
 
+def _is_new_number(value: Typed) -> bool:
+    return isinstance(value, Op) and value.name == _NEW_NUMBER
+
+
 def _in_the_way(context: BindContext, table: Table, given: Given) -> Typed | None:
     """Whether there is a row that REPLACE would delete and may not."""
     alias, values = context.new_alias(), {column.name.lower(): node for column, node in given}
@@ -159,7 +163,7 @@ def _in_the_way(context: BindContext, table: Table, given: Given) -> Typed | Non
             names = [part.column.lower() for part in index.parts]
             if any(part.length is not None for part in index.parts) or any(name not in values for name in names):
                 raise unsupported("REPLACE under row policies with a unique key on a part of a column, or on a computed one")
-            if not any(isinstance(value := values[name], Op) and value.name == _NEW_NUMBER for name in names):
+            if not any(_is_new_number(values[name]) for name in names):
                 keys.append(all_of([compare(context, "=", by_name[name], values[name]) for name in names]))
     if not keys or not asked:
         return None
@@ -238,14 +242,16 @@ def checked_changes(context: BindContext, source: TableSource, sets: list[tuple[
 
 
 def _repeated(context: BindContext, column: Column, value: Typed) -> Typed:
-    """Return a new value as a condition on the new row reads it."""
+    """Return an assigned value in the form in which a condition on the new row reads its column."""
     if isinstance(value, ColumnRef):
         return value
     return in_session_zone(context, as_hash(value) if column.is_hashed else value)
 
 
 def _is_repeatable(context: BindContext, value: Typed) -> bool:
-    """Tell whether `value` is stored as it is computed now.  ON UPDATE stores nothing in a row that does not change."""
+    """Tell whether a check that computes `value` again sees the stored value.
+
+    ON UPDATE CURRENT_TIMESTAMP does not qualify, because a row that does not change keeps its old time."""
     variables = not context.users.assignments and not context.users.may_change
     return not has_query(value) and not is_on_update(value) and _is_fixed(value, variables=variables)
 

@@ -139,29 +139,31 @@ class MixedMode:
         """Restore the rows that others have changed, except those that this transaction has overwritten since."""
         changed, writer = self._changed[table], self._shard.writer
         assert changed is not None
-        mine = changed & {rowid for change in writer.noted.changes if change[0] == table for rowid in change[2:4]}
-        overwritten = self._in_snapshot(table, mine) if mine else mine
+        written = changed & {rowid for change in writer.noted.changes if change[0] == table for rowid in change[2:4]}
+        unwritten = changed - written
+        overwritten = self._snapshot_rowids(table, written) if written else written
         connection = writer.handle.connection
         columns = _columns(self._reader.connection, table)
         names = ", ".join(f'"{column}"' for column in columns)
         marks = ", ".join("?" * len(columns))
-        connection.executemany(f'DELETE FROM "{table}" WHERE rowid = ?', [(rowid,) for rowid in changed - mine])
-        for rowid in [*(changed - mine - overwritten), *(mine - overwritten)]:
+        connection.executemany(f'DELETE FROM "{table}" WHERE rowid = ?', [(rowid,) for rowid in unwritten])
+        # A row whose rowid has been reused gets a new one, after all others have theirs.
+        for rowid in [*(unwritten - overwritten), *(written - overwritten)]:
             for row in self._reader.connection.execute(f'SELECT {names} FROM "{table}" WHERE rowid = ?', (rowid,)):
-                values = (None, *row[1:]) if rowid in mine else row  # another row has its number now
+                values = (None, *row[1:]) if rowid in written else row
                 connection.execute(f'INSERT INTO "{table}" ({names}) VALUES ({marks})', values)
 
-    def _in_snapshot(self, table: str, mine: set[int]) -> set[int]:
-        """Return the rowids that the rows which this transaction has written have in the snapshot.
+    def _snapshot_rowids(self, table: str, written: set[int]) -> set[int]:
+        """Map the rowids of written rows to those of the same rows in the snapshot, by their keys.
 
-        A hidden rowid is no identity: REPLACE gives a key a new one, and that of a deleted last row is used again."""
+        A hidden rowid does not identify a row: REPLACE assigns a new one, and SQLite reuses that of a deleted last row."""
         snapshot = self._reader.connection
         key = _visible_key(snapshot, table)
         if not key:
-            return mine
+            return written
         names, equal = ", ".join([f'"{name}"' for name in key]), " AND ".join([f'"{name}" = ?' for name in key])
         key_of, found = f'SELECT {names} FROM "{table}" WHERE rowid = ?', set()
-        for rowid in mine:
+        for rowid in written:
             committed = self._shard.read_latest(key_of, (rowid,), inline=False, watch=None)
             for values in (*committed, *self._shard.writer.handle.connection.execute(key_of, (rowid,))):
                 found.update([row[0] for row in snapshot.execute(f'SELECT rowid FROM "{table}" WHERE {equal}', values)])
