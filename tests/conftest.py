@@ -10,17 +10,20 @@ from __future__ import annotations
 
 import os
 import socket
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import hypothesis
 import pytest
 
+from fauna.txn.statistics import StatisticsGatherer
 from tests.alone import machine
 from tests.relay.cluster import cluster
 from tests.servers import NotAvailable, Server, faunadb, mariadb
 from tools.compile import stale
 
 LONG_MAX_S = 7200
+STARTUP = str(Path(__file__).with_name("startup"))
 
 # The same examples each time: a failure is the change's.  HYPOTHESIS_PROFILE=default looks for new ones.
 hypothesis.settings.register_profile("repeatable", derandomize=True)
@@ -69,6 +72,19 @@ def server(request: pytest.FixtureRequest) -> Server:
     return found
 
 
+@pytest.fixture(scope="session", autouse=True)
+def start_statistics_thread() -> Iterator[Callable[[StatisticsGatherer], None]]:
+    """Keep the statistics thread of in-process nodes from starting, and provide the function that starts it.
+
+    That thread takes the write lock and changes plans at unpredictable moments, while these tests count lock waits and work
+    exactly.  Servers in processes of their own run it as usual.
+    """
+    start = StatisticsGatherer.start
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(StatisticsGatherer, "start", lambda self: None)
+        yield start
+
+
 @pytest.fixture
 def silent_port() -> Iterator[int]:
     """A port of this machine that nobody else can take, and nobody answers on."""
@@ -78,10 +94,13 @@ def silent_port() -> Iterator[int]:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Modules compiled from older sources would be tested instead of the sources."""
+    """Refuse modules that were compiled from older sources, and give child processes the start-up cache."""
     old = stale()
     if old:
         raise pytest.UsageError(f"compiled before {old[0].name} changed: run `make install` (or tools/compile.py --remove)")
+    paths = os.environ.get("PYTHONPATH", "").split(os.pathsep)
+    if STARTUP not in paths:
+        os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [*paths, STARTUP]))
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)  # outside the test's time limit

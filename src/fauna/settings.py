@@ -153,6 +153,10 @@ class Settings:
         0.0, "seconds", "how long a statement may run before error 1969; 0 means no limit",
         low=0, high=31_536_000, variable="max_statement_time",
     )  # fmt: skip
+    innodb_stats_auto_recalc: bool = _setting(
+        True, "on/off", "gather the planner's statistics in the background; off: only ANALYZE TABLE gathers them",
+        variable="innodb_stats_auto_recalc",
+    )  # fmt: skip
     plan_cache_size: int = _setting(
         2000, "plans", "finished plans kept for statement shapes seen before", low=16, high=1_000_000
     )

@@ -16,7 +16,8 @@ NONE = dict.fromkeys(EFFORTS, 0)
 
 @pytest.fixture(scope="module", params=[("--native", "on"), ("--native", "off"), ("--shards", "3")], ids=" ".join)
 def running(request):
-    with faunadb.start(*request.param) as server:
+    """Without the statistics thread, whose reads and writes would be counted too."""
+    with faunadb.start(*request.param, "--innodb-stats-auto-recalc", "off") as server:
         server.query("CREATE DATABASE d")
         for table, rows in (("small", 50), ("middle", 900), ("large", ROWS)):
             server.query(f"CREATE TABLE d.{table} (id INT PRIMARY KEY, n INT, name VARCHAR(300))")

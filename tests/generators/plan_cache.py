@@ -18,10 +18,12 @@ import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from fauna.answer.result import Result
 from fauna.errors import SqlError
+from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
 from fauna.session.lifted_plans import TogetherOnly, insert_plans, plan_of
 from fauna.session.node import Node
@@ -115,7 +117,7 @@ def steps_of(name: str, seed: int) -> list[Step]:
 
 def answer(session: Session, sql: str) -> object:
     try:
-        result = session.execute(sql, inline=False)
+        result = BlockingCalls().result(partial(session.execute, sql, inline=False))
         if not isinstance(result, Result):
             return "LOAD DATA"
         rows = list(result.rows)
@@ -153,6 +155,8 @@ class Databases:
 
     def __init__(self, directory: Path) -> None:
         self.tested, self.reference = Node.open(directory / "tested"), Node.open(directory / "reference")
+        for node in (self.tested, self.reference):
+            node.statistics.close()  # statistics that arrive at different moments would order the rows differently
 
     def close(self) -> None:
         self.tested.close()
@@ -162,13 +166,13 @@ class Databases:
     def _sessions(self) -> Iterator[list[Session]]:
         nodes = [(self.tested, 1), (self.tested, 2), (self.reference, 1)]
         sessions = [Session(node, ClientInfo(number, "root", "localhost", None)) for node, number in nodes]
-        for session in (sessions[0], sessions[2]):
-            answer(session, "DROP DATABASE IF EXISTS golden")
-            answer(session, "CREATE DATABASE golden")
-        for session in sessions:
-            answer(session, "USE golden")
-            answer(session, CLOCK)
         try:
+            for session in (sessions[0], sessions[2]):
+                answer(session, "DROP DATABASE IF EXISTS golden")
+                answer(session, "CREATE DATABASE golden")
+            for session in sessions:
+                answer(session, "USE golden")
+                answer(session, CLOCK)
             yield sessions
         finally:
             for session in sessions:

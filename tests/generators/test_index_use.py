@@ -12,9 +12,11 @@ import contextlib
 import datetime
 import ipaddress
 import itertools
+import math
 import os
 import random
 import socket
+import time
 import uuid
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -32,6 +34,7 @@ SMALL, LARGE = 200, 3000  # rows of filler
 SAMPLE = 80  # cases of each column type in CI
 FEW_ROWS = 20
 LITTLE_WORK = 60
+MEASURING_S = 5
 _PADDING = "x" * 200
 _START = datetime.datetime(2020, 1, 1)
 
@@ -273,12 +276,16 @@ def problem_of(oracle: Client, ours: Client, case: Case) -> str:
 
 
 def growth(ours: Client, case: Case) -> str:
-    """Measure a second time before complaining: background threads request pages too."""
-    for _ in range(2):
-        large = ours.work(case, "large")
-        if large <= LITTLE_WORK or large <= 2 * (small := ours.work(case, "small")):
-            return ""
-    return f"the work grows from {small} at {SMALL} rows to {large} at {LARGE} rows; MariaDB searches the index"
+    """Compare the least work of repeated measurements: the page counter also includes bursts of the statistics thread."""
+    small = large = math.inf
+    deadline = time.monotonic() + MEASURING_S
+    while (large := min(large, ours.work(case, "large"))) > LITTLE_WORK:
+        small = min(small, ours.work(case, "small"), ours.work(case, "small"))
+        if large <= 2 * small:
+            break
+        if time.monotonic() > deadline:
+            return f"the work grows from {small} at {SMALL} rows to {large} at {LARGE} rows; MariaDB searches the index"
+    return ""
 
 
 def reproduction(column: Column, case: Case, problem: str) -> str:

@@ -166,7 +166,8 @@ class Node:
 
     def start_background(self) -> None:
         """What goes on beside the clients and adds no block to the shards; StartError, closed, when the settings cannot be."""
-        self.statistics.start()
+        if self.settings.innodb_stats_auto_recalc:
+            self.statistics.start()
         if self.chain is not None:
             self.chain.index()
         try:

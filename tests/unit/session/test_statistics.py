@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -21,9 +22,7 @@ SELECTIVE = "SELECT id FROM t WHERE owner IN (7, 8, 9) AND active = 1"
 
 @pytest.fixture(params=[1, 4])
 def session(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Session]:
-    """On a node whose background thread is stopped, so that the test says when statistics are gathered."""
     node = Node.open(tmp_path, Settings(data=tmp_path, shards=request.param))
-    node.statistics.close()
     found = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
     run_on(found, "CREATE DATABASE d")
     run_on(found, "USE d")
@@ -85,7 +84,18 @@ def test_a_flag_is_searched_for_its_rare_value_only(session: Session) -> None:
     assert key_of(session, "SELECT * FROM t WHERE active = 1 ORDER BY at LIMIT 10") == "at"
 
 
-def test_the_background_thread_gathers_them(tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_on", [True, False])
+def test_a_setting_turns_the_background_thread_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_on: bool) -> None:
+    started = []
+    monkeypatch.setattr(StatisticsGatherer, "start", lambda self: started.append(self))
+    with contextlib.closing(Node.open(tmp_path, Settings(data=tmp_path, innodb_stats_auto_recalc=is_on))) as node:
+        session = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
+        assert rows(session, "SELECT @@innodb_stats_auto_recalc") == [(int(is_on),)]
+    assert bool(started) == is_on
+
+
+def test_the_background_thread_gathers_them(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, start_statistics_thread) -> None:
+    monkeypatch.setattr(StatisticsGatherer, "start", start_statistics_thread)
     node = Node.open(tmp_path)
     try:
         session = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
