@@ -109,6 +109,11 @@ def _engine(name: str, value: Value) -> Value:
 
 
 def _note_verbosity(name: str, value: Value) -> Value:
+    """Accept names, or a number with one bit for each name; mariadb-dump sets 0."""
+    if isinstance(value, int) and 0 <= value < 1 << len(_NOTES):
+        return ",".join([kind for bit, kind in enumerate(_NOTES) if value >> bit & 1])
+    if value is None:
+        raise error("WRONG_VALUE_FOR_VAR", name, "NULL")
     given = set(_text(name, value).lower().split(",")) - {""}
     if not given <= {"all", *_NOTES}:
         raise error("WRONG_VALUE_FOR_VAR", name, value)

@@ -133,6 +133,8 @@ _OTHER_OPTIONS: Final = frozenset(
     TABLESPACE TABLE_CHECKSUM TRANSACTIONAL
     """.split()
 )
+# Options that a storage engine defines: MariaDB's SHOW CREATE TABLE prints their names in quotes.
+_ENGINE_OPTIONS: Final = frozenset({"ENCRYPTED", "ENCRYPTION_KEY_ID", "IETF_QUOTES", "PAGE_COMPRESSED", "PAGE_COMPRESSION_LEVEL"})
 
 
 def table_options(p: Stream) -> TableOptions:
@@ -156,7 +158,7 @@ def _table_option(p: Stream, found: dict[str, Any]) -> bool:
     parse = _OPTIONS.get(key)
     if parse is not None:
         return parse(p, found)
-    if key in _OTHER_OPTIONS:
+    if key in _OTHER_OPTIONS or p.token.kind == QUOTED and str(p.token.value).upper() in _ENGINE_OPTIONS:
         name = any_word(p)
         p.accept("=")
         found["other"].append((name, _option_value(p)))
