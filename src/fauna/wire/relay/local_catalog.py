@@ -94,7 +94,11 @@ class LocalCatalog:
             return
         if self._session.catalog.database(name) is not None:
             text = text.replace("CREATE", "ALTER", 1)
-        self._run(text)
+        try:
+            self._run(text)
+        except SqlError as problem:  # such as an unknown collation; each table's definition names its own
+            log.warning("the options of the database %s are not in the local catalog: %s", database, problem)
+            self._run(f"CREATE DATABASE IF NOT EXISTS {database}")
         there = [Named(name, table) for [table] in self._ask(_TABLES.format(quote_string(name))) if table]
         there += [Named(name, each, kind or "") for each, kind in self._ask(_ROUTINES.format(quote_string(name))) if each]
         for each in [*(known for known in self._known if known.database == name and known not in there), *there]:
