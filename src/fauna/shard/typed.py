@@ -390,6 +390,15 @@ def is_volatile_call(node: object) -> bool:
     return _callback(node) == "routine_" or node.name in _WITH_EFFECT or is_random_call(node)
 
 
+def is_constant(node: Typed) -> bool:
+    """Tell whether the value is the same for all rows of a statement."""
+    if isinstance(node, Op):
+        return node.deterministic and all(map(is_constant, node.args))
+    if isinstance(node, QueryOp) and node.name == "SUBQUERY" and isinstance(node.query, BoundSelect):
+        return node.query == BoundSelect(node.query.outputs) and is_constant(node.query.outputs[0].expr)
+    return isinstance(node, (Const, Slot, SessionValue))
+
+
 def _callback(node: Op) -> str:
     return node.operation.name if isinstance(node.operation, Ours) else ""
 

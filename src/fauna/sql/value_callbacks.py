@@ -3,6 +3,7 @@
     snapped(x, stored_scale, scale, is_single)   a double in the stored form of a FLOAT(M,D) or DOUBLE(M,D)
     round_temporal(x, digits, how, scale)        ROUND, TRUNCATE, FLOOR and CEILING of a TIME or a DATETIME
     temporal_digits(text)                        the text of a date or a time as the text of a number
+    full_year(x), year_of_date(text)             a constant that is compared with a YEAR column
     allowed_date(text, no_zero, no_zero_part)    the date, or NULL with a warning if sql_mode forbids it
     declared_key(text, word)                     the sort key of an INET4, INET6 or UUID
     declared_outermost(word, greatest, x, …)     GREATEST and LEAST of such values
@@ -32,6 +33,8 @@ from fauna.sql.functions.json_text import JSON_COST
 from fauna.sql.functions.json_values import json_cast, json_key, json_value_as
 
 _SEPARATORS: Final = re.compile(r"(?<=\d)[-: ]")
+_TWO_DIGITS: Final = re.compile(r" *[0-9]{1,2} *")
+_FIRST_OF_1900: Final = 70
 
 
 def snapped(value: Any, stored_scale: int, scale: int, is_single: int) -> Any:
@@ -58,6 +61,21 @@ def _temporal_digits(text: Any) -> Any:
     return None if text is None else _SEPARATORS.sub("", text)
 
 
+def full_year(value: Any) -> Any:
+    """Return a year of one or two digits with its century, and other values unchanged.  The number 0 is the year 0000."""
+    if isinstance(value, str) and _TWO_DIGITS.fullmatch(value):
+        return str(_with_century(int(value)))
+    return _with_century(value) if isinstance(value, int) and 0 < value < 100 else value
+
+
+def _with_century(year: int) -> int:
+    return year + (1900 if year >= _FIRST_OF_1900 else 2000)
+
+
+def year_of_date(text: Any) -> Any:
+    return None if text is None else int(text[:4])
+
+
 def _allowed_date(text: Any, no_zero_date: int, no_zero_in_date: int) -> Any:
     if text is None or "-00" not in text or not (no_zero_date if text.startswith(ZERO_DATE) else no_zero_in_date):
         return text
@@ -75,6 +93,8 @@ _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
     ("snapped", snapped, 4),
     ("round_temporal", _round_temporal, 4),
     ("temporal_digits", _temporal_digits, 1),
+    ("full_year", full_year, 1),
+    ("year_of_date", year_of_date, 1),
     ("allowed_date", _allowed_date, 3),
     ("declared_key", order_key, 2),
     ("declared_outermost", _declared_outermost, -1),

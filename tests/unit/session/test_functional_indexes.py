@@ -118,3 +118,13 @@ def test_it_follows_its_columns(session: Session) -> None:
 )
 def test_refusals(session: Session, key: str, errno: int) -> None:
     assert errno_of(session, f"ALTER TABLE t ADD {key}") == errno
+
+
+def test_an_index_does_not_change_the_answer(session: Session) -> None:
+    run_on(session, "CREATE TABLE u (id INT PRIMARY KEY, f DOUBLE(8,2), d DATE, KEY ((f * 3)), KEY ((MONTHNAME(d))))")
+    run_on(session, "INSERT INTO u VALUES (1, 0.1, '2024-12-30')")
+    assert rows(session, "SELECT id FROM u WHERE f * 3 = 0.3") == [(1,)]
+    assert rows(session, "SELECT id FROM u WHERE MONTHNAME(d) = 'December'") == [(1,)]
+    run_on(session, "SET lc_time_names = 'de_DE'")
+    assert rows(session, "SELECT id FROM u WHERE MONTHNAME(d) = 'Dezember'") == [(1,)]
+    assert rows(session, "SELECT id FROM u WHERE MONTHNAME(d) = 'December'") == []

@@ -434,13 +434,14 @@ def _closed_cursor(run: Running, frame: Frame, it: code.ClosedCursor) -> None:
         frame.cursors[it.cursor] = None
 
 
-def _open(run: Running, frame: Frame, it: code.Open) -> None:
+def _open(run: Running, frame: Frame, it: code.Open) -> int | None:
     if frame.cursors[it.cursor] is not None:
         raise error("SP_CURSOR_ALREADY_OPEN")
     for slot, name, type_, value in it.arguments:
         frame.values[slot] = frame.linked.type(run.session, type_, name), None
         assign(run.session, frame, slot, name, evaluated(run.session, frame, value))
     frame.cursors[it.cursor] = OpenCursor(_result_of(run, frame, it.query, it.slots))
+    return frame.at if run.session.diagnostics.context.warnings_count and run.warned(frame) else None
 
 
 def _fetch(run: Running, frame: Frame, it: code.Fetch) -> int | None:

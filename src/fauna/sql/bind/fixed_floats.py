@@ -26,10 +26,10 @@ def as_displayed(left: Typed, right: Typed) -> tuple[Typed, Typed]:
 
     A column of a table stays bare, so that its index applies: the other operand is brought to the column's stored form.
     """
-    if left.type.kind in STRINGS or right.type.kind in STRINGS:
-        return left, right
     if left.type.kind not in FLOATS and right.type.kind not in FLOATS:
         return shown(left), shown(right)
+    if left.type.kind in STRINGS or right.type.kind in STRINGS:
+        return left, right
     scale = max(decimals_of(left.type), decimals_of(right.type))
     if scale >= NOT_FIXED or Kind.NULL in (left.type.kind, right.type.kind):
         return left, right

@@ -7,11 +7,12 @@ from typing import Final
 
 from fauna.answer import CHARS, Kind
 from fauna.catalog.expressions import names_in, rename_columns, with_bare_columns
-from fauna.shard.operations import Collated
+from fauna.shard.operations import Collated, Ours
 from fauna.shard.typed import ColumnRef, Op, Typed, extra_scale
 from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
-from fauna.sql.bind.merge import EXPLICIT, coercibility
+from fauna.sql.bind.bound_trees import contains
+from fauna.sql.bind.merge import EXPLICIT, NOT_FIXED, coercibility
 from fauna.sql.bind.scope import ScopeSource
 from fauna.sql.parse.deparse import deparse
 from fauna.sql.parse.trees import walk
@@ -71,12 +72,17 @@ def _text(expr: ast.Expr) -> str:
 def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: ColumnRef) -> bool:
     """Tell whether the column can stand for the expression in this session and at this place of the join."""
     given, held = bound.type, column.type
-    if extra_scale(bound) or given.scale != held.scale and given.kind is not Kind.DOUBLE:
+    if extra_scale(bound) or given.scale != held.scale and (given.kind is not Kind.DOUBLE or given.scale < NOT_FIXED):
         return False
-    if given.kind in CHARS and given.collation != held.collation:
+    if given.kind in CHARS and given.collation != held.collation or contains(bound, _depends_on_setting):
         return False
     if len(binder.scope.sources) == 1:
         return True
     # In the NULLs of an outer join the column is NULL, but an expression such as COALESCE(a, 0) is not.
     columns = [each for _, each in source.columns if isinstance(each, ColumnRef)]
     return any(not each.nullable for each in columns)
+
+
+def _depends_on_setting(node: Typed) -> bool:
+    """Tell whether a function is called with a session setting other than the default, with which the index is computed."""
+    return isinstance(node, Op) and isinstance(node.operation, Ours) and node.operation.name == "with_setting"

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 
 from fauna.answer import BOOL_TYPE
 from fauna.shard.operations import Ours
-from fauna.shard.typed import ColumnRef, Const, InfoSource, JoinSource, Op, SessionValue, Slot, Source, Typed
+from fauna.shard.typed import ColumnRef, InfoSource, JoinSource, Op, Source, Typed, is_constant
 from fauna.sql import fauna_schema
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.terms import conjuncts
@@ -46,17 +46,10 @@ def _lookup(term: Typed, tables: Mapping[str, str]) -> Op | None:
     column, other = term.args
     if term.name == "=" and not isinstance(column, ColumnRef):
         column, other = other, column
-    if not isinstance(column, ColumnRef) or column.source not in tables or not _is_constant(other):
+    if not isinstance(column, ColumnRef) or column.source not in tables or not is_constant(other):
         return None
     if term.name in ("=", "IN") and column.name in NAMED.get(tables[column.source], ()):
         return Op(BOOL_TYPE, False, "NAMED", (column, other), Ours("is_named"))
     if term.name == "LIKE" and column.name in COLUMNS:
         return Op(BOOL_TYPE, False, "NAMED", (column, other), Ours("is_like"))
     return None
-
-
-def _is_constant(node: Typed) -> bool:
-    """Whether it is the same for all rows."""
-    if isinstance(node, Op):
-        return node.deterministic and all(_is_constant(each) for each in node.args)
-    return isinstance(node, (Const, Slot, SessionValue))

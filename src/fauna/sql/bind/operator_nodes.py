@@ -34,6 +34,7 @@ from fauna.sql.bind.operators import (
 from fauna.sql.bind.row_values import row_comparison
 from fauna.sql.bind.unify import unified_unrounded
 from fauna.sql.bind.volatile import evaluated_once
+from fauna.sql.bind.years import as_plain_number
 
 _ARITHMETIC = frozenset({"+", "-", "*", "/", "DIV", "%"})
 _COMPARISON = frozenset({"=", "<=>", "<>", "<", "<=", ">", ">="})
@@ -153,7 +154,7 @@ def _case(binder: Binder, node: ast.Case, operand: Typed | None) -> Typed:
         conditions = [to_boolean(when) for when in whens]
     else:
         compared = _in_common_collation(binder, without_json_type(operand), whens)
-        conditions = [compare(binder.context, "=", compared, when) for when in whens]
+        conditions = [compare(binder.context, "=", as_plain_number(compared), as_plain_number(when)) for when in whens]
     values = [binder.scalar(then) for _, then in node.whens]
     if node.default is not None:
         values.append(binder.scalar(node.default))

@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.answer import BIGINT_TYPE, BOOL_TYPE
 from fauna.shard.operations import Near, NotZero, Same
-from fauna.shard.typed import BoundSelect, ColumnRef, Const, Op, SessionValue, Slot, Typed
+from fauna.shard.typed import BoundSelect, ColumnRef, Op, Typed, is_constant
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.terms import conjuncts
 
@@ -35,7 +35,7 @@ def _near(term: Typed) -> Iterator[Typed]:
     one, other = term.args[:2]
     for column, shape in ((one, other), (other, one)):
         index = _key_of(column)
-        if isinstance(column, ColumnRef) and index and _is_constant(shape):
+        if isinstance(column, ColumnRef) and index and is_constant(shape):
             yield Op(BOOL_TYPE, False, "NEAR", (shape, _rowid(column)), Near(index))
             return
 
@@ -49,9 +49,3 @@ def _key_of(node: Typed) -> str:
         return ""
     keys = [index for index in node.table.indexes if index.kind == "SPATIAL" and not index.ignored]
     return next((index.physical for index in keys if index.parts[0].column.lower() == node.name.lower()), "")
-
-
-def _is_constant(node: Typed) -> bool:
-    if isinstance(node, Op):
-        return node.deterministic and all(map(_is_constant, node.args))
-    return isinstance(node, (Const, Slot, SessionValue))

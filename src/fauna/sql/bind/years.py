@@ -1,44 +1,32 @@
-"""A YEAR column against constants: 99 and '99' are 1999, as they would be stored."""
+"""A YEAR column against constants: each is read as the year that the column would store, so 99 and '99' are 1999."""
 
 from __future__ import annotations
 
-from fauna.answer import CHARS, INTEGERS, Kind, Stored
-from fauna.shard.operations import SAME
-from fauna.shard.typed import Const, Slot, Typed
+from fauna.answer import BIGINT_TYPE, CHARS, DATETIMES, INTEGERS, Kind
+from fauna.shard.operations import SAME, Ours
+from fauna.shard.typed import Op, Typed, is_constant
 from fauna.sql.bind.coerce import mapped
 from fauna.sql.bind.forms import is_column
-
-_TWO_DIGITS = 2
-_FIRST_OF_1900 = 70
+from fauna.sql.value_callbacks import full_year, year_of_date
 
 
 def with_years(operands: list[Typed]) -> list[Typed]:
-    """`operands` of a comparison, constants of two digits as years when the only other operand is a YEAR column."""
+    """Convert the constants of a comparison whose other operands are all YEAR, one of them a column."""
     if not any(n.type.kind is Kind.YEAR and is_column(n) for n in operands):
         return operands
-    if not all(n.type.kind is Kind.YEAR or isinstance(n, (Slot, Const)) for n in operands):
+    if not all(n.type.kind is Kind.YEAR or is_constant(n) for n in operands):
         return operands
-    return [_as_year(n) if isinstance(n, (Slot, Const)) else n for n in operands]
+    return [_as_year(n) for n in operands]
+
+
+def as_plain_number(node: Typed) -> Typed:
+    """Return a YEAR as a number, against which constants stay as they are."""
+    return Op(BIGINT_TYPE, node.nullable, "VALUE", (node,), SAME) if node.type.kind is Kind.YEAR else node
 
 
 def _as_year(node: Typed) -> Typed:
-    if node.type.kind in CHARS:
-        return mapped(node, node.type, _year_of_text, "YEAR", SAME)
-    if node.type.kind in INTEGERS:
-        return mapped(node, node.type.with_(kind=Kind.INT), _year_of_number, "YEAR", SAME)
+    if node.type.kind in DATETIMES:
+        return mapped(node, BIGINT_TYPE, year_of_date, "YEAR", Ours("year_of_date"))
+    if node.type.kind in CHARS | INTEGERS and not node.type.is_big_unsigned:
+        return mapped(node, node.type if node.type.kind in CHARS else BIGINT_TYPE, full_year, "YEAR", Ours("full_year"))
     return node
-
-
-def _year_of_text(value: Stored) -> Stored:
-    text = value.strip() if isinstance(value, str) else ""
-    if not text.isdecimal() or not text.isascii() or len(text) > _TWO_DIGITS:
-        return value
-    return str(_full(int(text)))
-
-
-def _year_of_number(value: Stored) -> Stored:
-    return _full(value) if isinstance(value, int) and 0 < value < 100 else value
-
-
-def _full(year: int) -> int:
-    return year + (1900 if year >= _FIRST_OF_1900 else 2000)
