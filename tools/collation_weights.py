@@ -71,7 +71,7 @@ def byte_weights(cursor: Any, charset: str, collation: str, codes: str) -> dict[
 def by_rule(table: str, code_point: int) -> tuple[int, ...]:
     if table == "general":
         return (code_point if code_point <= 0xFFFF else 0xFFFD,)
-    if table.startswith("uca1400"):
+    if table.startswith("uca"):
         return tuple(map(ord, _RULES[table](code_point)))
     if table == "unicode" and code_point > 0xFFFF:
         return (0xFFFD,)

@@ -9,10 +9,11 @@ from __future__ import annotations
 
 import codecs
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Final
 
+from fauna.catalog.collation_revisions import REVISED
 from fauna.errors import error
 from fauna.sql.parse.encodings import codec_of
 from fauna.sql.parse.raw_text import raw
@@ -215,6 +216,7 @@ def _collations() -> dict[str, Collation]:
 CHARSETS: Final = _charsets()
 COLLATIONS: Final = _collations()
 COLLATIONS_BY_ID: Final = {collation.id: collation for collation in COLLATIONS.values()}
+_WITH_REVISIONS: Final = COLLATIONS | {new: replace(COLLATIONS[name], name=new) for name, new in REVISED.items()}
 
 
 def find_charset(name: str) -> Charset | None:
@@ -232,7 +234,7 @@ def must_charset(name: str) -> Charset:
 
 def find_collation(name: str) -> Collation | None:
     name = name.lower()
-    found = COLLATIONS.get(name)
+    found = _WITH_REVISIONS.get(name)
     if found is None and name.startswith("utf8_"):
         return COLLATIONS.get("utf8mb3_" + name[5:])
     return found
@@ -244,9 +246,9 @@ def in_charset(collation: str, charset: str) -> str:
 
 
 def must_collation(name: str) -> Collation:
-    """Raises 1273 for an unknown name."""
+    """Look up a public name; raises 1273 for any other."""
     found = find_collation(name)
-    if found is None:
+    if found is None or found.name not in COLLATIONS:
         raise error("UNKNOWN_COLLATION", name)
     return found
 

@@ -62,6 +62,11 @@ KEY_FINDINGS: Final = {
         "foreign key", "warning", "{key} of {table} is not checked, because its columns are encrypted",
         "look for rows without a parent with a LEFT JOIN",
     ),
+    "weights": (
+        "collation", "warning", "{table} keeps the approximate weights of {key} that an earlier release gave it",
+        "for the exact ones, ALTER TABLE {table} CONVERT TO CHARACTER SET with COLLATE {key}, or export the database and "
+        "import it into a new one",
+    ),
 }  # fmt: skip
 """For each kind of broken key: the check's name, its state, the detail and the advice."""
 

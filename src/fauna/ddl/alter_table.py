@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from fauna.answer import BYTES_MAX, CHARS, TEXTS, Kind, SqlType
+from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.expressions import expression_default_text, names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.schema import Check, Column, IndexPart, Table
@@ -27,6 +28,7 @@ from fauna.ddl import (
     triggers,
 )
 from fauna.ddl.column_definition import check_column_name, define_column, with_default
+from fauna.ddl.column_revisions import in_revision_of_column
 from fauna.ddl.create_table import add_attributes, add_column, add_foreign_key, with_options
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.draft import Draft, finish
@@ -161,6 +163,7 @@ def _change_column(alteration: Alteration, action: ast.ChangeColumn) -> None:
     old = alteration.draft.columns[at]
     work = alteration.work
     column = define_column(action.column, old.number, alteration.draft.table.collation, work.context, work.notes)
+    column = in_revision_of_column(work, alteration.draft.table.schema, column, old)
     hashed_columns.must_stay(old, column)
     if column.secret and not old.secret:
         work.notes.add("WAS_PLAIN", old.name, level="Warning")
@@ -287,7 +290,8 @@ def _convert_charset(alteration: Alteration, action: ast.ConvertCharset) -> None
     if collation == "binary":
         raise unsupported("CONVERT TO CHARACTER SET binary")
     draft.table = replace(draft.table, collation=collation)
-    draft.columns = [replace(column, sql_type=_converted(column.sql_type, collation)) for column in draft.columns]
+    revised = current_revision(collation)
+    draft.columns = [replace(column, sql_type=_converted(column.sql_type, revised)) for column in draft.columns]
 
 
 def _converted(sql_type: SqlType, collation: str) -> SqlType:

@@ -16,6 +16,7 @@ from fauna.catalog.sqlite_secrets import json_check
 from fauna.catalog.values import implicit_default
 from fauna.ddl import drop, foreign_keys, hashed_columns, keys, partitions, policies, sqlite_tables
 from fauna.ddl.column_definition import define_column
+from fauna.ddl.column_revisions import in_revision_of_database
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.draft import Draft, finish
 from fauna.ddl.placement_clause import place
@@ -168,6 +169,7 @@ def add_elements(work: DdlWork, draft: Draft, elements: Iterable[ast.TableElemen
 def add_column(work: DdlWork, draft: Draft, definition: ast.ColumnDef, at: int) -> Column:
     """Put a new column at a position, with the keys, checks and references of its own attributes."""
     column = define_column(definition, draft.next_number(), draft.table.collation, work.context, work.notes)
+    column = in_revision_of_database(work, draft.table.schema, column)
     draft.columns.insert(at, column)
     add_attributes(work, draft, definition)
     return column

@@ -66,10 +66,39 @@ uint32_t next_point(Reader *reader) {
   return whole;
 }
 
+static int compare_contractions(const void *one, const void *other) {
+  const uint32_t *a = ((const Contraction *)one)->points, *b = ((const Contraction *)other)->points;
+  for (int i = 0; i < CONTRACTION_POINTS; i++) {
+    if (a[i] != b[i]) return a[i] < b[i] ? -1 : 1;
+  }
+  return 0;
+}
+
+/* Reads the rest of the longest contraction that begins with `head`, which has just been read.  NULL: there is none. */
+static const Contraction *read_contraction(Reader *reader, uint32_t head) {
+  const Collation *self = reader->collation;
+  const Contraction *longest = NULL;
+  Contraction wanted = {{head}, {0}};
+  Reader ahead = *reader;
+  for (int i = 1; i < CONTRACTION_POINTS && ahead.at < ahead.end && *ahead.at >= ASCII_POINTS; i++) {
+    wanted.points[i] = next_point(&ahead);
+    const Contraction *found = bsearch(&wanted, self->contractions, self->contraction_count, sizeof wanted, compare_contractions);
+    if (found == NULL) continue;
+    longest = found;
+    reader->at = ahead.at;
+  }
+  return longest;
+}
+
 uint32_t next_beyond_ascii(Reader *reader) {
   const Collation *self = reader->collation;
   uint32_t point = next_point(reader);
   if (self->pages == NULL) return point + 1;
+  const Contraction *contraction = self->may_be_head[point % HEAD_FILTER] ? read_contraction(reader, point) : NULL;
+  if (contraction != NULL) {
+    reader->several = contraction->weights + 1;
+    return contraction->weights[0];
+  }
   const Page *page = atomic_load_explicit(&self->pages[point / PAGE_POINTS], memory_order_acquire);
   if (page == NULL && (page = load(self, point / PAGE_POINTS)) == NULL) return point + 1;
   uint32_t weight = page->weights[point % PAGE_POINTS];
@@ -106,6 +135,9 @@ int collation_compare(const Collation *self, const unsigned char *a, size_t a_si
     at++;
   }
   if (at == a_size && at == b_size) return 0;
+  if (self->contractions != NULL) { /* resume at the last ASCII character, which cannot be inside a contraction */
+    while (at && a[--at] >= ASCII_POINTS) {}
+  }
   a += at, a_size -= at, b += at, b_size -= at;
   Reader left = {self, a, a + a_size, NULL}, right = {self, b, b + b_size, NULL};
   uint32_t one, other;
@@ -167,16 +199,49 @@ int collation_key(const Collation *self, const unsigned char *utf8, size_t size,
 
 /* --- The type ------------------------------------------------------------------------------------------------------ */
 
+/* Copies from 1 to `room` code points of a str, each with `offset` added.  0 with an exception set otherwise. */
+static int copy_points(PyObject *text, uint32_t *to, Py_ssize_t room, uint32_t offset) {
+  Py_ssize_t length = PyUnicode_GetLength(text);
+  if (length < 1 || length > room) {
+    PyErr_SetString(PyExc_ValueError, "a contraction has 1 to 3 characters and weights");
+    return 0;
+  }
+  for (Py_ssize_t at = 0; at < length; at++) to[at] = PyUnicode_ReadChar(text, at) + offset;
+  return 1;
+}
+
+static int set_contractions(Collation *self, PyObject *pairs) {
+  Py_ssize_t count = pairs == NULL ? 0 : PyList_Size(pairs);
+  if (count == 0) return 1;
+  self->contractions = calloc((size_t)count, sizeof *self->contractions);
+  if (self->contractions == NULL) {
+    PyErr_NoMemory();
+    return 0;
+  }
+  self->contraction_count = (size_t)count;
+  for (Py_ssize_t i = 0; i < count; i++) {
+    Contraction *each = &self->contractions[i];
+    PyObject *sequence, *weights;
+    if (!PyArg_ParseTuple(PyList_GetItem(pairs, i), "UU", &sequence, &weights)) return 0;
+    if (!copy_points(sequence, each->points, CONTRACTION_POINTS, 0)) return 0;
+    if (!copy_points(weights, each->weights, CONTRACTION_WEIGHTS, 1)) return 0;
+    self->may_be_head[each->points[0] % HEAD_FILTER] = 1;
+  }
+  return 1;
+}
+
 static int Collation_init(PyObject *object, PyObject *arguments, PyObject *named) {
   Collation *self = (Collation *)object;
-  PyObject *weights_of_page;
+  PyObject *weights_of_page, *contractions = NULL;
   int pads;
-  if (named != NULL || self->weights_of_page != NULL || !PyArg_ParseTuple(arguments, "Op", &weights_of_page, &pads)) {
-    if (!PyErr_Occurred()) PyErr_SetString(PyExc_TypeError, "Collation(weights_of_page, pads), once");
+  if (named != NULL || self->weights_of_page != NULL ||
+      !PyArg_ParseTuple(arguments, "Op|O!", &weights_of_page, &pads, &PyList_Type, &contractions)) {
+    if (!PyErr_Occurred()) PyErr_SetString(PyExc_TypeError, "Collation(weights_of_page, pads, contractions), once");
     return -1;
   }
   self->weights_of_page = Py_NewRef(weights_of_page);
   self->pads = pads;
+  if (!set_contractions(self, contractions)) return -1;
   for (uint32_t i = 0; i < ASCII_POINTS; i++) self->ascii[i] = i + 1;
   if (weights_of_page != Py_None) {
     self->pages = calloc(PAGES, sizeof *self->pages);
@@ -203,6 +268,7 @@ static void Collation_dealloc(PyObject *object) {
   PyTypeObject *type = Py_TYPE(object);
   for (int i = 0; self->pages != NULL && i < PAGES; i++) free(self->pages[i]);
   free(self->pages);
+  free(self->contractions);
   Py_XDECREF(self->weights_of_page);
   PyObject_Free(object);
   Py_DECREF(type);

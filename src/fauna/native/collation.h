@@ -16,6 +16,14 @@ typedef struct {
   uint32_t more[];
 } Page;
 
+enum { CONTRACTION_POINTS = 3, CONTRACTION_WEIGHTS = 3, HEAD_FILTER = 2048 };
+
+/* Characters that are weighed together; see `fauna.sql.contractions`.  Unused places are 0. */
+typedef struct {
+  uint32_t points[CONTRACTION_POINTS];
+  uint32_t weights[CONTRACTION_WEIGHTS + 1];
+} Contraction;
+
 typedef struct {
   PyObject_HEAD
   PyObject *weights_of_page; /* asked once for each page that is met; None: a character weighs itself */
@@ -23,6 +31,9 @@ typedef struct {
   uint32_t space;
   uint32_t ascii[ASCII_POINTS]; /* the first half of page 0 */
   _Atomic(Page *) *pages;
+  Contraction *contractions; /* in ascending order; NULL: none */
+  size_t contraction_count;
+  unsigned char may_be_head[HEAD_FILTER]; /* by the remainder of a contraction's first code point */
 } Collation;
 
 extern PyTypeObject *CollationType;
@@ -44,6 +55,11 @@ typedef struct {
 uint32_t next_point(Reader *reader);
 uint32_t next_beyond_ascii(Reader *reader);
 
+/* Whether a contraction may begin at the next byte, which is ASCII: its later characters never are. */
+static inline int may_contract(const Reader *reader) {
+  return reader->collation->contractions != NULL && reader->end - reader->at > 1 && reader->at[1] >= ASCII_POINTS;
+}
+
 /* 0: there is none any more. */
 static inline uint32_t next_weight(Reader *reader) {
   uint32_t weight;
@@ -52,7 +68,8 @@ static inline uint32_t next_weight(Reader *reader) {
     reader->several = NULL;
   }
   while (reader->at < reader->end) {
-    weight = *reader->at < ASCII_POINTS ? reader->collation->ascii[*reader->at++] : next_beyond_ascii(reader);
+    int is_simple = *reader->at < ASCII_POINTS && !may_contract(reader);
+    weight = is_simple ? reader->collation->ascii[*reader->at++] : next_beyond_ascii(reader);
     if (weight) return weight;
   }
   return 0;

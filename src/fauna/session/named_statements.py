@@ -7,6 +7,7 @@ from contextlib import contextmanager
 
 from fauna.answer import CHARS, NULL_TYPE
 from fauna.answer.result import LocalInfile, Result
+from fauna.catalog.collation_revisions import current_revision
 from fauna.errors import error
 from fauna.session import bulk
 from fauna.session.arguments import Absent
@@ -58,7 +59,7 @@ def _arguments(session: State, prepared: PreparedStatement, using: Sequence[ast.
     """What USING gives; a text is compared as a literal of the statement is."""
     if len(using) != prepared.param_count:
         raise error("WRONG_ARGUMENTS", "EXECUTE")
-    collation = (prepared.home or session.scope.home).literal_collation
+    collation = current_revision((prepared.home or session.scope.home).literal_collation)
     values = [(NULL_TYPE, None) if isinstance(each, NoArgument) else evaluate(session, each) for each in using]
     return [(t.with_(collation=collation) if t.kind in CHARS else t, value) for t, value in values]
 

@@ -15,6 +15,7 @@ from fauna import native
 from fauna.access.hashes import Hashes
 from fauna.answer import MustMove, SqlType, Stored
 from fauna.answer.result import LocalInfile, Result
+from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Catalog
 from fauna.errors import error
@@ -168,7 +169,7 @@ class State:
         settings = SessionScope(
             self.database,
             modes,
-            home.literal_collation,
+            current_revision(home.literal_collation),
             self.zone(),
             values["div_precision_increment"],
             self.client.found_rows,

@@ -5,7 +5,8 @@ of collations (catalog.charsets), rules on which collation an operation uses (th
 
 How.  A collation is a table from code point to weights and a PAD attribute.  A string's *key* is a str whose
 characters are the weights, so that Python's own comparison compares them.  The tables were taken from MariaDB itself
-(tools/collation_weights.py); expansions ('ß' is 'ss' in unicode_ci) are in them; these collations have no contractions.
+(tools/collation_weights.py); expansions ('ß' is 'ss' in unicode_ci) are in them.  MySQL's 0900 tables and the contractions of
+uca1400 (sql.contractions) come from tools/uca_weights.py.  Both families have two revisions: see catalog.collation_revisions.
 
     PAD SPACE   the shorter key is continued with the weight of a space: 'a' = 'a  ', 'a\\t' < 'a'
     NO PAD      a prefix is smaller
@@ -19,9 +20,7 @@ that the earlier ones call equal.  Python alone compares by these.
 Character sets before Unicode have a table for each collation, or go by the bytes of their characters (`_ByCode`).
 
 Known limits: languages that sort pairs of letters as one (Czech, Danish, Hungarian … in the Unicode sets, Czech and Thai in
-theirs) are known by name only: error 1235.  utf8mb4_0900_ai_ci compares by the weights of Unicode 5.2 instead of 9.0, and its
-variants by those of 14.0.  The uca1400 collations lack the contractions of Unicode's table, such as a Cyrillic letter with a
-combining breve.  big5_chinese_ci sorts as it compares, by code; MariaDB's ORDER BY goes by strokes.
+theirs) are known by name only: error 1235.  big5_chinese_ci sorts as it compares, by code; MariaDB's ORDER BY goes by strokes.
 """
 
 from __future__ import annotations
@@ -34,6 +33,7 @@ from typing import Any, Final
 
 from fauna.catalog.charsets import CHARSETS, charset_of, find_collation
 from fauna.errors import error, unsupported
+from fauna.sql.contractions import Contractions, uca1400_contractions
 from fauna.sql.like_patterns import like_parts, like_test
 from fauna.sql.parse.raw_text import raw
 
@@ -58,6 +58,13 @@ def translated(text: str, table: Mapping[int, str]) -> str:
     if len(text) <= _PIECE_CHARACTERS:
         return text.translate(table)
     return "".join([text[at : at + _PIECE_CHARACTERS].translate(table) for at in range(0, len(text), _PIECE_CHARACTERS)])
+
+
+def _weighed(text: str, table: dict[int, str]) -> str:
+    """Return the weights of a text, with the table's contractions."""
+    if isinstance(table, _ContractingTable) and not text.isascii():
+        return table.contractions.weigh(text, lambda stretch: translated(stretch, table))
+    return translated(text, table)
 
 
 def _identity_rule(code_point: int) -> str:
@@ -90,6 +97,14 @@ def _uca1400_rule(code_point: int) -> str:
     return chr(base + (code_point >> 15)) + chr((code_point & 0x7FFF) | 0x8000)
 
 
+def _uca0900_rule(code_point: int) -> str:
+    """The implicit weights of Unicode 9.0; the tables hold every exception."""
+    base = 0xFB40 if 0x4E00 <= code_point <= 0x9FD5 else 0xFBC0
+    if 0x3400 <= code_point <= 0x4DB5 or 0x20000 <= code_point <= 0x2CEA1:
+        base = 0xFB80
+    return chr(base + (code_point >> 15)) + chr((code_point & 0x7FFF) | 0x8000)
+
+
 _RULES: Final[dict[str, Callable[[int], str]]] = {
     "general": _general_rule,
     "unicode": _unicode_rule,
@@ -97,6 +112,9 @@ _RULES: Final[dict[str, Callable[[int], str]]] = {
     "uca1400": _uca1400_rule,
     "uca1400_accents": lambda code_point: "\x20",
     "uca1400_case": lambda code_point: "\x02",
+    "uca0900": _uca0900_rule,
+    "uca0900_accents": lambda code_point: "\x20",
+    "uca0900_case": lambda code_point: "\x02",
 }
 
 
@@ -138,6 +156,14 @@ class WeightTable(dict[int, str]):
         return self[code_point]
 
 
+class _ContractingTable(WeightTable):
+    """One level of uca1400 together with its contractions."""
+
+    def __init__(self, suffix: str) -> None:
+        super().__init__("uca1400" + suffix)
+        self.contractions = uca1400_contractions(("", "_accents", "_case").index(suffix))
+
+
 class _ByCode(dict[int, str]):
     """Weights for collations that go by a character's bytes in its own set; is_ci: ASCII letters are as their upper-case ones."""
 
@@ -172,12 +198,16 @@ class _AllLevels(dict[int, str]):
 
 _BY_CODE: Final = "code:"  # a table's name: by the bytes in the character set that follows
 _BY_CODE_CI: Final = "code_ci:"
+_CONTRACTING: Final = "uca1400_v2"
+_WITH_LEVELS: Final = ("uca0900", "uca1400", _CONTRACTING)  # these also have tables named …_accents and …_case
 
 
 @lru_cache(maxsize=128)
 def _table(name: str) -> dict[int, str]:
     if "+" in name:
         return _AllLevels(name.split("+"))
+    if name.startswith(_CONTRACTING):
+        return _ContractingTable(name.removeprefix(_CONTRACTING))
     kind, colon, charset = name.partition(":")
     return _ByCode(charset, is_ci=kind + colon == _BY_CODE_CI) if colon else WeightTable(name)
 
@@ -199,15 +229,18 @@ _TABLES: Final = {
     "unicode_nopad_ci": "unicode",
     "unicode_520_ci": "unicode_520",
     "unicode_520_nopad_ci": "unicode_520",
-    "0900_ai_ci": "unicode_520",
-    "0900_bin": "",
-    "uca1400_ai_ci": "uca1400",
-    "uca1400_nopad_ai_ci": "uca1400",
     **{
-        f"{family}_{variant}": "uca1400"
-        for family in ("uca1400", "uca1400_nopad", "0900")
-        for variant in ("ai_cs", "as_ci", "as_cs")
+        f"{family}_{variant}": table
+        for family, table in (
+            ("0900_v2", "uca0900"), ("uca1400_v2", _CONTRACTING), ("uca1400_v2_nopad", _CONTRACTING),
+            ("uca1400", "uca1400"), ("uca1400_nopad", "uca1400"),
+        )
+        for variant in ("ai_ci", "ai_cs", "as_ci", "as_cs")
     },
+    "0900_ai_ci": "unicode_520",
+    "0900_as_ci": "uca1400",
+    "0900_as_cs": "uca1400",
+    "0900_bin": "",
     "bin": "",
     "nopad_bin": "",
 }
@@ -257,19 +290,28 @@ def _must_table(collation: str) -> str:
 
 def levels_of(collation: str) -> tuple[str, ...]:
     """Return the tables of a collation that has several levels; () for one that has one."""
-    if _must_table(collation) != "uca1400" or collation.endswith("ai_ci"):
+    table = _must_table(collation)
+    if table not in _WITH_LEVELS or collation.endswith("ai_ci"):
         return ()
-    accents = ("uca1400_accents",) if "_as_" in collation else ()
-    return ("uca1400", *accents, *(("uca1400_case",) if collation.endswith("_cs") else ()))
+    accents = (f"{table}_accents",) if "_as_" in collation else ()
+    return (table, *accents, *((f"{table}_case",) if collation.endswith("_cs") else ()))
+
+
+def contractions_of(collation: str) -> Contractions | None:
+    """Return the contractions of a collation's first level, or None if it has none."""
+    return uca1400_contractions(0) if _must_table(collation) == _CONTRACTING else None
 
 
 def _levels_key(collation: str) -> Fold:
     """Return the key function of a collation with several levels: the key of each level, and a zero after it."""
-    levels, pads = levels_of(collation), _pads(collation)
+    levels = levels_of(collation)
+    # In MariaDB, NO PAD applies to the first level only.
+    padded = levels if _pads(collation) else levels[1:] if levels[0] == _CONTRACTING else ()
 
     def level(text: str, table: str) -> str:
         weights = _table(table)
-        return _padded_key(translated(text, weights).rstrip(weights[32]), weights[32]) if pads else translated(text, weights)
+        key = _weighed(text, weights)
+        return _padded_key(key.rstrip(weights[32]), weights[32]) if table in padded else key
 
     return lambda text: "\0".join([level(text, table) for table in levels])
 
@@ -277,9 +319,12 @@ def _levels_key(collation: str) -> Fold:
 def weight_string(collation: str, text: str) -> bytes:
     """WEIGHT_STRING: the weights of a text, level after level, each in as many bytes as MariaDB gives it."""
     table, charset = _must_table(collation), charset_of(collation)
+    if collation == "utf8mb4_0900_bin":
+        return _bytes_of(text)
     if table == "":
         return b"".join(ord(char).to_bytes(3 if charset.holds_all else min(charset.maxlen, 2), "big") for char in text)
-    weights = "".join(translated(text, _table(each)) for each in levels_of(collation) or (table,))
+    separator = "\0" if table == "uca0900" else ""  # MySQL has one between levels, MariaDB none
+    weights = separator.join(_weighed(text, _table(each)) for each in levels_of(collation) or (table,))
     size = 2 if charset.name in _UNICODE_CHARSETS and charset.maxlen > 1 else 1
     return b"".join((ord(weight) & 256**size - 1).to_bytes(size, "big") for weight in weights)
 
@@ -397,7 +442,7 @@ def _compare_weights(table: str, pads: bool) -> Compare:
                 left, right = left.ljust(size, rank_space), right.ljust(size, rank_space)
             return -1 if left < right else left > right
         weights = _table(table)
-        a, b = translated(a, weights), translated(b, weights)
+        a, b = _weighed(a, weights), _weighed(b, weights)
         if pads and len(a) != len(b):
             return _padded(a, b, weight_space)
         return -1 if a < b else a > b
@@ -421,7 +466,7 @@ def _key(table: str) -> Fold:
     upper_is_enough = table in _UPPER_TABLES
 
     def key(text: str) -> str:
-        return text.upper() if upper_is_enough and text.isascii() else translated(text, _table(table))
+        return text.upper() if upper_is_enough and text.isascii() else _weighed(text, _table(table))
 
     if table == "latin1_bin":
         return lambda text: text if text.isascii() else translated(text, _table(table))
@@ -599,7 +644,7 @@ def _representatives(table: str) -> _Representatives:
 @lru_cache(maxsize=128)
 def _is_ascii_ci(table: str) -> bool:
     """Whether ASCII letters are equal to their upper-case ones, and no other two characters of ASCII are equal."""
-    if table in _LANGUAGES or table in ("unicode", "unicode_520", "uca1400"):
+    if table in _LANGUAGES or table in ("unicode", "unicode_520", *_WITH_LEVELS):
         return table != "turkish"  # 'i' and 'I' are two letters
     weights = _table(table)
     uppers = {chr(point).upper() for point in range(128)}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fauna.catalog.charsets import COLLATIONS, charset_of, in_charset, must_charset, must_collation
+from fauna.catalog.charsets import charset_of, find_collation, in_charset, must_charset, must_collation
 from fauna.errors import error
 
 
@@ -19,4 +19,4 @@ def resolve(charset: str | None, collation: str | None, default: str) -> str:
 
 def bytes_per_character(collation: str) -> int:
     """At most, in the collation's character set; 1 for what has none."""
-    return charset_of(collation).maxlen if collation in COLLATIONS else 1
+    return charset_of(collation).maxlen if find_collation(collation) else 1

@@ -6,7 +6,7 @@ from functools import cache
 from typing import Any
 
 from fauna import native
-from fauna.sql.collation import folds_of_pages, levels_of, weights_of_pages
+from fauna.sql.collation import contractions_of, folds_of_pages, levels_of, weights_of_pages
 
 
 def collation_in_c(name: str) -> Any:
@@ -18,7 +18,8 @@ def collation_in_c(name: str) -> Any:
 def _made(name: str) -> Any:
     library = native.compiled()
     assert library is not None
-    return library.Collation(*weights_of_pages(name))
+    contractions = contractions_of(name)
+    return library.Collation(*weights_of_pages(name), sorted(contractions.weights.items()) if contractions else [])
 
 
 def folding_in_c(name: str) -> Any:

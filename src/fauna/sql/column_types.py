@@ -18,6 +18,7 @@ from fauna.answer import (
     decimal_type,
 )
 from fauna.catalog.charsets import Charset, charset_of, unfit_bytes
+from fauna.catalog.collation_revisions import current_revision
 from fauna.errors import error, unsupported
 from fauna.sql import ast
 from fauna.sql.collation_clause import bytes_per_character, resolve
@@ -119,7 +120,7 @@ def _collation(name: ast.TypeName, table_collation: str) -> str:
     collation = resolve(name.charset, name.collation, table_collation)
     if name.binary and name.collation is None and collation != "binary":
         return charset_of(collation).name + "_bin"
-    return collation
+    return current_revision(collation)
 
 
 def _string(

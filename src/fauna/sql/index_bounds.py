@@ -14,7 +14,7 @@ from typing import Any, Final, Literal
 
 from fauna.answer import INT64_MAX, UINT64_MAX, SqlType, Stored, scaled_of, to_unsigned, to_wide
 from fauna.catalog.charsets import find_collation, string_codec
-from fauna.sql.collation import primary_weights
+from fauna.sql.collation import contractions_of, primary_weights
 from fauna.sql.convert.timestamp import zone
 
 NumberForm = Literal["SIGNED", "UNSIGNED", "WIDE"]
@@ -139,13 +139,35 @@ def like_range(pattern: Stored, escape: Stored, collation: str) -> tuple[Stored,
         prefix, complete = _decoded_start(data), False
     elif collation == "binary":
         return like_range(pattern.encode("utf-8", "replace"), escape, collation)
-    if complete:
+    stem = _before_contractions(collation, prefix)
+    if complete and stem == prefix:
         return prefix, prefix
+    prefix = stem
     for end in range(len(prefix) - 1, -1, -1):
         neighbours = _neighbours(collation, prefix[end])
         if neighbours is not None:
             return prefix[:end] + neighbours[LOW], prefix[:end] + neighbours[HIGH]
     return None
+
+
+def _before_contractions(collation: str, prefix: str) -> str:
+    """Cut a prefix where a matching text may have a contraction: LIKE compares single characters, the index does not."""
+    if prefix.isascii() or contractions_of(collation) is None:
+        return prefix
+    heads, tails = _contracting_weights(collation)
+    weights = [_weights(collation, char) for char in prefix]
+    for at, own in enumerate(weights):
+        if own in heads and (at + 1 == len(prefix) or weights[at + 1] in tails):
+            return prefix[:at]
+    return prefix
+
+
+@lru_cache(maxsize=64)
+def _contracting_weights(collation: str) -> tuple[set[str], set[str]]:
+    """Return the weights of the first and of the later characters of contractions."""
+    found = contractions_of(collation)
+    assert found is not None
+    return {_weights(collation, char) for char in found.heads}, {_weights(collation, char) for char in found.tails}
 
 
 def _prefix(pattern: str, escape: str) -> tuple[str, bool]:
@@ -193,9 +215,11 @@ def _common(collation: str) -> list[tuple[str, str]]:
 
 
 def _ranked(collation: str, points: list[int]) -> list[tuple[str, str]]:
-    """Return (weights, character) for the characters that the collation's character set has and does not ignore."""
-    codec = string_codec(collation)
-    chars = [chr(point) for point in points if 0 <= point <= 0x10FFFF]
+    """Return (weights, character) for the characters that the collation's character set has and does not ignore.
+
+    Characters that could join the preceding one in a contraction are left out."""
+    codec, contractions = string_codec(collation), contractions_of(collation)
+    chars = {chr(point) for point in points if 0 <= point <= 0x10FFFF} - (contractions.tails if contractions else set())
     return sorted([(own, char) for char in chars if char.encode(codec, "ignore") and (own := _weights(collation, char))])
 
 

@@ -13,6 +13,7 @@ from typing import Final
 from typing import Literal as OneOf
 
 from fauna.answer import CHARS, Kind, ResultColumn, Row, SqlType, Stored
+from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.number_table import number_table
 from fauna.catalog.schema import Column, Relation, Table, View, is_reserved
 from fauna.catalog.schema import Sequence as SequenceObject
@@ -401,7 +402,8 @@ def _column_row(column: Column, key: str, privileges: str) -> Row:
     sql_type = column.sql_type
     is_text = (sql_type.kind in CHARS or sql_type.kind in (Kind.ENUM, Kind.SET)) and not column.declared
     return (
-        column.name, column_type_text(column), sql_type.collation if is_text else None, "YES" if column.nullable else "NO", key,
+        column.name, column_type_text(column), public_name(sql_type.collation) if is_text else None,
+        "YES" if column.nullable else "NO", key,
         objects.shown_default(column), objects.extra(column), privileges, column.comment,
     )
 

@@ -16,6 +16,7 @@ from typing import Final
 from fauna.answer import CHARS, Kind
 from fauna.catalog import foreign_keys
 from fauna.catalog.charsets import charset_of
+from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.literals import definer_clause, quote_name, quote_text
 from fauna.catalog.partitions import clause
 from fauna.catalog.schema import Catalog, Column, Database, Index, IndexPart, Sequence, Table, View
@@ -67,7 +68,7 @@ def _made_body(table: Table, *, old: bool = False) -> str:
 def _column(table: Table, column: Column, old: bool) -> str:
     text = f"{quote_name(column.name)} {column_type_text(column)}"
     if (column.sql_type.kind in CHARS or column.sql_type.kind in (Kind.ENUM, Kind.SET)) and not column.declared:
-        collation = column.sql_type.collation
+        collation = public_name(column.sql_type.collation)
         if old:
             text += " binary" if collation.endswith("_bin") else ""
         elif collation and collation != table.collation:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from fauna.answer import CHARS
 from fauna.catalog.charsets import charset_of
+from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.literals import definer_clause, quote_name, quote_text
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.catalog.values import type_text
@@ -34,5 +35,6 @@ def parameters_text(routine: Procedure) -> str:
 def returns_text(returns: Parameter) -> str:
     """The type as MariaDB writes it."""
     sql_type = returns.sql_type
-    charset = f" CHARSET {charset_of(sql_type.collation).name} COLLATE {sql_type.collation}" if sql_type.kind in CHARS else ""
+    collation = public_name(sql_type.collation)
+    charset = f" CHARSET {charset_of(collation).name} COLLATE {collation}" if sql_type.kind in CHARS else ""
     return type_text(sql_type) + charset

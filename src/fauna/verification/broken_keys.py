@@ -15,6 +15,7 @@ import apsw
 
 from fauna.answer import Stored
 from fauna.catalog import foreign_keys
+from fauna.catalog.collation_revisions import is_outdated
 from fauna.catalog.literals import constant_text, quote_name
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Index, Table
@@ -29,7 +30,7 @@ from fauna.verification.names import read_catalog
 ROWS_SHOWN_MAX: Final = 20
 _ATTEMPTS: Final = 3
 
-Kind = Literal["duplicates", "orphans", "copies", "unenforced", "unchecked"]
+Kind = Literal["duplicates", "orphans", "copies", "unenforced", "unchecked", "weights"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,9 +86,11 @@ class _Check:
             for shard in self._shards:
                 shard.execute("BEGIN; SELECT 1 FROM sqlite_schema LIMIT 1").fetchall()
                 snapshots.callback(shard.execute, "ROLLBACK")
-            return [each for each in self._findings(table) if each.count or each.kind in ("unenforced", "unchecked")]
+            return [each for each in self._findings(table) if each.count or each.kind in ("unenforced", "unchecked", "weights")]
 
     def _findings(self, table: Table) -> Iterator[BrokenKey]:
+        for collation in sorted({each.sql_type.collation for each in table.columns if is_outdated(each.sql_type.collation)}):
+            yield BrokenKey("weights", _label(table), collation)
         kind = placement_of(table).kind if len(self._shards) > 1 else "SINGLE"
         if kind == "BROADCAST":
             yield self._copies(table)

@@ -11,14 +11,16 @@ import pytest
 
 from fauna import native
 from fauna.catalog.charsets import COLLATIONS
+from fauna.catalog.collation_revisions import REVISED
 from fauna.errors import SqlError
 from fauna.sql.collation import _must_table, _pads, _table, compare, is_supported, levels_of, sort_key, weights_of_pages
 from fauna.sql.collation_callbacks import register_collations
+from fauna.sql.collation_in_c import collation_in_c
 
 if TYPE_CHECKING:
     from fauna.native.library import Collation
 
-SUPPORTED = [name for name in COLLATIONS if is_supported(name)]
+SUPPORTED = [name for name in (*COLLATIONS, *REVISED.values()) if is_supported(name)]
 # Character sets share tables of weights: one name for each.
 DIFFERENT = list({(_must_table(name), levels_of(name), _pads(name)): name for name in SUPPORTED}.values())
 PAGES = [page for page in range(0x1100) if not 0xD8 <= page < 0xE0]
@@ -29,10 +31,9 @@ CHARACTERS = (
 
 
 def in_c(name: str) -> Collation:
-    library = native.compiled()
-    if library is None:
+    if native.compiled() is None:
         pytest.skip("there is no compiled module")
-    made: Collation = library.Collation(*weights_of_pages(name))
+    made: Collation = collation_in_c(name)
     return made
 
 

@@ -37,6 +37,7 @@ from fauna.answer import (
 from fauna.catalog.charsets import charset_of, in_charset, string_codec
 from fauna.catalog.charsets import must_charset as charset_named
 from fauna.catalog.charsets import must_collation as collation_named
+from fauna.catalog.collation_revisions import current_revision, public_name
 from fauna.catalog.literals import NAME_MAX, quote_name
 from fauna.errors import error, unsupported
 from fauna.plan.context import current
@@ -663,7 +664,7 @@ def _ord(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 
 def _charset(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     kind = args[0].type.kind
-    collation = args[0].type.collation if kind in STRINGS and kind not in BYTES else "binary"
+    collation = public_name(args[0].type.collation) if kind in STRINGS and kind not in BYTES else "binary"
     if node.name == "CHARSET":
         collation = collation.partition("_")[0]
     return Const(varchar(64, "utf8mb3_general_ci"), False, collation)
@@ -737,7 +738,7 @@ def cast_type(context: BindContext, to: ast.TypeName, operand: Typed) -> SqlType
         length = _text_length(operand) * (charset_of(operand.type.collation).maxlen if operand.type.kind in CHARS else 1)
         return SqlType(Kind.VARBINARY if length < 65536 else Kind.LONGBLOB, length, collation="binary")
     if name in ("CHAR", "VARCHAR", "TEXT", "LONGTEXT"):
-        collation = resolve(to.charset, to.collation, context.scope.collation)
+        collation = current_revision(resolve(to.charset, to.collation, context.scope.collation))
         if to.binary:
             collation = collation.partition("_")[0] + "_bin"
         length = to.length if to.length is not None else _text_length(operand)
@@ -854,7 +855,7 @@ def collate(context: BindContext, operand: Typed, collation: str) -> Typed:
         if collation.lower() == "binary":
             return text
         raise error("COLLATION_CHARSET_MISMATCH", collation, "binary")
-    name = known.name
+    name = text.type.collation if public_name(text.type.collation) == known.name else current_revision(known.name)
     own = (text.type.collation or context.scope.collation).partition("_")[0]
     if name.partition("_")[0] != own and coercibility(text) <= 4 and name.partition("_")[0] not in ("utf8mb4", "utf8mb3"):
         raise error("COLLATION_CHARSET_MISMATCH", collation, own)

@@ -30,6 +30,7 @@ from fauna.answer import (
     time_type,
 )
 from fauna.catalog.charsets import charset_of
+from fauna.catalog.collation_revisions import is_outdated, public_name
 from fauna.errors import SqlError, error
 from fauna.shard.operations import Named, Ours
 from fauna.shard.typed import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, SessionValue, Slot, Typed, WindowOp
@@ -359,7 +360,7 @@ def _illegal_mix(nodes: Sequence[Typed], pair: Sequence[tuple[int, str]], operat
     if len(nodes) > 3:
         return error("CANT_AGGREGATE_N_COLLATIONS", operation)
     named = [(coercibility(node), node.type.collation or default) for node in nodes] if len(nodes) == 3 else pair
-    parts = [part for strength, collation in named for part in (collation, _COERCIBILITY_NAMES[strength])]
+    parts = [part for strength, collation in named for part in (public_name(collation), _COERCIBILITY_NAMES[strength])]
     if len(nodes) == 3:
         return error("CANT_AGGREGATE_3_COLLATIONS", *parts, operation.lower())
     return error("CANT_AGGREGATE_COLLATIONS", *parts, operation)
@@ -372,6 +373,8 @@ def _charset(collation: str) -> str:
 def _stronger(a: tuple[int, str], b: tuple[int, str]) -> tuple[int, str] | None:
     if a[1] == b[1]:
         return min(a, b)
+    if public_name(a[1]) == public_name(b[1]):  # two revisions: the outdated one is a column's, whose indexes stay usable
+        return min(a[0], b[0]), a[1] if is_outdated(a[1]) else b[1]
     if a[0] != b[0]:
         winner, loser = (a, b) if a[0] < b[0] else (b, a)
         return winner if winner[0] == EXPLICIT or not _is_wider(loser, winner) else loser

@@ -10,6 +10,7 @@ from dataclasses import replace
 from fauna.access.past_rights import need_of_past
 from fauna.access.privileges import Need
 from fauna.answer import DEFAULT_COLLATION
+from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.schema import Table, View
 from fauna.shard.typed import of_definer
 from fauna.sql.bind.context import BindContext, RowPolicies, SlotTypes
@@ -18,7 +19,8 @@ from fauna.sql.bind.times import Period
 
 def in_view(context: BindContext, view: View, period: Period | None) -> BindContext:
     """Return the context for a view's text: its database and collation, and its definer's privileges and row policies."""
-    scope = replace(context.scope, database=view.schema, collation=view.collation_connection or context.scope.collation)
+    collation = current_revision(view.collation_connection) or context.scope.collation
+    scope = replace(context.scope, database=view.schema, collation=collation)
     return replace(
         context, scope=scope, slots=SlotTypes(), view_depth=context.view_depth + 1, notes=[],
         times=replace(context.times, period=period, of_session=False), needed=context.needed.inside(view),

@@ -8,6 +8,7 @@ from typing import Final
 from fauna.access.sight import sees_all_tables
 from fauna.answer import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, Kind, ResultColumn, Row, SqlType
 from fauna.catalog.charsets import charset_of
+from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.literals import quote_name
 from fauna.catalog.partitioning import Partitioning
 from fauna.catalog.partitions import description, shown_expression
@@ -168,7 +169,7 @@ def column_row(schema: str, table: str, at: int, column: Column, key: str, privi
         scale,
         sql_type.scale if timed else None,
         charset_of(sql_type.collation).name if is_text else None,
-        sql_type.collation if is_text else None,
+        public_name(sql_type.collation) if is_text else None,
         column_type_text(column),
         key,
         extra(column),

@@ -7,6 +7,7 @@ from decimal import Decimal
 from typing import Final, NamedTuple, TypeGuard
 
 from fauna.answer import FLOATS, SqlType, Stored
+from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.values import to_python
 from fauna.errors import unsupported
 from fauna.session.state import State
@@ -159,7 +160,8 @@ def variable_assignments(session: State, names: Iterable[str]) -> dict[str, str]
 
 def _collated(sql_type: SqlType, value: Stored) -> str:
     """Return `literal` with the collation of a utf8mb4 text."""
-    collation = COLLATIONS_THERE.get(sql_type.collation, sql_type.collation)
+    name = public_name(sql_type.collation)
+    collation = COLLATIONS_THERE.get(name, name)
     if isinstance(value, str) and collation.startswith("utf8mb4_"):
         return f"{literal(sql_type, value)} COLLATE {collation}"
     return literal(sql_type, value)

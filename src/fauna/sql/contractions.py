@@ -1,0 +1,46 @@
+"""Contractions: sequences of two or three characters that a collation weighs as one.
+
+Examples are a Cyrillic 'и' followed by a combining breve, which equals 'й', and a Thai vowel that is written before its consonant
+but sorted after it.  The longest sequence wins.  Only the first character of a sequence may be ASCII, and then the sequence's
+primary weights are that character's own; the comparison in C relies on both.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import zlib
+from collections.abc import Callable
+from functools import cache
+from importlib import resources
+
+
+class Contractions:
+    """The contractions of one level.  weights: sequence -> its weights; heads, tails: its first and its later characters."""
+
+    def __init__(self, weights: dict[str, str]) -> None:
+        self.weights = weights
+        self.heads = frozenset(sequence[0] for sequence in weights)
+        self.tails = frozenset(char for sequence in weights for char in sequence[1:])
+        self._candidate = re.compile(f"[{''.join(sorted(self.heads))}](?=[{''.join(sorted(self.tails))}])")
+
+    def weigh(self, text: str, weigh_characters: Callable[[str], str]) -> str:
+        """Return the weights of a text; `weigh_characters` weighs the stretches between contractions."""
+        parts, done = [], 0
+        for candidate in self._candidate.finditer(text):
+            start = candidate.start()
+            sequence = text[start : start + 3]
+            if sequence not in self.weights:
+                sequence = sequence[:2]
+            if start >= done and sequence in self.weights:
+                parts += [weigh_characters(text[done:start]), self.weights[sequence]]
+                done = start + len(sequence)
+        return "".join(parts) + weigh_characters(text[done:])
+
+
+@cache
+def uca1400_contractions(level: int) -> Contractions:
+    """Load the contractions of level 0, 1 or 2, which tools/uca_weights.py has generated."""
+    packed = resources.files("fauna.sql").joinpath("collation_weights/uca1400_contractions.bin").read_bytes()
+    found = json.loads(zlib.decompress(packed))
+    return Contractions({sequence: "".join(map(chr, levels[level])) for sequence, levels in found.items()})
