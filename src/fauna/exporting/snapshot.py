@@ -53,7 +53,8 @@ class Column:
     def selected(self) -> str:
         """As its text gives the value back."""
         name = quote_name(self.name)
-        return {"float": f"CAST({name} AS DOUBLE)", "bit": f"{name} + 0"}.get(self.data_type, name)
+        exact = {"float": f"CAST({name} AS DOUBLE)", "bit": f"{name} + 0", "vector": f"CAST({name} AS BINARY)"}
+        return exact.get(self.data_type, name)
 
     @property
     def is_number(self) -> bool:

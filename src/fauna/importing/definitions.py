@@ -8,6 +8,7 @@ from typing import Final
 
 from fauna.exporting.portable import INVISIBLE_INDEX
 from fauna.exporting.sql_text import masked, replaced
+from fauna.importing.substitutes import substituted
 from fauna.link.exceptions import Error
 
 SYNTAX_ERROR: Final = 1064
@@ -68,6 +69,7 @@ def make(run: Run, definition: str) -> list[str]:
             return told
         except Error as problem:
             changed = _with_known_collation(definition, problem) or _without_option(definition, problem)
+            changed = changed or substituted(definition, problem)
             if changed is None or changed[0] in tried:
                 return told + _with_indexes_added_later(run, definition, problem)
             definition, what = changed

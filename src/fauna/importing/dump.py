@@ -16,6 +16,7 @@ from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, from_m
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
 from fauna.importing.fresh import Databases
 from fauna.importing.report import Report, Table
+from fauna.importing.substitutes import lost_encryption, with_local_sequences
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
@@ -36,6 +37,7 @@ _ABOUT_TABLES: Final = re.compile(
     _BEFORE + rb"(?:CREATE|ALTER|DROP|TRUNCATE|RENAME|LOCK|INSERT|REPLACE|UPDATE|DELETE|LOAD)\s", re.IGNORECASE
 )
 _TABLE: Final = re.compile(_BEFORE + rb"(?P<verb>CREATE|ALTER)\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
+_SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
 _SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
 # About the old server's log, not about data; only whoever replicates may set it.
 _REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
@@ -71,6 +73,7 @@ class _Run:
     rows: dict[str, int] = field(default_factory=dict)
     size: int = 0
     not_created: dict[str, str] = field(default_factory=dict)  # by table: the reason
+    sequences: set[str] = field(default_factory=set)
 
     def statement(self, piece: Piece, splitter: Splitter) -> None:
         if _REPLICATION.match(piece.sql):
@@ -87,6 +90,8 @@ class _Run:
         table = _TABLE.match(piece.sql)
         if table is not None:
             self._define(piece, _name(table), creates=table["verb"].upper() == b"CREATE")
+        elif sequence := _SEQUENCE.match(piece.sql):
+            self._define_sequence(piece, _name(sequence))
         else:
             self._run(piece, insert)
         if _SET.match(piece.sql):
@@ -121,8 +126,10 @@ class _Run:
         text, lost = piece.sql.decode("utf-8", "surrogateescape"), list[str]()
         if "/*!" in text or "geomcollection" in text:
             text, lost = from_mysql(text) if is_mariadb(self.link) else (text, [])
+        if self.options.into is not None:
+            text = with_local_sequences(text, self.sequences)
         try:
-            lost += make(self._run_text, text)
+            lost += make(self._run_text, text) + lost_encryption(text)
         except Error as problem:
             if creates:
                 problem = Error(problem.errno, f"the table {table} cannot be created: {problem.message}")
@@ -130,6 +137,15 @@ class _Run:
             self._failed(problem, piece)
             return
         self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
+
+    def _define_sequence(self, piece: Piece, name: str) -> None:
+        try:
+            lost = make(self._run_text, piece.sql.decode("utf-8", "surrogateescape"))
+        except Error as problem:
+            self._failed(problem, piece)
+            return
+        self.sequences.add(name)
+        self.report.left_out += [f"line {piece.line}: {what}" for what in lost]
 
     def _run_text(self, sql: str) -> None:
         self.link.run_bytes(sql.encode("utf-8", "surrogateescape")).must_end_well()

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.portable import set_sql_mode
 from fauna.exporting.programs import programs
-from fauna.exporting.snapshot import Column, Snapshot, is_mariadb
+from fauna.exporting.snapshot import Column, Snapshot, is_generated, is_mariadb
 from fauna.exporting.visibility import hidden_objects
 from fauna.importing.checksums import Checksums
 from fauna.importing.definitions import FLAT_GEOMETRY, from_mysql, in_any_order, make
 from fauna.importing.fresh import Databases
 from fauna.importing.report import Report, Table
+from fauna.importing.substitutes import lost_encryption, with_local_sequences
 from fauna.importing.target import RefusedRow, Row, insert, set_modes, value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
@@ -66,8 +68,9 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
     objects, sizes = old.objects(), old.sizes()
     tables = [name for name, kind in objects.items() if kind in ("BASE TABLE", "SYSTEM VERSIONED")]
     total, done = max(sum(sizes[table][0] for table in tables), 1), 0
-    for name in (name for name, kind in objects.items() if kind == "SEQUENCE"):
-        link.run(old.shown("SEQUENCE", name))
+    sequences = [name for name, kind in objects.items() if kind == "SEQUENCE"]
+    for name in sequences:
+        report.left_out += make(link.run, old.shown("SEQUENCE", name))
         link.run(f"SELECT SETVAL({quote_name(name)}, {old.next_number(name)}, 0)")
     for name in tables:
         if sizes[name][1] not in _TRANSACTIONAL:
@@ -78,7 +81,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         def told(count: int, done: int = done, name: str = name) -> None:
             progress(min((done + count) / total, 1.0), f"{name}: {count:,} rows")
 
-        _create_table(link, old, name, report)
+        _create_table(link, old, name, sequences, report)
         report.tables.append(_copy_rows(link, old, name, report, told, stable=sizes[name][1] in _TRANSACTIONAL))
         done += sizes[name][0]
     _bring_programs(link, old, report)
@@ -94,14 +97,14 @@ def _tried(link: Link, sql: str) -> str:
         return problem.message
 
 
-def _create_table(link: Link, old: Snapshot, name: str, report: Report) -> None:
-    definition, lost = old.table_definition(name), list[str]()
+def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], report: Report) -> None:
+    definition, lost = with_local_sequences(old.table_definition(name), sequences), list[str]()
     if not old.is_mariadb and is_mariadb(link):
         definition, lost = from_mysql(definition)
         if not any(FLAT_GEOMETRY in each for each in lost):
             report.notes += _spatial_notes(old, name)
     try:
-        lost += make(link.run, definition)
+        lost += make(link.run, definition) + lost_encryption(definition)
     except Error as problem:
         raise InterfaceError(
             problem.errno, f"{report.source}: the table {name} cannot be created: {problem.message}; nothing is imported"
@@ -120,7 +123,7 @@ def _spatial_notes(old: Snapshot, table: str) -> list[str]:
 
 def _copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Callable[[int], None], *, stable: bool) -> Table:
     """stable: the table has transactions, so that a second read of the snapshot finds the same rows"""
-    columns = sorted(old.columns(name, computed=True), key=lambda column: column.generated)
+    columns = sorted(_columns(link, old, name), key=lambda column: column.generated)
     stored = [column for column in columns if not column.generated]
     table, read = Table(name), Checksums(columns)
     head = f"INSERT INTO {quote_name(name)} ({', '.join(quote_name(column.name) for column in stored)}) VALUES"
@@ -134,6 +137,15 @@ def _copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: C
     _verify(_written(link, name, columns), read, count, name, report)
     table.verified = True
     return table
+
+
+def _columns(link: Link, old: Snapshot, table: str) -> list[Column]:
+    """Return the source's columns; one counts as generated only if the target computes it too."""
+    columns = old.columns(table, computed=True)
+    if not any(column.generated for column in columns):
+        return columns
+    computed = {row[0] for row in link.run(f"SHOW COLUMNS FROM {quote_name(table)}").rows if is_generated(str(row[5]))}
+    return [replace(column, generated=column.name in computed) for column in columns]
 
 
 def _written(link: Link, table: str, columns: list[Column]) -> Checksums:

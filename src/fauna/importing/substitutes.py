@@ -1,0 +1,144 @@
+"""Substitutes for features of MySQL 9 and MariaDB 11 that the target refuses, so that a table's rows arrive all the same.
+
+The patterns match the output of SHOW CREATE, which has one column or index on each line, after `sql_text.masked`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection
+from typing import Final
+
+from fauna.catalog.literals import quote_name
+from fauna.exporting.sql_text import masked, replaced
+from fauna.link.exceptions import Error
+
+_FLOAT_BYTES: Final = 4
+_SEQUENCE_MAX: Final = 2**63 - 2
+_ITEM_END: Final = r"(?=,?\s*\n)"
+_VECTOR_KEY: Final = re.compile(rf",\s*\n\s*VECTOR (?:KEY|INDEX) [^\n]*?{_ITEM_END}")
+_VECTOR: Final = re.compile(r"(`_*`) vector\((\d+)\)")
+_NEWER_UUID: Final = re.compile(r"\n\s*(`_*`)[^\n]*?\b(uuid_v[47])\(\)")
+_PERIOD: Final = re.compile(r"PERIOD FOR (`_*`) \((`_*`), (`_*`)\)")
+_KEY_WITHOUT_OVERLAPS: Final = re.compile(rf",\s*\n\s*(?:PRIMARY|UNIQUE) KEY [^\n]* WITHOUT OVERLAPS[^\n]*?{_ITEM_END}")
+_UNVERSIONED: Final = re.compile(r"\n\s*(`_*`)[^\n]*( WITHOUT SYSTEM VERSIONING)")
+_ROW_TIME: Final = re.compile(r"(`_*`) timestamp\(6\) GENERATED ALWAYS AS ROW (START|END)")
+_ROW_TIME_TYPES: Final = {
+    "START": "timestamp(6) NOT NULL DEFAULT current_timestamp(6) ON UPDATE current_timestamp(6)",
+    "END": "datetime(6) NOT NULL DEFAULT '9999-12-31 23:59:59.999999'",  # MariaDB 11 ends current rows in 2106
+}
+_SYSTEM_PERIOD: Final = re.compile(r",\s*\n\s*PERIOD FOR SYSTEM_TIME \(`_*`, (`_*`)\)")
+_LAST_KEY_PART: Final = re.compile(r"(?m)(^\s*(?:PRIMARY|UNIQUE) KEY [^\n]*),(`_*`)\)")
+_SEQUENCE_TYPE: Final = re.compile(r"CREATE SEQUENCE (`_*`)( as \w+(?: unsigned)?) start with .*? maxvalue (-?\d+)")
+_SEQUENCE_CALL: Final = re.compile(r"\b((?:next|last|set)val\()`_*`\.(`_*`)")
+_ENCRYPTED: Final = re.compile(r"""\n\) [^\n]*?(?:`ENCRYPTED`='?YES\b|ENCRYPTION='Y')""", re.IGNORECASE)
+
+Substituted = tuple[str, str]
+"""The new definition, and what the report says about the change."""
+
+
+def substituted(definition: str, problem: Error) -> Substituted | None:
+    """Replace the feature that `problem` complains of; return None if it has no substitute."""
+    for complaint, substitute in _SUBSTITUTES.items():
+        if re.search(complaint, problem.message) and (changed := substitute(definition)):
+            return changed
+    return None
+
+
+def with_local_sequences(definition: str, sequences: Collection[str]) -> str:
+    """Remove the source database's name before these sequences, because the copy may have another name."""
+    local = {quote_name(name) for name in sequences}
+
+    def call(found: re.Match[str]) -> str:
+        name = _part(definition, found, 2)
+        return found[1] + name if name in local else _part(definition, found)
+
+    return replaced(definition, _SEQUENCE_CALL, call) if local else definition
+
+
+def lost_encryption(definition: str) -> list[str]:
+    """Report a table option that FaunaDB accepts without effect."""
+    if not _ENCRYPTED.search(definition):
+        return []
+    return ["the table's own encryption: FaunaDB encrypts whole data directories (`faunadb encrypt`)"]
+
+
+def _part(definition: str, found: re.Match[str], group: int = 0) -> str:
+    return definition[found.start(group) : found.end(group)]
+
+
+def _spliced(definition: str, found: re.Match[str], text: str, group: int = 0) -> str:
+    return definition[: found.start(group)] + text + definition[found.end(group) :]
+
+
+def _vector(definition: str) -> Substituted | None:
+    mask = masked(definition)
+    if found := _VECTOR_KEY.search(mask):
+        return _spliced(definition, found, ""), _part(definition, found).strip(", \n")
+    if found := _VECTOR.search(mask):
+        name, binary = _part(definition, found, 1), f"varbinary({int(found[2]) * _FLOAT_BYTES})"
+        told = f"the type vector({found[2]}) of the column {name}: it is {binary} with the same bytes, without vector functions"
+        return _spliced(definition, found, f"{name} {binary}"), told
+    return None
+
+
+def _newer_uuid(definition: str) -> Substituted | None:
+    found = _NEWER_UUID.search(masked(definition))
+    if found is None:
+        return None
+    told = f"{found[2]}() in the default of the column {_part(definition, found, 1)}: new rows get uuid(), which is predictable"
+    return _spliced(definition, found, "uuid", 2), told
+
+
+def _period(definition: str) -> Substituted | None:
+    mask = masked(definition)
+    if found := _KEY_WITHOUT_OVERLAPS.search(mask):
+        key = _part(definition, found).strip(", \n")
+        return _spliced(definition, found, ""), f"{key}: overlaps are no longer refused"
+    if found := _PERIOD.search(mask):
+        name, start, end = (_part(definition, found, group) for group in (1, 2, 3))
+        check = f"CONSTRAINT {name} CHECK ({start} < {end})"
+        return _spliced(definition, found, check), f"PERIOD FOR {name}: only its check {start} < {end} is kept"
+    return None
+
+
+def _unversioned(definition: str) -> Substituted | None:
+    found = _UNVERSIONED.search(masked(definition))
+    if found is None:
+        return None
+    told = f"WITHOUT SYSTEM VERSIONING of the column {_part(definition, found, 1)}: every column has a history here"
+    return _spliced(definition, found, "", 2), told
+
+
+def _row_times(definition: str) -> Substituted | None:
+    """Make ordinary columns of ROW START and ROW END, and take ROW END out of the unique keys, where MariaDB adds it."""
+    period = _SYSTEM_PERIOD.search(masked(definition))
+    if period is None or not _ROW_TIME.search(masked(definition)):
+        return None
+    end, bare = _part(definition, period, 1), _spliced(definition, period, "")
+    keyed = replaced(
+        bare, _LAST_KEY_PART, lambda key: f"{_part(bare, key, 1)})" if _part(bare, key, 2) == end else _part(bare, key)
+    )
+    plain = replaced(keyed, _ROW_TIME, lambda column: f"{_part(keyed, column, 1)} {_ROW_TIME_TYPES[column[2]]}")
+    return plain, _part(definition, period).lstrip(", \n") + ": these are ordinary columns here"
+
+
+def _sequence_type(definition: str) -> Substituted | None:
+    found = _SEQUENCE_TYPE.search(masked(definition))
+    if found is None:
+        return None
+    maximum = min(int(found[3]), _SEQUENCE_MAX)
+    bounded = _spliced(definition, found, str(maximum), 3)
+    told = f"{found[2].strip().upper()} of the sequence {_part(definition, found, 1)}: it is a BIGINT up to {maximum}"
+    return _spliced(bounded, found, "", 2), told
+
+
+# By a pattern in the target's error message.
+_SUBSTITUTES: Final[dict[str, Callable[[str], Substituted | None]]] = {
+    r"data type: '(?:vector|KEY|INDEX)'": _vector,
+    r"uuid_v[47]": _newer_uuid,
+    r"'PERIOD FOR'|'WITHOUT OVERLAPS": _period,
+    r"'WITHOUT SYSTEM VERSIONING'": _unversioned,
+    r"'GENERATED ALWAYS AS ROW": _row_times,
+    r"near 'as \w*int\b": _sequence_type,
+}
