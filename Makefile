@@ -38,8 +38,8 @@ serve: .venv/.sources ## run a server (DATA=directory PORT=number)
 test: .venv/.tests ## every test except the long ones
 	$(PYTEST) $(PARALLEL) -m "not long" $(ARGS)
 
-test-long: .venv/.tests ## the long tests too: compliance suites, 50 crashes, longer fuzzing
-	$(PYTEST) $(ARGS)
+test-long: .venv/.tests ## the long tests too: compliance suites, 50 crashes, longer fuzzing, MySQL 8.4 and 9, MariaDB 11.8
+	FAUNA_TEST_SERVERS="$$(tools/test_servers.sh)" $(PYTEST) $(ARGS)
 
 bench: .venv/.bench ## speed beside MariaDB, into docs/benchmarks.md (ARGS=--quick: two minutes)
 	$(BIN)/python -m bench $(ARGS)

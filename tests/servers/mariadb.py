@@ -32,7 +32,7 @@ def start(*options: str, host: str = "127.0.0.1") -> Server:
     if daemon is None or not available():
         raise NotAvailable("MariaDB is not installed (Debian: mariadb-server)")
     directory = Path(tempfile.mkdtemp(prefix="fauna-mariadb-"))
-    user = _unprivileged_user()
+    user = unprivileged_user()
     data = directory / "data"
     init = directory / "init.sql"
     init.write_text(
@@ -51,16 +51,17 @@ def start(*options: str, host: str = "127.0.0.1") -> Server:
         f"--bind-address={host}", f"--port={port}", "--skip-name-resolve", "--performance-schema=off",
         "--character-set-server=utf8mb4", "--collation-server=utf8mb4_general_ci", f"--sql-mode={SQL_MODE}",
         "--innodb-flush-log-at-trx-commit=1", "--innodb-buffer-pool-size=128M", "--max-connections=1200",
-        "--max-allowed-packet=64M", "--local-infile=1", "--default-time-zone=+00:00", *options,
+        "--max-allowed-packet=64M", "--local-infile=1", "--default-time-zone=+00:00",
+        "--loose-character-set-collations=", *options,
     ]  # fmt: skip
     run = functools.partial(
         subprocess.Popen, command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
     )
-    server = Server("mariadb", port, run(), directory, run, _answers, host=host)
+    server = Server("mariadb", port, run(), directory, run, answers, host=host)
     return server.wait_ready()
 
 
-def _answers(server: Server) -> bool:
+def answers(server: Server) -> bool:
     try:
         server.connect().close()
     except pymysql.MySQLError:
@@ -68,7 +69,7 @@ def _answers(server: Server) -> bool:
     return True
 
 
-def _unprivileged_user() -> str | None:
+def unprivileged_user() -> str | None:
     """mariadbd refuses to run as root; whom to run it as then."""
     if os.geteuid() != 0:
         return None
