@@ -12,6 +12,7 @@ import pytest
 from fauna import database
 from fauna.cli import main
 from fauna.importing import mysql_server
+from fauna.link.exceptions import Error
 from tests.importing import sample
 from tests.servers import Server
 
@@ -151,3 +152,40 @@ def test_what_the_account_cannot_see_is_told(server: Server, tmp_path: Path, cap
     finally:
         server.query("DROP USER un_seen")
         server.query("DROP DATABASE un_seen")
+
+
+BACKSLASHES = (
+    "CREATE TABLE first (a TEXT)",
+    r"""CREATE TABLE t (id INT, d VARCHAR(9) DEFAULT 'a\\b\n''', x TEXT DEFAULT 'it''s\\', e ENUM('\\', 'n\n') DEFAULT '\\',
+        g VARCHAR(20) AS (concat(d, '\\''')) STORED, r VARCHAR(9) COMMENT 'c:\\', CHECK (d <> '\\')) COMMENT '\\n'""",
+    r"INSERT INTO t (id, d, e) VALUES (1, '\\n', 'n\n')",
+    r"CREATE VIEW v AS SELECT concat(d, '\\''\n') AS c FROM t",
+    r"CREATE TRIGGER r BEFORE INSERT ON t FOR EACH ROW SET NEW.r = 'a\\n''é'",
+    r"CREATE FUNCTION f() RETURNS TEXT RETURN 'a\\n'''",
+)
+
+
+@pytest.mark.parametrize("way", ["live", "export"])
+def test_backslashes_in_definitions(way: str, server: Server, tmp_path: Path) -> None:
+    def observed(db: database.Database) -> list[object]:
+        db.execute("INSERT INTO t (id) VALUES (2)")
+        with pytest.raises(Error, match="CONSTRAINT"):
+            db.execute("INSERT INTO t (id, d) VALUES (3, CHAR(92))")
+        comment = "SELECT table_comment FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = 't'"
+        return [[tuple(row) for row in db.query(sql)] for sql in ("SELECT *, f() FROM t", "SELECT * FROM v", comment)]
+
+    server.query("CREATE DATABASE slashes")
+    address, file = uri(server, "slashes"), str(tmp_path / "old.sql")
+    try:
+        with database.connect(uri=address) as there:
+            for sql in BACKSLASHES:
+                there.execute(sql)
+            if way == "export":
+                assert main(["export", "--uri", address, "-o", file]) == 0
+            assert (
+                main(["import", address if way == "live" else file, "--path", str(tmp_path / "data"), "--into", "slashes"]) == 0
+            )
+            with database.connect(path=tmp_path / "data", database="slashes") as here:
+                assert observed(here) == observed(there)
+    finally:
+        server.query("DROP DATABASE slashes")

@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.exporting.snapshot import HiddenDefinition, Snapshot
+from fauna.exporting.sql_text import masked
+
+_TRIGGER_HEAD: Final = re.compile(
+    r"""\bFOR\s+EACH\s+ROW\b\s*(?:(?:FOLLOWS|PRECEDES)\b\s*(?:`_*`|"_*"|'_*'|[\w$]+)\s*)?""", re.IGNORECASE
+)
 
 
 class Program(NamedTuple):
@@ -31,19 +37,29 @@ def programs(source: Snapshot, left_out: list[str]) -> Iterator[Program]:
                 yield Program(f"the {kind.lower()}", name, source.definition(kind, name, 2), source.shown(kind, name, 1))
             except HiddenDefinition as hidden:
                 left_out.append(hidden.message)
-    yield from _triggers(source, schema)
+    yield from _triggers(source, schema, left_out)
     for name in source.strings(f"SELECT event_name FROM information_schema.events WHERE event_schema = {schema}"):
         mode, zone = source.shown("EVENT", name, 1), source.shown("EVENT", name, 2)
         yield Program("the event", name, source.definition("EVENT", name, 3), mode, zone)
 
 
-def _triggers(source: Snapshot, schema: str) -> Iterator[Program]:
-    """Made of their parts, for their texts may name the database."""
+def _triggers(source: Snapshot, schema: str, left_out: list[str]) -> Iterator[Program]:
+    """Rebuild each head, which may name the database.  The body is SHOW CREATE's: information_schema drops its escapes."""
     rows = source.link.run(
-        "SELECT trigger_name, action_timing, event_manipulation, event_object_table, action_statement, sql_mode "
+        "SELECT trigger_name, action_timing, event_manipulation, event_object_table, sql_mode "
         f"FROM information_schema.triggers WHERE trigger_schema = {schema} ORDER BY event_object_table, action_order"
     ).rows
     for row in list(rows):
-        name, time, event, table, body, mode = [part.decode() if isinstance(part, bytes) else str(part) for part in row]
+        name, time, event, table, mode = [part.decode() if isinstance(part, bytes) else str(part) for part in row]
+        try:
+            shown = source.shown("TRIGGER", name, 2)
+        except HiddenDefinition as hidden:
+            left_out.append(hidden.message)
+            continue
+        head = _TRIGGER_HEAD.search(masked(shown))
+        if head is None:
+            left_out.append(f"the trigger {name}: its definition has no FOR EACH ROW")
+            continue
+        body = shown[head.end() :]
         text = f"CREATE TRIGGER {quote_name(name)} {time} {event} ON {quote_name(table)} FOR EACH ROW {body}"
         yield Program("the trigger", name, text, mode)

@@ -20,6 +20,7 @@ _SHAPES: Final = frozenset({"geometry", "point", "linestring", "polygon"})
 NUMBERS: Final = frozenset("tinyint smallint mediumint int bigint decimal double year float bit".split())
 _GENERATED: Final = re.compile(r"\b(?:GENERATED|VIRTUAL|PERSISTENT)\b", re.IGNORECASE)
 READ_ROUTINES: Final = "SHOW_ROUTINE ON *.* (MySQL) or SELECT ON mysql.proc (MariaDB)"
+_GRANTS: Final = {"VIEW": "SELECT and SHOW VIEW", "TRIGGER": "TRIGGER"}
 _DENIED: Final = frozenset({1142, 1143, 1227, 1370})
 _DEFINER: Final = re.compile(
     r"\s(?:/\*!\d+\s+)?DEFINER\s*=\s*(?:`(?:[^`]|``)*`|\"[^\"]*\"|'[^']*'|\w+)@(?:`(?:[^`]|``)*`|\"[^\"]*\"|'[^']*'|[\w%.]+)",
@@ -101,15 +102,15 @@ class Snapshot:
         return {str(name): str(kind) for name, kind in self.link.run("SHOW FULL TABLES").rows}
 
     def shown(self, what: str, name: str, place: int = 1) -> str:
-        """Return a column of SHOW CREATE.  Raises HiddenDefinition if the account may not read a view's or routine's."""
+        """Return a column of SHOW CREATE.  Raises HiddenDefinition if the account may not read the definition."""
         try:
             found = next(iter(self.link.run(f"SHOW CREATE {what} {quote_name(name)}").rows))[place]
         except Error as problem:
-            if what != "VIEW" or problem.errno not in _DENIED:
+            if what not in _GRANTS or problem.errno not in _DENIED:
                 raise
             found = None
         if found is None:
-            grant = "SELECT and SHOW VIEW" if what == "VIEW" else READ_ROUTINES
+            grant = _GRANTS.get(what, READ_ROUTINES)
             raise HiddenDefinition(0, f"the {what.lower()} {name}: the source account cannot read its definition without {grant}")
         return found.decode() if isinstance(found, bytes) else str(found)
 

@@ -42,7 +42,7 @@ def import_server(
             for hidden in report.left_out:
                 warn(hidden)
         databases.enter(into)
-        set_modes(link)
+        set_modes(link, backslash_escapes=True)
         _make_database(link, old, into)
         link.run("SET foreign_key_checks = 0")
         _bring(link, old, report, progress)
@@ -127,12 +127,14 @@ def _copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: C
     stored = [column for column in columns if not column.generated]
     table, read = Table(name), Checksums(columns)
     head = f"INSERT INTO {quote_name(name)} ({', '.join(quote_name(column.name) for column in stored)}) VALUES"
+    set_modes(link)
     try:
         with old.rows(name, columns) as rows:
             for table.rows in insert(link, head, _literals(read.passing(rows), stored)):
                 progress(table.rows)
     except RefusedRow as row:
         raise InterfaceError(0, f"{report.source}, {name}, row {row.place}: {row.problem.message}; nothing is imported") from None
+    set_modes(link, backslash_escapes=True)
     count = int(old.strings(f"SELECT COUNT(*) FROM {quote_name(name)}")[0]) if stable else read.rows
     _verify(_written(link, name, columns), read, count, name, report)
     table.verified = True

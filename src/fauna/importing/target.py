@@ -27,8 +27,10 @@ def value_of(link: Link, sql: str) -> str | None:
     return None if row is None or row[0] is None else str(row[0])
 
 
-def set_modes(link: Link) -> None:
-    link.run(f"SET NAMES utf8mb4, sql_mode = '{SQL_MODE}', time_zone = '+00:00'")
+def set_modes(link: Link, *, backslash_escapes: bool = False) -> None:
+    """backslash_escapes: for the output of SHOW CREATE, which escapes with backslashes"""
+    mode = SQL_MODE.replace(",NO_BACKSLASH_ESCAPES", "") if backslash_escapes else SQL_MODE
+    link.run(f"SET NAMES utf8mb4, sql_mode = '{mode}', time_zone = '+00:00'")
 
 
 def make_database(link: Link, database: str) -> bool:
