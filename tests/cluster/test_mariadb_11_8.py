@@ -56,7 +56,9 @@ def assert_the_demo_runs(connect: Connect, port: int) -> None:
 
 
 def assert_no_write_is_lost(connect: Connect, kill_primary: Callable[[], object]) -> None:
-    query(connect, "CREATE DATABASE kept CHARACTER SET utf8mb4", "CREATE TABLE kept.t (id INT PRIMARY KEY, a TEXT) CHARSET utf8mb4")
+    query(
+        connect, "CREATE DATABASE kept CHARACTER SET utf8mb4", "CREATE TABLE kept.t (id INT PRIMARY KEY, a TEXT) CHARSET utf8mb4"
+    )
     numbers, acknowledged, stopping = itertools.count(), list[int](), threading.Event()
 
     def write() -> None:
@@ -106,7 +108,9 @@ def data_node(name: str, host: str, directory: Path, address: str) -> Iterator[s
     options = ["--name", name, "--data", str(directory / name), "--host", host, "--port", str(free_port(host)),
                "--server-port", str(free_port(host)), "--cluster", address, "--certificates", str(directory / "tls" / name)]  # fmt: skip
     with (directory / f"{name}.log").open("wb") as log:
-        agent = subprocess.Popen([sys.executable, "-m", "fauna", "node", *options], stdout=log, stderr=log, env=faunadb.environment())
+        agent = subprocess.Popen(
+            [sys.executable, "-m", "fauna", "node", *options], stdout=log, stderr=log, env=faunadb.environment()
+        )
     try:
         yield agent
     finally:

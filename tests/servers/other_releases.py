@@ -19,8 +19,8 @@ from tests.servers import mariadb
 from tests.servers.server import PASSWORD, Server, free_port
 
 NAMES = ("mysql84", "mysql9", "mariadb118")
-# mysqldump prints the second for every server that lacks MySQL's terminology_use_previous.
-_HARMLESS = re.compile("password on the command line|Could not set terminology mode")
+# mysqldump prints the second for every server that lacks terminology_use_previous, and the third when GTIDs are on.
+_HARMLESS = re.compile("password on the command line|Could not set terminology mode|GTID")
 
 
 def programs(name: str) -> Path:
@@ -42,6 +42,7 @@ def start(name: str) -> Server:
     if name.startswith("mysql"):
         install = [found / "mysqld", *common, "--initialize-insecure"]
         command = [found / "mysqld", *common, "--mysqlx=off", "--skip-log-bin"]
+        command.append("--character-set-server=utf8mb4")  # the default of MySQL itself; conda-forge builds 8.4 with another
     else:
         install = [found / "mariadb-install-db", *common, "--auth-root-authentication-method=normal", "--skip-test-db"]
         command = [found / "mariadbd", *common]
