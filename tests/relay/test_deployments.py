@@ -53,6 +53,29 @@ SCRIPTS = {
         ann: SELECT 'a\\' UNION SELECT s FROM dp_far.hid -- ' => 1142
         ann: SET sql_mode = DEFAULT
     """,
+    "alter view keeps what it omits": """
+        CREATE SQL SECURITY INVOKER VIEW invoked AS SELECT id FROM o
+        CREATE DEFINER = dp_ann VIEW hers AS SELECT id FROM o
+        CREATE VIEW roots AS SELECT s FROM mine
+        ALTER VIEW invoked AS SELECT id, n FROM o
+        ALTER VIEW hers AS SELECT id, n FROM o
+        ann: SELECT * FROM invoked => [(1, 10)]
+        ann: SELECT * FROM hers => [(1, 10)]
+        ann: ALTER VIEW roots AS SELECT s FROM dp_far.hid => 1227
+        ann: CREATE VIEW own AS SELECT s FROM mine
+        ann: ALTER VIEW own AS SELECT s, 1 AS one FROM mine
+        ALTER SQL SECURITY DEFINER VIEW invoked AS SELECT id FROM o
+        ann: SELECT COUNT(*) FROM invoked => [(2,)]
+    """,
+    "roles of public": """
+        CREATE ROLE dp_everybody
+        CREATE POLICY none ON o AS RESTRICTIVE TO dp_everybody USING (id > 1)
+        ann: SELECT id FROM o => [(1,)]
+        GRANT dp_everybody TO PUBLIC
+        ann: SELECT id FROM o => []
+        DROP POLICY none ON o
+        DROP ROLE dp_everybody
+    """,
     "dot before a table": """
         ann: SELECT id FROM .o => [(1,)] | node: 1235
         ann: INSERT INTO .o VALUES (3, 'bob@%', '', 0) => 1369 | node: 1235

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from fauna.access.privileges import Need, Rights
-from fauna.access.roster import Name, Roster
+from fauna.access.roster import PUBLIC, Name, Roster
 
 GOVERNING: Final = ("ALTER", "GRANT OPTION")
 """The privileges on a table with which one may decide about its policies, and to whom they therefore say nothing."""
@@ -26,6 +26,8 @@ class Reader:
         taken = [role, *roster.reached(roster.roles[role])] if role in granted else []
         if not name.host:  # a role as a definer has the roles that are granted to it
             taken = granted
+        if PUBLIC in roster.roles:  # every account has the privileges of these roles without taking them
+            taken = [*taken, *roster.reached(roster.roles[PUBLIC])]
         self._taken = {name, *[Name(each) for each in taken]}
         self._granted = {*self._taken, *[Name(each) for each in granted]}
 

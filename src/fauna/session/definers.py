@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from fauna.access.roster import NO_RIGHTS, ROOT, Roster
+from fauna.catalog.schema import View
 from fauna.errors import SqlError, error
 from fauna.session.accounts_named import current_account, definer_named
 from fauna.session.security_context import Principal
+from fauna.sql import ast
+from fauna.sql.ast.accounts import UNSAID
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -21,6 +25,21 @@ def definer_of(session: State, given: tuple[str, str] | None) -> tuple[str, str]
     root is written as every MySQL and MariaDB has it: a dump can be loaded there."""
     user, host = current_account(session) if given is None else definer_named(session, given)
     return user, "localhost" if user == ROOT and host else host
+
+
+def with_kept_clauses(session: State, statement: ast.CreateView) -> ast.CreateView:
+    """Complete ALTER VIEW with the view's present definer, security type and algorithm, where the statement omits them."""
+    view = session.storage.catalog.relation(statement.view.schema or session.database or "", statement.view.name)
+    if not statement.alter or not isinstance(view, View):
+        return statement
+    user, _, host = view.definer.rpartition("@")
+    is_own = (user, host) == definer_of(session, None)
+    return replace(
+        statement,
+        definer=statement.definer or (None if is_own else (user, host or UNSAID)),
+        algorithm=view.algorithm if statement.keeps_algorithm else statement.algorithm,
+        security=view.security if statement.keeps_security else statement.security,
+    )
 
 
 def must_exist(roster: Roster, definer: str) -> None:

@@ -14,6 +14,7 @@ from fauna.access.sight import sees_database
 from fauna.catalog.schema import Table
 from fauna.errors import error
 from fauna.session.accounts_named import current_account, definer_named, lacks
+from fauna.session.definers import with_kept_clauses
 from fauna.sql import ast
 from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.sql.ast.partitions import DropPartitions, TruncatePartitions
@@ -128,7 +129,7 @@ def create_view(session: State, statement: ast.CreateView) -> Iterator[Need]:
     yield from on_table(session, statement.view, "CREATE VIEW")
     if replaces:
         yield Need("DROP", _schema(session, statement.view), statement.view.name)
-    yield from _definer(session, statement.definer)
+    yield from _definer(session, with_kept_clauses(session, statement).definer)
 
 
 def drop_view(session: State, statement: ast.DropView) -> Iterator[Need]:

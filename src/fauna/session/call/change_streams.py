@@ -150,6 +150,7 @@ def history(session: State, args: Args) -> Result:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.history", "2 or more", len(args))
     schema, name = _table(session, args[0][1])
     must_hold(session, (Need("SELECT", schema, name),))
+    session.transactions.must_open_tables()  # before any row is read: the error must not tell that a hidden row exists
     chain = session.node.chain
     if chain is None:
         raise unsupported("fauna.history in a database without a chain")

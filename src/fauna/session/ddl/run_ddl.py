@@ -28,10 +28,10 @@ from fauna.session.binding import bind_context
 from fauna.session.ddl import keys_over_shards, lost_temporary_tables
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
 from fauna.session.ddl.on_shards import run_on_shards
-from fauna.session.definers import definer_of, note_missing
+from fauna.session.definers import definer_of, note_missing, with_kept_clauses
 from fauna.session.rights import must_hold, must_keep_masks
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.shard import Transaction, lock_now
+from fauna.shard.shard import Transaction, lock_now, waited
 from fauna.sql import ast
 from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.sql.ast.triggers import CreateTrigger
@@ -147,6 +147,8 @@ def _plan(session: State, transaction: Transaction, statement: ast.Statement, co
         context.strict = False
         planning = replace(planning, sql_mode=planning.sql_mode - STRICT_MODES)
     context.null_fails = context.strict
+    if isinstance(statement, ast.CreateView):
+        statement = with_kept_clauses(session, statement)
     if isinstance(statement, (ast.CreateView, ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)):
         columns_of = partial(view_columns, session, statement)
         planning = replace(planning, user=definer_of(session, statement.definer), select_columns=columns_of)
@@ -213,26 +215,45 @@ def _is_cheap_to_copy(session: State, transaction: Transaction, table: Table) ->
 
 
 def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -> Result:
-    """CREATE TABLE … SELECT with several shards: the table first, then its rows in a transaction of their own; when that fails
-    the table goes again.  A crash in between leaves the table, empty."""
+    """Run CREATE TABLE … SELECT on several shards: commit the table, then fill it in a second transaction.
+
+    The table is dropped before any exception leaves, MustWait included, because a retried statement starts with CREATE again.
+    A crash between the two transactions leaves the table empty."""
     assert isinstance(statement, ast.CreateTable)
     session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
     session.database = plan.database
     session.scope_changed()
     try:
-        transaction = session.transactions.for_writing()
-        transaction.lock()
-        affected = _fill(session, transaction, plan)
+        affected = _fill(session, waited(partial(_locked_for_filling, session)), plan)
         durable = session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
     except BaseException:
         session.transactions.rollback()
-        session.watch.clear()  # what has stopped the statement must not stop its undoing
-        run(session, ast.DropTable((statement.table,)))
+        _drop_unfilled(session, statement.table)
         raise
     info = f"Records: {affected}  Duplicates: 0  Warnings: {session.diagnostics.context.warnings_count}"
     result = session.done(affected=affected, info=info)
     result.durable = durable
     return result
+
+
+def _locked_for_filling(session: State) -> Transaction:
+    transaction = session.transactions.for_writing()
+    _lock_shards(session, transaction, temporary=False)
+    return transaction
+
+
+def _drop_unfilled(session: State, name: ast.TableName) -> None:
+    """Drop the base table, not a temporary one that hides it, and wait until that is visible."""
+    session.watch.clear()  # what has stopped the statement must not stop its undoing
+    temporaries, session.temporaries.by_name = session.temporaries.by_name, {}
+    session.scope_changed()
+    try:
+        dropped = waited(partial(run, session, ast.DropTable((name,))))
+    finally:
+        session.temporaries.by_name = temporaries
+        session.scope_changed()
+    if dropped.durable is not None:
+        dropped.durable.wait()
 
 
 def _temporary(session: State, statement: ast.Statement) -> bool:

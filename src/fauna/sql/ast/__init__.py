@@ -917,6 +917,8 @@ class CreateView(Statement):
     algorithm: str = "UNDEFINED"
     security: OneOf["DEFINER", "INVOKER"] = "DEFINER"
     definer: tuple[str, str] | None = None  # as `ast.accounts.AccountName`
+    keeps_algorithm: bool = False  # ALTER VIEW without that clause
+    keeps_security: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -106,14 +106,17 @@ def _create_view(p: Stream, or_replace: bool, alter: bool) -> Statement:
     algorithm = "UNDEFINED"
     security: OneOf["DEFINER", "INVOKER"] = "DEFINER"
     definer = None
+    keeps_algorithm = keeps_security = alter
     while not p.at("VIEW"):
         if p.accept("ALGORITHM"):
+            keeps_algorithm = False
             p.expect("=")
             algorithm = p.expect_any("UNDEFINED", "MERGE", "TEMPTABLE")
         elif p.accept("DEFINER"):
             p.expect("=")
             definer = accounts.account_name(p)
         elif p.accept("SQL"):
+            keeps_security = False
             p.expect("SECURITY")
             security = "INVOKER" if p.expect_any("DEFINER", "INVOKER") == "INVOKER" else "DEFINER"
         else:
@@ -131,7 +134,10 @@ def _create_view(p: Stream, or_replace: bool, alter: bool) -> Statement:
     if p.accept("WITH"):
         check = "LOCAL" if p.accept_any("CASCADED", "LOCAL") == "LOCAL" else "CASCADED"
         p.expect_words("CHECK", "OPTION")
-    return CreateView(view, columns, body, text, or_replace, if_not_exists, alter, check, algorithm, security, definer)
+    return CreateView(
+        view, columns, body, text, or_replace, if_not_exists, alter, check, algorithm, security, definer, keeps_algorithm,
+        keeps_security,
+    )
 
 
 # ── databases ──

@@ -15,6 +15,7 @@ from fauna.errors import FaunaError, SqlError, unsupported
 from fauna.session import routine_grants
 from fauna.session.accounts_named import account_of
 from fauna.session.charset import UTF8MB4, charset_named
+from fauna.session.definers import with_kept_clauses
 from fauna.session.evaluation import evaluate
 from fauna.session.held_back import must_go_on
 from fauna.session.session import Session
@@ -434,6 +435,8 @@ class ClientStatements:
         """Who has made the view or the procedure that is made there, as CREATE has him."""
         if not isinstance(statement, (ast.CreateView, ast.CreateProcedure)):
             return ""
+        if isinstance(statement, ast.CreateView):
+            statement = with_kept_clauses(self.session, statement)
         catalog = self.session.storage.catalog
         find = catalog.relation if isinstance(statement, ast.CreateView) else partial(catalog.routine, statement.kind)
         if statement.if_not_exists and find(named.database, named.name) is not None:

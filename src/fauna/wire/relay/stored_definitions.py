@@ -21,7 +21,7 @@ from fauna.catalog.schema import Parameter, Procedure, View
 from fauna.ddl.procedures import Kind
 from fauna.errors import SqlError, unsupported
 from fauna.session.accounts_named import lacks
-from fauna.session.definers import definer_of, in_the_name_of
+from fauna.session.definers import definer_of, in_the_name_of, with_kept_clauses
 from fauna.session.rights import must_hold
 from fauna.session.statements import KINDS
 from fauna.session.system_tables import SYSTEM_SCHEMAS
@@ -53,6 +53,8 @@ class StoredDefinitions(Permission):
         session = self._session
         outer = parse(text, session.scope.flags)
         statement = innermost(outer)
+        if isinstance(statement, ast.CreateView):
+            statement = with_kept_clauses(session, statement)
         if isinstance(statement, (ast.RenameTable, ast.AlterTable)):
             with self._checking(text):
                 self._must_move_harmless_views(statement)

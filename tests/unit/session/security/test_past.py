@@ -197,3 +197,13 @@ def test_a_dropped_secret_column_stays_masked(story: Story) -> None:
     """)
     told = repr((changed_rows(story, "u", "d.t"), story.rows("u", "CALL fauna.history('d.t', 1)")))
     assert "plain" in told and "hunter2" not in told and "'4242'" not in told
+
+
+def test_an_idle_xa_transaction_does_not_tell_that_a_hidden_row_exists(story: Story) -> None:
+    story.tell(OWNED)
+    story.tell("""
+        ann: XA START 'x'
+        ann: XA END 'x'
+        ann: CALL fauna.history('d.o', 2) => 1399
+        ann: CALL fauna.history('d.o', 3) => 1399
+    """)
