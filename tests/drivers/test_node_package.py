@@ -20,10 +20,11 @@ def _needs_node() -> None:
         pytest.skip("Node or what the package needs is not installed (make test installs them)")
 
 
-def test_on_a_server(server: Server) -> None:
+@pytest.mark.parametrize("suite", ["client", "round_trip"])
+def test_on_a_server(server: Server, suite: str) -> None:
     address = f"mysql://{server.user}:{server.password}@{server.host}:{server.port}"
     done = subprocess.run(
-        ["node", "--test", "test/client.test.js"], cwd=PACKAGE, env=os.environ | {"FAUNA_DB_TEST": address},
+        ["node", "--test", f"test/{suite}.test.js"], cwd=PACKAGE, env=os.environ | {"FAUNA_DB_TEST": address},
         capture_output=True, text=True, timeout=240, check=False,
     )  # fmt: skip
     assert done.returncode == 0, done.stdout + done.stderr

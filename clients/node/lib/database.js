@@ -4,12 +4,10 @@ const mysql = require('mysql2/promise');
 const { AsOf } = require('./as_of.js');
 const options = require('./options.js');
 const { Queries } = require('./queries.js');
+const { scan } = require('./read_rows.js');
 const { shardConfig } = require('./shards.js');
 const { explained, run } = require('./statement.js');
-const { describe } = require('./table.js');
 const { transaction } = require('./transaction.js');
-
-const ROWS_AHEAD = 100;
 
 /** A server, reached by a few connections that are made when they are needed: one object serves a whole program. */
 class Database extends Queries {
@@ -59,11 +57,8 @@ class Database extends Queries {
     const connection = await this._connection();
     let atEnd = false;
     try {
-      const table = await describe(connection, name);
-      yield* connection.connection.query(`SELECT * FROM ${table.name}`).stream({ highWaterMark: ROWS_AHEAD });
+      yield* scan(connection, name);
       atEnd = true;
-    } catch (problem) {
-      throw explained(problem);
     } finally {
       // Whoever has had enough does not wait for the rest, which is on its way.
       if (atEnd) connection.release();

@@ -2,7 +2,7 @@
 
 const { run } = require('./statement.js');
 const { readKeys } = require('./read_rows.js');
-const { writeRows } = require('./write_rows.js');
+const { prepareRows, writeRows } = require('./write_rows.js');
 
 /** What a database and a transaction in it have in common.  `_use(work)` lends `work` a connection of mysql2/promise. */
 class Queries {
@@ -30,7 +30,9 @@ class Queries {
   }
 
   async _write(name, rows) {
-    return this._together((connection) => writeRows(connection, name, rows), { attempts: 5 });
+    // Preparing reads rows.  In the write's own transaction that would take a snapshot, and concurrent writers would conflict.
+    const prepared = await this._use((connection) => prepareRows(connection, name, rows));
+    return this._together((connection) => writeRows(connection, prepared), { attempts: 5 });
   }
 }
 

@@ -1,11 +1,13 @@
 'use strict';
 
 const { batches } = require('./batches.js');
-const { run } = require('./statement.js');
+const { explained, run } = require('./statement.js');
+const { remember, selectRows } = require('./stored_values.js');
 const { describe } = require('./table.js');
 const { forColumn, isInteger, isPlain } = require('./values.js');
 
 const NONE = Symbol('no key');
+const ROWS_AHEAD = 100;
 
 /** The rows of these primary keys in the order of the keys; a key without a row has none. */
 async function readKeys(connection, name, keys) {
@@ -32,24 +34,52 @@ const named = (row, name) => row[name] ?? row[Object.keys(row).find((each) => ea
 async function readBatch(connection, table, keys) {
   const { primaryKey } = table;
   const possible = keys.filter((key) => !key.includes(NONE));
-  if (!possible.length) return [];
-  const names = primaryKey.map((column) => column.quoted).join(', ');
-  const marks = primaryKey.length > 1 ? `(${primaryKey.map(() => '?').join(', ')})` : '?';
-  const list = possible.map(() => marks).join(', ');
-  const { rows } = await run(connection, `SELECT * FROM ${table.name} WHERE (${names}) IN (${list})`, possible.flat());
-  const byKey = new Map(rows.map((row) => [text(primaryKey.map((column) => row[column.name])), row]));
+  const exact = await readExact(connection, table, possible);
   const found = [];
-  for (const key of possible) {
-    const row = byKey.get(text(key)) ?? (primaryKey.every(isInteger) ? undefined : await readOne(connection, table, key));
+  for (const [at, key] of possible.entries()) {
+    const row = exact[at] ?? (primaryKey.every(isInteger) ? undefined : await readOne(connection, table, key));
     if (row) found.push(row);
   }
   return found;
 }
 
+/** Returns for each key the row whose key has exactly that spelling, or undefined, with one statement. */
+async function readExact(connection, table, keys) {
+  if (!keys.length) return [];
+  const { primaryKey } = table;
+  const names = primaryKey.map((column) => column.quoted).join(', ');
+  const marks = primaryKey.length > 1 ? `(${primaryKey.map(() => '?').join(', ')})` : '?';
+  const list = keys.map(() => marks).join(', ');
+  const { rows } = await run(connection, `${selectRows(table)} WHERE (${names}) IN (${list})`, keys.flat());
+  const byKey = new Map(rows.map((row) => [text(primaryKey.map((column) => row[column.name])), remember(table, row)]));
+  return keys.map((key) => byKey.get(text(key)));
+}
+
 /** The server may find equal what differs as text: 'a' and 'A', 1.5 and 1.50, a date and a Date. */
 async function readOne(connection, table, key) {
   const condition = table.primaryKey.map((column) => `${column.quoted} = ?`).join(' AND ');
-  return (await run(connection, `SELECT * FROM ${table.name} WHERE ${condition}`, key)).rows[0];
+  const { rows: [row] } = await run(connection, `${selectRows(table)} WHERE ${condition}`, key);
+  return row && remember(table, row);
+}
+
+/** Streams all rows of a table.  It uses a prepared statement because the text protocol rounds FLOAT to six digits. */
+async function* scan(connection, name) {
+  const table = await describe(connection, name);
+  const floats = table.columns.filter((column) => /^float\b/.test(column.type) && !table.primaryKey.includes(column));
+  try {
+    for await (const row of connection.connection.execute(selectRows(table)).stream({ highWaterMark: ROWS_AHEAD })) {
+      for (const { name: float } of floats) if (typeof row[float] === 'number') row[float] = shortFloat(row[float]);
+      yield remember(table, row);
+    }
+  } catch (problem) {
+    throw explained(problem);
+  }
+}
+
+/** Rounds a FLOAT to six digits if they denote the same value: 0.1 instead of 0.10000000149011612. */
+function shortFloat(value) {
+  const short = Number(value.toPrecision(6));
+  return Math.fround(short) === value ? short : value;
 }
 
 /** The digits of a key in a column of integers.  What has none is nobody's key; MySQL would take 'x' for 0. */
@@ -63,4 +93,4 @@ const text = (key) => JSON.stringify(key.map((value) => {
   return String(value);
 }));
 
-module.exports = { readKeys };
+module.exports = { readExact, readKeys, scan };

@@ -1,14 +1,19 @@
 'use strict';
 
-const { run } = require('./statement.js');
+const { explained, run } = require('./statement.js');
 
 const quoted = (name) => `\`${name.replaceAll('`', '``')}\``;
 
 const NO_SUCH_TABLE = [1044, 1049, 1142, 1146]; // also: no right to what the name would be with a database in it
+const ACCESS_DENIED = [1142, 1143];
+
+const FORMATS = { 245: 'json', 255: 'geometry' }; // by the protocol's column type
+const MAY_BE_PARSED = /json|text|geom|point|linestring|polygon/;
 
 /**
- * What `name` is: `{ name, columns, primaryKey, uniqueKeys }`, the name quoted, `primaryKey` the columns in the key's order, and
+ * What `name` is: `{ name, columns, primaryKey, uniqueKeys, parsed }`, the name quoted, `primaryKey` the columns in the key's order, and
  * `uniqueKeys` whether there are others.  `database.table` is a table of another database, or else one with a dot in its name.
+ * `parsed` lists the visible columns whose values mysql2 parses; their `format` is 'json' or 'geometry'.
  */
 async function describe(connection, name) {
   if (typeof name !== 'string' || !name) throw new TypeError(`a table is named by text, not ${JSON.stringify(name)}`);
@@ -30,14 +35,40 @@ async function described(connection, name) {
     quoted: quoted(field.Field),
     type: String(field.Type).toLowerCase(),
     generated: /\b(VIRTUAL|STORED|PERSISTENT)\b/i.test(field.Extra),
+    invisible: /\bINVISIBLE\b/i.test(field.Extra),
+    autoIncrement: /\bauto_increment\b/i.test(field.Extra),
   }));
+  await addFormats(connection, name, columns.filter((column) => MAY_BE_PARSED.test(column.type)));
   const parts = indexes.filter((each) => each.Key_name === 'PRIMARY').sort((a, b) => a.Seq_in_index - b.Seq_in_index);
   return {
     name,
     columns,
     primaryKey: parts.map((part) => columns.find((column) => column.name === part.Column_name)),
     uniqueKeys: indexes.some((each) => each.Key_name !== 'PRIMARY' && Number(each.Non_unique) === 0),
+    parsed: columns.filter((column) => column.format && !column.invisible),
   };
 }
 
-module.exports = { describe };
+/** Sets `format` from result metadata, because SHOW COLUMNS reports JSON as LONGTEXT.  Only preparing the query takes no snapshot. */
+async function addFormats(connection, name, columns) {
+  if (!columns.length) return;
+  const sql = `SELECT ${columns.map((column) => column.quoted).join(', ')} FROM ${name} LIMIT 0`;
+  const prepared = await ifReadable(connection.prepare(sql));
+  if (!prepared) return;
+  connection.unprepare(sql); // a cached statement would keep its metadata after ALTER TABLE
+  prepared.statement.columns.forEach((field, at) => {
+    columns[at].format = field.extendedFormat === 'json' ? 'json' : FORMATS[field.columnType];
+  });
+}
+
+/** Awaits a read, and returns undefined if the account lacks the privilege: writing rows does not require SELECT. */
+async function ifReadable(reading) {
+  try {
+    return await reading;
+  } catch (problem) {
+    if (ACCESS_DENIED.includes(problem.errno)) return undefined;
+    throw explained(problem);
+  }
+}
+
+module.exports = { describe, ifReadable };

@@ -2,8 +2,8 @@
 
 const { setTimeout: pause } = require('node:timers/promises');
 const { run } = require('./statement.js');
-const { describe } = require('./table.js');
 const { Queries } = require('./queries.js');
+const { scan } = require('./read_rows.js');
 
 const ISOLATIONS = ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'];
 const RETRY_PAUSE_MS = 10; // doubled at each attempt, and spread at random so that rivals do not meet again
@@ -29,8 +29,9 @@ class Transaction extends Queries {
   /** Read before the first is handed out: the connection is then free for what is done with each. */
   async *_readAll(name) {
     yield* await this._use(async (connection) => {
-      const table = await describe(connection, name);
-      return (await run(connection, `SELECT * FROM ${table.name}`)).rows;
+      const rows = [];
+      for await (const row of scan(connection, name)) rows.push(row);
+      return rows;
     });
   }
 

@@ -14,6 +14,7 @@ const isText = (column) => /char\b|text\b|^enum\b|^set\b/.test(column.type);
  * such a column is by text; what has a form of its own (a decimal or date of some library) in that form.
  */
 function forColumn(column, value) {
+  if (column.format === 'json' && typeof value === 'boolean') return String(value);
   if (isText(column) && (typeof value === 'number' || typeof value === 'bigint')) return String(value);
   if (Array.isArray(value) || isPlain(value)) return JSON.stringify(value);
   const ownForm = value !== null && typeof value === 'object' && !(value instanceof Date) && !ArrayBuffer.isView(value);

@@ -1,48 +1,131 @@
 'use strict';
 
 const { batches } = require('./batches.js');
+const { readExact } = require('./read_rows.js');
 const { run } = require('./statement.js');
-const { describe } = require('./table.js');
-const { forColumn, isPlain } = require('./values.js');
+const { storedForm } = require('./stored_values.js');
+const { describe, ifReadable } = require('./table.js');
+const { forColumn } = require('./values.js');
 
 const DEFAULT = Symbol('DEFAULT'); // the column's default value
 const DUPLICATE = 1062;
 const NOT_SUPPORTED = 1235;
 
+/** Checks rows and converts them to parameters, for `writeRows`. */
+async function prepareRows(connection, name, rows) {
+  if (!Array.isArray(rows)) throw new TypeError(`write.table(name, rows) takes an array of objects, not ${typeof rows}`);
+  const table = await describe(connection, name);
+  const ordered = rows.map((row, at) => inOrder(table, row, at));
+  await restoreStoredForms(connection, table, ordered);
+  return { table, rows: ordered.map(({ values }) => values) };
+}
+
 /**
  * Writes rows into a table, in the transaction that is open on the connection; how many they were.
  *
  * A row whose primary key is there takes the place of that row, without removing it: rows that refer to it stay.  Any other
- * unique key that is taken is an error, not another row overwritten.  Columns that a row does not name get their default.
+ * unique key that is taken is an error, not another row overwritten.  Columns that a row does not name get their default,
+ * except that an existing row keeps its invisible columns.
  */
-async function writeRows(connection, name, rows) {
-  if (!Array.isArray(rows)) throw new TypeError(`write.table(name, rows) takes an array of objects, not ${typeof rows}`);
-  const table = await describe(connection, name);
-  const ordered = rows.map((row, at) => inOrder(table, row, at));
-  for (const batch of batches(ordered, table.columns.length)) await writeBatch(connection, table, batch);
+async function writeRows(connection, { table, rows }) {
+  for (const group of byKeptColumns(table, rows)) {
+    for (const batch of batches(group, table.columns.length)) await writeBatch(connection, table, batch);
+  }
   return rows.length;
 }
 
-/** The row's values in the order of the table's columns. */
+/**
+ * Returns `{ values, unresolved }`: the row's parameters in the order of the table's columns, and as `[column, value]` its
+ * JSON and geometry values that have no known stored form.
+ */
 function inOrder(table, row, at) {
   if (!row || typeof row !== 'object' || Array.isArray(row)) throw new TypeError(`rows[${at}] is no object with a value for each column`);
   const given = new Map(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value]));
+  const unresolved = [];
   const values = table.columns.map((column) => {
     const key = column.name.toLowerCase();
     const value = given.get(key);
     given.delete(key);
-    return value === undefined || column.generated ? DEFAULT : forColumn(column, value);
+    if (value === undefined || column.generated) return DEFAULT;
+    if (!table.parsed.includes(column)) return forColumn(column, value);
+    const stored = storedForm(row, column, value);
+    if (stored !== undefined) return stored;
+    unresolved.push([column, value]);
+    return forColumn(column, value);
   });
   for (const unknown of given.keys()) throw new TypeError(`rows[${at}]: ${table.name} has no column '${unknown}'`);
-  return values;
+  return { values, unresolved };
 }
 
+/** Uses the stored form of each unresolved value that equals what the existing row reads as, as in a copy of that row. */
+async function restoreStoredForms(connection, table, rows) {
+  if (!table.primaryKey.length) return;
+  const pending = rows.filter(({ values, unresolved }) => unresolved.length && keyOf(table, values).every(isGiven));
+  let next = 0;
+  for (const keys of batches(pending.map(({ values }) => keyOf(table, values)), table.primaryKey.length)) {
+    const found = await ifReadable(readExact(connection, table, keys));
+    if (!found) return;
+    for (const existing of found) {
+      const { values, unresolved } = pending[next++];
+      for (const [column, value] of unresolved) {
+        const stored = storedForm(existing, column, value);
+        if (stored !== undefined) values[table.columns.indexOf(column)] = stored;
+      }
+    }
+  }
+}
+
+const keyOf = (table, row) => table.primaryKey.map((column) => row[table.columns.indexOf(column)]);
+const isKept = (column, value) => column.invisible && value === DEFAULT;
+
+/** Splits rows into runs that omit the same invisible columns, because a statement has one list of assignments. */
+function byKeptColumns(table, rows) {
+  const groups = [];
+  for (const row of rows) {
+    const first = groups.at(-1)?.[0];
+    if (first && table.columns.every((column, at) => isKept(column, row[at]) === isKept(column, first[at]))) groups.at(-1).push(row);
+    else groups.push([row]);
+  }
+  return groups;
+}
+
+/**
+ * Builds the condition that a TIMESTAMP already shows the new local time.  Such a column keeps its instant, because a local
+ * time is ambiguous in the hour that repeats when daylight saving time ends.
+ */
+const showsTime = (column, expression) => `CAST(${column.quoted} AS CHAR) = CAST(${expression} AS CHAR)`;
+
+const isTimestamp = (column) => /^timestamp\b/.test(column.type);
+
+/** Builds a column's assignment for ON DUPLICATE KEY UPDATE. */
+function assignment(column) {
+  const value = `VALUES(${column.quoted})`;
+  return `${column.quoted} = ${isTimestamp(column) ? `IF(${showsTime(column, value)}, ${column.quoted}, ${value})` : value}`;
+}
+
+/** Finds the TIMESTAMP columns that a row leaves as they are.  IF cannot do so in UPDATE: a parameter makes its result text. */
+async function unchangedTimestamps(connection, table, columns, valueOf, where) {
+  const given = columns.filter((column) => isTimestamp(column) && isGiven(valueOf(column)));
+  if (!given.length) return [];
+  const list = given.map((column) => `${showsTime(column, '?')} AS ${column.quoted}`).join(', ');
+  const params = [...given, ...table.primaryKey].map(valueOf);
+  const result = await ifReadable(run(connection, `SELECT ${list} FROM ${table.name}${where} FOR UPDATE`, params));
+  return given.filter((column) => Number(result?.rows[0]?.[column.name]) === 1);
+}
+
+/** Tells whether the row has 0 in an AUTO_INCREMENT key, for which INSERT generates a new key even if row 0 exists. */
+const hasZeroKey = (table, row) => keyOf(table, row).some((value, at) => table.primaryKey[at].autoIncrement && String(value) === '0');
+
 async function writeBatch(connection, table, batch) {
-  const replaced = table.columns.filter((column) => !table.primaryKey.includes(column) && !column.generated);
+  const replaced = table.columns.filter((column, at) => !table.primaryKey.includes(column) && !column.generated && !isKept(column, batch[0][at]));
+  if (batch.some((row) => hasZeroKey(table, row))) {
+    for (const row of batch) await writeRow(connection, table, replaced, row);
+    return;
+  }
   // With other unique keys ON DUPLICATE KEY UPDATE might change a row that has another primary key.
   const replaces = table.primaryKey.length > 0 && !table.uniqueKeys;
   const [{ quoted: first } = {}] = table.primaryKey;
-  const assignments = replaced.map(({ quoted }) => `${quoted} = VALUES(${quoted})`).join(', ') || `${first} = ${first}`;
+  const assignments = replaced.map(assignment).join(', ') || `${first} = ${first}`;
   await run(connection, 'SAVEPOINT fauna_batch');
   try {
     await insert(connection, table, batch, replaces ? ` ON DUPLICATE KEY UPDATE ${assignments}` : '');
@@ -65,20 +148,22 @@ const isGiven = (value) => value !== DEFAULT;
 /** One row by itself: the server says whether its key is there, by its own rules of what is equal. */
 async function writeRow(connection, table, replaced, row) {
   const valueOf = (column) => row[table.columns.indexOf(column)];
-  const key = table.primaryKey.map(valueOf);
+  const key = keyOf(table, row);
   if (key.every(isGiven)) {
     const found = ` WHERE ${table.primaryKey.map((column) => `${column.quoted} = ?`).join(' AND ')}`;
     if (!replaced.length) {
       const { rows } = await run(connection, `SELECT 1 FROM ${table.name}${found} FOR UPDATE`, key);
       if (rows.length) return;
     } else {
-      const values = replaced.map(valueOf);
-      const assignments = replaced.map((column, at) => `${column.quoted} = ${mark(values[at])}`).join(', ');
-      const { header } = await run(connection, `UPDATE ${table.name} SET ${assignments}${found}`, [...values.filter(isGiven), ...key]);
+      const same = await unchangedTimestamps(connection, table, replaced, valueOf, found);
+      // Assigning a column to itself keeps ON UPDATE CURRENT_TIMESTAMP from changing it.
+      const assignments = replaced.map((column) => `${column.quoted} = ${same.includes(column) ? column.quoted : mark(valueOf(column))}`).join(', ');
+      const params = replaced.filter((column) => !same.includes(column)).map(valueOf).filter(isGiven);
+      const { header } = await run(connection, `UPDATE ${table.name} SET ${assignments}${found}`, [...params, ...key]);
       if (header.affectedRows) return; // mysql2 counts the rows found, changed or not
     }
   }
   await insert(connection, table, [row], '');
 }
 
-module.exports = { writeRows };
+module.exports = { prepareRows, writeRows };

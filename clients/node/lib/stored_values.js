@@ -1,0 +1,47 @@
+'use strict';
+
+// Stored forms of JSON and geometry values.  mysql2 parses both with loss (the digits of a number, JSON null, the SRID), so
+// read.table also selects the stored form, and write.table sends that form for a value that the program has not changed.
+
+const ofRow = new WeakMap(); // row -> Map of lower-case column name -> original
+const ofValue = new WeakMap(); // object or array -> original; this survives a shallow copy of the row
+
+const STORED_AS = { json: 'CHAR', geometry: 'BINARY' };
+
+const alias = (at) => `fauna stored ${at}`;
+
+/** Builds the SELECT of whole rows, up to its WHERE.  Each row of the result must go through `remember`. */
+function selectRows(table) {
+  const keys = table.primaryKey.filter((column) => column.invisible).map((column) => column.quoted);
+  const stored = table.parsed.map((column, at) => `CAST(${column.quoted} AS ${STORED_AS[column.format]}) AS \`${alias(at)}\``);
+  return `SELECT ${['*', ...keys, ...stored].join(', ')} FROM ${table.name}`;
+}
+
+/** Moves the stored forms out of a row of `selectRows`, and returns the row. */
+function remember(table, row) {
+  if (!table.parsed.length) return row;
+  const originals = new Map();
+  table.parsed.forEach(({ name, format }, at) => {
+    const value = row[name];
+    const original = { format, stored: row[alias(at)], fingerprint: fingerprint(value) };
+    delete row[alias(at)];
+    originals.set(name.toLowerCase(), original);
+    if (value !== null && typeof value === 'object') ofValue.set(value, original);
+  });
+  ofRow.set(row, originals);
+  return row;
+}
+
+/** Returns the stored form of `value` if it was read, by itself or as this column of `row`, and is unchanged; else undefined. */
+function storedForm(row, column, value) {
+  const originals = [ofValue.get(value), ofRow.get(row)?.get(column.name.toLowerCase())];
+  return originals.find((each) => each && each.format === column.format && each.fingerprint === fingerprint(value))?.stored;
+}
+
+/** Serializes a value for comparison.  JSON.stringify alone would confuse Infinity with null and refuse a bigint. */
+function fingerprint(value) {
+  const isSpecial = (each) => typeof each === 'bigint' || (typeof each === 'number' && !Number.isFinite(each));
+  return JSON.stringify(value, (_, each) => (isSpecial(each) ? `\0${each}` : each));
+}
+
+module.exports = { remember, selectRows, storedForm };

@@ -1,0 +1,126 @@
+// Round trips: a row that is read and written back is unchanged, as the server sees it.  FAUNA_DB_TEST names the server.
+'use strict';
+
+const assert = require('node:assert/strict');
+const { after, before, test } = require('node:test');
+const fauna = require('..');
+
+const NAME = 'node_round_trip';
+let db;
+
+before(async () => {
+  db = await fauna.connect({ uri: process.env.FAUNA_DB_TEST, connectionLimit: 1 }); // one session, so that USE and SET last
+  await db.execute(`CREATE OR REPLACE DATABASE ${NAME} CHARACTER SET utf8mb4`);
+  await db.execute(`USE ${NAME}`);
+});
+
+after(async () => {
+  await db.execute(`DROP DATABASE ${NAME}`);
+  await db.close();
+});
+
+const texts = (...values) => values.map((value) => `'${value.replaceAll('\\', '\\\\').replaceAll("'", "''")}'`);
+const shapes = (...values) => values.map((value) => `ST_GeomFromText('${value}', 4326)`);
+
+/** Values of each column type, as SQL. */
+const VALUES = {
+  'TINYINT': [-128, 127], 'SMALLINT UNSIGNED': [0, 65535], 'MEDIUMINT': [-8388608, 8388607], 'INT UNSIGNED': [4294967295],
+  'INT(5) ZEROFILL': [7], 'BOOLEAN': [0, 1, 2], 'BIGINT UNSIGNED': ['18446744073709551615', '9007199254740992'],
+  'BIGINT': ['-9223372036854775808', '9223372036854775807', '9007199254740991', '9007199254740993', '-9007199254740993'],
+  'DECIMAL(65,30)': [`-${'9'.repeat(35)}.${'9'.repeat(30)}`, `0.${'0'.repeat(29)}1`],
+  'FLOAT': [0.1, 16777216, 1.2345678, 3.4028234663852886e38, -1.17549435e-38, 1e-45], 'FLOAT(10,3)': [1234567.125, 0.001],
+  'DOUBLE': [0.30000000000000004, Number.MAX_VALUE, Number.MIN_VALUE, -2.2250738585072014e-308, 1.2345678901234567e-100],
+  'BIT(1)': [0, 1], 'BIT(64)': ['18446744073709551615', 0, 49], 'YEAR': [0, 1901, 2155],
+  'DATE': texts('0000-00-00', '0001-01-01', '2024-00-00', '9999-12-31'),
+  'DATETIME': texts('0000-00-00 00:00:00', '2024-03-31 02:30:00', '2024-01-01 00:00:00'),
+  'DATETIME(6)': texts('0000-00-00 00:00:00', '9999-12-31 23:59:59.999999', '1000-01-01 00:00:00.000001'),
+  'TIMESTAMP(6) NULL': texts('0000-00-00 00:00:00', '1970-01-02 00:00:00.000001', '2038-01-18 03:14:07.999999'),
+  'TIME(6)': texts('-838:59:59.999999', '838:59:59.999999', '00:00:00', '-00:00:00.000001', '24:00:00.05'),
+  'CHAR(5)': texts('', ' a'), 'VARCHAR(20)': texts('a  ', "😀\\'?\0", '\ufeffx', 'null'), 'VARCHAR(5) CHARACTER SET latin1': texts('é€'),
+  'TINYTEXT': texts(''), 'TEXT': texts('\r\n'), 'MEDIUMTEXT': ["REPEAT('名', 30000)"], 'LONGTEXT': texts('"42"', '{ "a": 1.0 }', 'dark'),
+  'BINARY(3)': ["x'00'", "x'ff2000'"], 'VARBINARY(5)': ["''", "x'c328'"], 'BLOB': ["x'00ff5c27'"], 'LONGBLOB': ["REPEAT(x'ff', 70000)"],
+  "ENUM('2','1','')": texts('1', '2', ''), "SET('2','1','x')": texts('', '1', '2,1,x'),
+  'UUID': texts('123e4567-e89b-12d3-a456-426614174000'), 'INET4': texts('255.255.255.255'), 'INET6': texts('::', '::ffff:1.2.3.4'),
+  'JSON': texts('"42"', '"dark"', '""', 'null', '"null"', 'true', '12345678901234567890', '1.0', '1e999', '"{\\"a\\": 1}"', '[]',
+    '{ "b": 1.10, "1": [12345678901234567890, null], "é": "\\u00e9😀" }'),
+  'POINT': shapes('POINT(0.1 -2)'), 'LINESTRING': shapes('LINESTRING(0 0,1 1)'), 'POLYGON': shapes('POLYGON((0 0,1 0,1 1,0 0))'),
+  'GEOMETRY': shapes('MULTIPOINT(0 0,1 1)', 'MULTILINESTRING((0 0,1 1))', 'MULTIPOLYGON(((0 0,1 0,1 1,0 0)))', 'GEOMETRYCOLLECTION(POINT(1 2))'),
+};
+const TYPES = Object.keys(VALUES);
+const IDS = Array.from({ length: VALUES.JSON.length + 1 }, (_, at) => at + 1); // the last row is all NULL
+
+async function scanned(source, table) {
+  const rows = [];
+  for await (const row of source.read.table(table)) rows.push(row);
+  return rows;
+}
+
+/** Returns the table's values in forms that the driver does not convert. */
+function contents(table) {
+  const exact = (type, at) => `MD5(CAST(${/^FLOAT/.test(type) ? `CAST(c${at} AS DOUBLE)` : `c${at}`} AS BINARY)) AS \`${type}\``;
+  return db.query(`SELECT id, ${TYPES.map(exact).join(', ')} FROM ${table} ORDER BY id`);
+}
+
+// A second unique key makes write.table use UPDATE instead of ON DUPLICATE KEY UPDATE.
+for (const unique of ['', 'UNIQUE']) {
+  const suffix = unique && ', with a second unique key';
+
+  test(`every column type${suffix}`, async () => {
+    const columns = `id INT PRIMARY KEY, u INT ${unique}, ${TYPES.map((type, at) => `c${at} ${type}`).join(', ')}`;
+    for (const table of ['t', 'copy']) await db.execute(`CREATE OR REPLACE TABLE ${table} (${columns})`);
+    for (const id of IDS) await db.execute(`INSERT INTO t VALUES (${id}, ${id}, ${TYPES.map((type) => VALUES[type][id - 1] ?? 'NULL')})`);
+    const expected = await contents('t');
+    for (const read of [() => db.read.table('t', IDS), () => scanned(db, 't'), () => db.transaction((tx) => scanned(tx, 't'))]) {
+      const rows = await read();
+      await db.execute('DELETE FROM copy');
+      await db.write.table('copy', rows);
+      assert.deepEqual(await contents('copy'), expected);
+      await db.write.table('t', rows.map((row, at) => (at % 2 ? { ...row } : structuredClone(row))));
+      assert.deepEqual(await contents('t'), expected);
+    }
+  });
+
+  test(`invisible columns and the AUTO_INCREMENT key 0${suffix}`, async () => {
+    await db.execute(`CREATE OR REPLACE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, u INT ${unique}, hidden INT INVISIBLE DEFAULT 7)`);
+    await db.execute('INSERT INTO t (id, u, hidden) VALUES (1, 1, 10), (2, 2, 20), (3, 3, 30)');
+    await db.execute('UPDATE t SET id = 0 WHERE id = 3');
+    await db.write.table('t', [...(await scanned(db, 't')), { id: 2, u: 2, hidden: 21 }, { id: 1, u: 1 }, { id: 4, u: 4 }]);
+    assert.deepEqual((await db.query('SELECT id, hidden FROM t ORDER BY id')).map(Object.values), [[0, 30], [1, 10], [2, 21], [4, 7]]);
+
+    await db.execute(`CREATE OR REPLACE TABLE t (id INT INVISIBLE AUTO_INCREMENT PRIMARY KEY, u INT ${unique})`);
+    await db.write.table('t', [{ u: 5 }]);
+    await db.write.table('t', await db.read.table('t', [1]));
+    assert.deepEqual(await scanned(db, 't'), [{ id: 1, u: 5 }]);
+  });
+
+  test(`a TIMESTAMP in the hour that repeats${suffix}`, async (t) => {
+    const [{ known }] = await db.query("SELECT CONVERT_TZ('2024-01-01', '+00:00', 'Europe/Berlin') AS known");
+    if (!known) return t.skip('the server has no time zone tables');
+    await db.execute(`CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, u INT ${unique}, at TIMESTAMP(3) NULL ON UPDATE CURRENT_TIMESTAMP(3))`);
+    await db.execute("SET time_zone = '+00:00'");
+    await db.execute("INSERT INTO t VALUES (1, 1, '2024-10-27 00:30:00.5'), (2, 2, '2024-10-27 01:30:00.5'), (3, 3, '2024-10-27 01:30:00')");
+    await db.execute("SET time_zone = 'Europe/Berlin'");
+    const instants = async () => (await db.query('SELECT UNIX_TIMESTAMP(at) AS s FROM t ORDER BY id')).map(({ s }) => s && Number(s));
+    await db.write.table('t', (await scanned(db, 't')).map((row) => ({ ...row, u: row.u + 10 })));
+    assert.deepEqual(await instants(), [1729989000.5, 1729992600.5, 1729992600]);
+    await db.write.table('t', [{ id: 1, at: null }, { id: 2, at: '2024-01-01 01:00:00' }, { id: 3 }]);
+    assert.deepEqual(await instants(), [null, 1704067200, null]);
+    await assert.rejects(db.write.table('t', [{ id: 2, at: 'never' }]), { errno: 1292 });
+    return db.execute('SET time_zone = DEFAULT');
+  });
+}
+
+test('changed values are written, and values are read in their usual forms', async () => {
+  await db.execute('CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, doc JSON, p POINT, f FLOAT)');
+  await db.execute(`INSERT INTO t VALUES (1, '{"a": [1]}', POINT(1, 2), 0.1), (2, '"dark"', NULL, NULL), (3, 'null', NULL, NULL)`);
+  const rows = await scanned(db, 't');
+  assert.deepEqual(rows[0], { id: 1, doc: { a: [1] }, p: { x: 1, y: 2 }, f: 0.1 });
+  rows[0].doc.a.push(2);
+  rows[1].doc = null;
+  rows[2].doc = true;
+  await db.write.table('t', [...rows, { id: 4, doc: '{"text": 1}' }]);
+  const docs = await db.query('SELECT CAST(doc AS CHAR) AS doc FROM t ORDER BY id');
+  assert.deepEqual(docs.map(({ doc }) => doc), ['{"a":[1,2]}', null, 'true', '{"text": 1}']);
+  await assert.rejects(db.write.table('t', [{ id: 1, doc: '{broken' }]), { errno: 4025 });
+  await assert.rejects(db.write.table('t', [{ id: 1, p: { x: 5, y: 2 } }]), { errno: 1416 });
+});
