@@ -7,7 +7,7 @@ from typing import Final
 
 from fauna.answer import FLOATS, STRINGS, Kind, SqlType
 from fauna.shard.operations import Ours
-from fauna.shard.typed import ColumnRef, Typed
+from fauna.shard.typed import ColumnRef, Typed, is_constant
 from fauna.sql.bind.coerce import mapped, shown, to_real
 from fauna.sql.bind.merge import NOT_FIXED, decimals_of
 from fauna.sql.value_callbacks import snapped
@@ -26,10 +26,12 @@ def as_displayed(left: Typed, right: Typed) -> tuple[Typed, Typed]:
 
     A column of a table stays bare, so that its index applies: the other operand is brought to the column's stored form.
     """
+    if left.type.kind in STRINGS or right.type.kind in STRINGS:
+        text, other = (left, right) if left.type.kind in STRINGS else (right, left)
+        # MariaDB compares as decimals only a constant string with a value that varies; all other pairs as doubles.
+        return (shown(left), shown(right)) if is_constant(text) and not is_constant(other) else (left, right)
     if left.type.kind not in FLOATS and right.type.kind not in FLOATS:
         return shown(left), shown(right)
-    if left.type.kind in STRINGS or right.type.kind in STRINGS:
-        return left, right
     scale = max(decimals_of(left.type), decimals_of(right.type))
     if scale >= NOT_FIXED or Kind.NULL in (left.type.kind, right.type.kind):
         return left, right
