@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from fauna.access.tls_files import problem_of
-from fauna.cli.doctor import FREE_MIN_BYTES, Finding
+from fauna.cli.doctor import FREE_MIN_BYTES, Finding, data_node_findings
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.releases import release_of
 from fauna.cluster.server_settings import FILE_NAME, must_be_safe
@@ -35,6 +35,9 @@ def examine(cluster: Reached, local: LocalCluster | None) -> Iterator[Finding]:
             yield _certificate(f"{node.name}, certificate", local.certificates(node.name))
     if local is None:
         yield _certificate("certificate", cluster.certificates)
+    else:
+        running = all(node.state == "up" for node in nodes if node.kind == "data")
+        yield from data_node_findings(local.directory, "warning" if running else "wrong")
     yield _versions(nodes)
     yield _clocks(nodes)
     yield _space(nodes)

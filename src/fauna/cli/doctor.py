@@ -125,6 +125,14 @@ def examine(settings: Settings) -> Iterator[Finding]:
     yield _space(settings.data)
     yield _sync(settings.data)
     yield _certificate(settings)
+    yield from data_node_findings(settings.data, "warning")  # only a cluster needs MariaDB
+
+
+def data_node_findings(directory: Path, state: str) -> list[Finding]:
+    """Report what keeps this machine's MariaDB from running a data node in `directory`."""
+    from fauna.cluster.prerequisites import obstacles
+
+    return [Finding(f"{check}, for a cluster", state, *obstacle) for check, obstacle in obstacles(directory).items()]
 
 
 def _keys(settings: Settings, *, quiet: bool) -> list[Finding]:

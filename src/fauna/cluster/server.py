@@ -10,6 +10,7 @@ from typing import Any, Final
 from fauna.cluster import decide
 from fauna.cluster.copies import POSITION_FILE
 from fauna.cluster.positions import position_of
+from fauna.cluster.prerequisites import explained
 from fauna.cluster.relay_logs import apply_relay_logs
 from fauna.cluster.releases import bring_up_to_date, must_not_go_back
 from fauna.cluster.server_process import START_S_MAX, Place, ServerProcess
@@ -60,7 +61,8 @@ class Server:
         end_s = time.monotonic() + START_S_MAX
         while not self.sql.answers():
             if not self.process.running or time.monotonic() > end_s:
-                raise StartError(f"the server does not start: {self.process.errors()}", f"its log is {self.process.place.log}")
+                failed = StartError(f"the server does not start: {self.process.errors()}", f"its log is {self.process.place.log}")
+                raise explained(failed, self.process.run_as.place)
             time.sleep(0.02)
         self.process.started()
         bring_up_to_date(self.process, self.sql)

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from fauna.cluster.prerequisites import explained
 from fauna.cluster.run_as import RunAs
 from fauna.cluster.server_login import USER
 from fauna.cluster.server_settings import FILE_NAME, must_be_safe, options
@@ -112,7 +113,8 @@ class ServerProcess:
             cwd=data, capture_output=True, text=True, check=False,
         )  # fmt: skip
         if done.returncode:
-            raise StartError(f"mariadb-install-db failed: {(done.stdout + done.stderr)[-600:].strip()}")
+            failed = StartError(f"mariadb-install-db failed: {(done.stdout + done.stderr)[-600:].strip()}")
+            raise explained(failed, self.run_as.place)
         (data / _FIRST).write_text(_ACCOUNTS)
         self.run_as.own(data / _FIRST)
         (data / "incomplete").unlink()
