@@ -189,3 +189,26 @@ def test_backslashes_in_definitions(way: str, server: Server, tmp_path: Path) ->
                 assert observed(here) == observed(there)
     finally:
         server.query("DROP DATABASE slashes")
+
+
+def test_an_export_keeps_row_start(mariadb_server: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file = str(tmp_path / "old.sql")
+    mariadb_server.query("CREATE DATABASE stamped")
+    try:
+        mariadb_server.query(
+            "CREATE TABLE stamped.t (id INT PRIMARY KEY, born TIMESTAMP(6) GENERATED ALWAYS AS ROW START, "
+            "died TIMESTAMP(6) GENERATED ALWAYS AS ROW END, PERIOD FOR SYSTEM_TIME (born, died)) WITH SYSTEM VERSIONING"
+        )
+        mariadb_server.query("SET STATEMENT timestamp = 1000000000 FOR INSERT INTO stamped.t (id) VALUES (1)")
+        assert main(["export", "--uri", uri(mariadb_server, "stamped"), "-o", file]) == 0
+        assert "left out: t: the history of its rows" in capsys.readouterr().err
+        assert main(["import", uri(mariadb_server, "stamped"), "--path", str(tmp_path / "data"), "--into", "live"]) == 0
+        assert "left out: t: the history of its rows" in capsys.readouterr().err
+        mariadb_server.query("DROP TABLE stamped.t")
+        assert main(["import", file, "--uri", uri(mariadb_server), "--into", "stamped"]) == 0
+        assert mariadb_server.query("SELECT id FROM stamped.t") == ((1,),)
+    finally:
+        mariadb_server.query("DROP DATABASE stamped")
+    assert main(["import", file, "--path", str(tmp_path / "data"), "--into", "stamped"]) == 0
+    with database.connect(path=tmp_path / "data", database="stamped") as here:
+        assert here.query("SELECT UNIX_TIMESTAMP(born) FROM t")[0][0] == 1000000000

@@ -62,7 +62,8 @@ USE = (
 
 def load(name: str, server: Server, into: str, *files: str) -> None:
     server.query(f"CREATE DATABASE {into}")
-    text = b"".join((SCHEMAS / file).read_bytes() for file in files)
+    # conda-forge's clients are built with another default collation than the server's.
+    text = b"SET NAMES utf8mb4;\n" + b"".join((SCHEMAS / file).read_bytes() for file in files)
     other_releases.client(name, server, "--default-character-set=utf8mb4", into, text=text)
 
 
@@ -130,7 +131,10 @@ def test_every_column_attribute_arrives(
     assert main(["import", uri(source) if way == "live" else str(file), "--uri", uri(target, ""), "--into", "new", "--json"]) == 0
     report = json.loads(capsys.readouterr().out)
     lost = [each for each in report["left_out"] if "about replication" not in each]
-    assert len(lost) == len(LOST[source.name]) and all(what in "\n".join(lost) for what in LOST[source.name]), lost
+    expected = LOST[source.name]
+    if (way, source.name) == ("live", "mariadb118"):
+        expected = [*expected, "stamped: the history", "versioned: the history"]
+    assert len(lost) == len(expected) and all(what in "\n".join(lost) for what in expected), lost
     assert all("has no transactions" in note for note in report["notes"]), report["notes"]
     assert_equal(source, "old", target, "new", USE)
 

@@ -19,8 +19,8 @@ from tests.servers import mariadb
 from tests.servers.server import PASSWORD, Server, free_port
 
 NAMES = ("mysql84", "mysql9", "mariadb118")
-# mysqldump prints the second for every server that lacks terminology_use_previous, and the third when GTIDs are on.
-_HARMLESS = re.compile("password on the command line|Could not set terminology mode|GTID")
+# mysqldump prints the second for every server that lacks terminology_use_previous, and the last two when GTIDs are on.
+_HARMLESS = re.compile("password on the command line|Could not set terminology mode|has GTIDs|ensure a consistent backup")
 
 
 def programs(name: str) -> Path:

@@ -101,6 +101,12 @@ class Snapshot:
         """Names and kinds: 'BASE TABLE', 'VIEW', 'SEQUENCE' …"""
         return {str(name): str(kind) for name, kind in self.link.run("SHOW FULL TABLES").rows}
 
+    def versioned(self) -> list[str]:
+        """Return the tables WITH SYSTEM VERSIONING, which SHOW FULL TABLES does not tell from others."""
+        return self.strings(
+            "SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type = 'SYSTEM VERSIONED'"
+        )
+
     def shown(self, what: str, name: str, place: int = 1) -> str:
         """Return a column of SHOW CREATE.  Raises HiddenDefinition if the account may not read the definition."""
         try:
@@ -145,10 +151,10 @@ class Snapshot:
         return {str(table): (int(count or 0), str(engine or "").lower()) for table, count, engine in rows}
 
     def columns(self, table: str, *, computed: bool = False) -> list[Column]:
-        """computed: also those that are computed from others"""
+        """computed: also those that are computed from others.  ROW START and ROW END cannot be, and are always included."""
         rows = self.link.run(
-            "SELECT column_name, data_type, column_type, extra FROM information_schema.columns WHERE table_schema = DATABASE() "
-            f"AND table_name = {quote_for_any_mode(table)} ORDER BY ordinal_position"
+            "SELECT column_name, data_type, column_type, extra, generation_expression FROM information_schema.columns "
+            f"WHERE table_schema = DATABASE() AND table_name = {quote_for_any_mode(table)} ORDER BY ordinal_position"
         ).rows
         checks = self.shown("TABLE", table) if computed else ""
         return [
@@ -159,8 +165,8 @@ class Snapshot:
                 _is_json(str(data_type), f"json_valid({quote_name(str(name))})" in checks),
                 is_generated(str(extra)),
             )
-            for name, data_type, column_type, extra in rows
-            if computed or not is_generated(str(extra))
+            for name, data_type, column_type, extra, expression in rows
+            if computed or not is_generated(str(extra)) or expression in ("ROW START", "ROW END")
         ]
 
     def next_number(self, sequence: str) -> int:

@@ -32,9 +32,9 @@ def statements(
 ) -> Iterator[str]:  # fmt: skip
     """All of the database, or these tables; without rows their definitions alone.
 
-    left_out  receives the views and routines whose definitions the account may not read"""
+    left_out  receives the definitions that the account may not read, and the tables whose history stays behind"""
     left_out = [] if left_out is None else left_out
-    objects = source.objects()
+    objects, versioned = source.objects(), source.versioned()
     yield f"-- {_one_line(source.database)}, by faunadb export\n" + _HEAD
     for name, kind in objects.items():
         if kind == "SEQUENCE" and tables is None:
@@ -43,6 +43,8 @@ def statements(
         if kind not in ("SEQUENCE", "VIEW") and (tables is None or name in tables):
             yield f"\n{source.table_definition(name)};\n"
             if rows:
+                if name in versioned:
+                    left_out.append(f"{name}: the history of its rows; the current rows are exported")
                 columns = source.columns(name)
                 with source.rows(name, columns) as found:
                     yield from _inserts(name, columns, found, progress)

@@ -65,7 +65,7 @@ def _make_database(link: Link, old: Snapshot, into: str) -> None:
 
 
 def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float, str], None]) -> None:
-    objects, sizes = old.objects(), old.sizes()
+    objects, sizes, versioned = old.objects(), old.sizes(), old.versioned()
     tables = [name for name, kind in objects.items() if kind in ("BASE TABLE", "SYSTEM VERSIONED")]
     total, done = max(sum(sizes[table][0] for table in tables), 1), 0
     sequences = [name for name, kind in objects.items() if kind == "SEQUENCE"]
@@ -75,7 +75,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
     for name in tables:
         if sizes[name][1] not in _TRANSACTIONAL:
             report.notes.append(f"{name}: not of the same moment as the rest, for {sizes[name][1]} has no transactions")
-        if objects[name] == "SYSTEM VERSIONED":
+        if name in versioned:
             report.left_out.append(f"{name}: the history of its rows; the current rows are imported")
 
         def told(count: int, done: int = done, name: str = name) -> None:
