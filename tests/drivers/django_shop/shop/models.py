@@ -2,7 +2,10 @@ from __future__ import annotations
 
 import uuid
 
+import django
 from django.db import models
+
+CONDITION = "condition" if django.VERSION >= (5, 1) else "check"  # the keyword of CheckConstraint
 
 
 class Tag(models.Model):
@@ -32,6 +35,6 @@ class Order(models.Model):
     count = models.PositiveIntegerField(default=1)
 
     class Meta:
-        constraints = [models.CheckConstraint(condition=models.Q(total__gte=0), name="total_not_negative")]
+        constraints = [models.CheckConstraint(name="total_not_negative", **{CONDITION: models.Q(total__gte=0)})]
         indexes = [models.Index(fields=["placed", "-total"], name="placed_total")]
         unique_together = [("customer", "placed")]
