@@ -30,8 +30,8 @@ class Queries {
   }
 
   async _write(name, rows) {
-    // Preparing reads rows.  In the write's own transaction that would take a snapshot, and concurrent writers would conflict.
-    const prepared = await this._use((connection) => prepareRows(connection, name, rows));
+    // Preparing reads rows.  A plain read inside a transaction would take its snapshot, and concurrent writers would conflict.
+    const prepared = await this._use((connection) => prepareRows(connection, name, rows, { lock: this._inTransaction }));
     return this._together((connection) => writeRows(connection, prepared), { attempts: 5 });
   }
 }

@@ -44,13 +44,14 @@ async function readBatch(connection, table, keys) {
 }
 
 /** Returns for each key the row whose key has exactly that spelling, or undefined, with one statement. */
-async function readExact(connection, table, keys) {
+async function readExact(connection, table, keys, { lock = false } = {}) {
   if (!keys.length) return [];
   const { primaryKey } = table;
   const names = primaryKey.map((column) => column.quoted).join(', ');
   const marks = primaryKey.length > 1 ? `(${primaryKey.map(() => '?').join(', ')})` : '?';
   const list = keys.map(() => marks).join(', ');
-  const { rows } = await run(connection, `${selectRows(table)} WHERE (${names}) IN (${list})`, keys.flat());
+  const sql = `${selectRows(table)} WHERE (${names}) IN (${list})${lock ? ' FOR UPDATE' : ''}`;
+  const { rows } = await run(connection, sql, keys.flat());
   const byKey = new Map(rows.map((row) => [text(primaryKey.map((column) => row[column.name])), remember(table, row)]));
   return keys.map((key) => byKey.get(text(key)));
 }

@@ -26,6 +26,10 @@ class Transaction extends Queries {
     return readOnly ? this._use(work) : this.savepoint(() => this._use(work));
   }
 
+  get _inTransaction() {
+    return true;
+  }
+
   /** Read before the first is handed out: the connection is then free for what is done with each. */
   async *_readAll(name) {
     yield* await this._use(async (connection) => {

@@ -11,12 +11,12 @@ const DEFAULT = Symbol('DEFAULT'); // the column's default value
 const DUPLICATE = 1062;
 const NOT_SUPPORTED = 1235;
 
-/** Checks rows and converts them to parameters, for `writeRows`. */
-async function prepareRows(connection, name, rows) {
+/** Checks rows and converts them to parameters, for `writeRows`.  With `lock`, existing rows are read FOR UPDATE. */
+async function prepareRows(connection, name, rows, { lock }) {
   if (!Array.isArray(rows)) throw new TypeError(`write.table(name, rows) takes an array of objects, not ${typeof rows}`);
   const table = await describe(connection, name);
   const ordered = rows.map((row, at) => inOrder(table, row, at));
-  await restoreStoredForms(connection, table, ordered);
+  await restoreStoredForms(connection, table, ordered, lock);
   return { table, rows: ordered.map(({ values }) => values) };
 }
 
@@ -58,12 +58,12 @@ function inOrder(table, row, at) {
 }
 
 /** Uses the stored form of each unresolved value that equals what the existing row reads as, as in a copy of that row. */
-async function restoreStoredForms(connection, table, rows) {
+async function restoreStoredForms(connection, table, rows, lock) {
   if (!table.primaryKey.length) return;
   const pending = rows.filter(({ values, unresolved }) => unresolved.length && keyOf(table, values).every(isGiven));
   let next = 0;
   for (const keys of batches(pending.map(({ values }) => keyOf(table, values)), table.primaryKey.length)) {
-    const found = await ifReadable(readExact(connection, table, keys));
+    const found = await ifReadable(readExact(connection, table, keys, { lock }));
     if (!found) return;
     for (const existing of found) {
       const { values, unresolved } = pending[next++];

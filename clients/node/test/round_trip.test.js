@@ -124,3 +124,15 @@ test('changed values are written, and values are read in their usual forms', asy
   await assert.rejects(db.write.table('t', [{ id: 1, doc: '{broken' }]), { errno: 4025 });
   await assert.rejects(db.write.table('t', [{ id: 1, p: { x: 5, y: 2 } }]), { errno: 1416 });
 });
+
+test('transactions that write the same JSON row do not conflict', async () => {
+  await db.execute('CREATE TABLE contended (id INT PRIMARY KEY, j JSON)');
+  await db.execute("INSERT INTO contended VALUES (1, '{}')");
+  const pool = await fauna.connect(process.env.FAUNA_DB_TEST);
+  try {
+    const write = (_, n) => pool.transaction((tx) => tx.write.table(`${NAME}.contended`, [{ id: 1, j: { n } }]));
+    assert.deepEqual(await Promise.all(Array.from({ length: 40 }, write)), Array(40).fill(1));
+  } finally {
+    await pool.close();
+  }
+});
