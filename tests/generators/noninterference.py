@@ -8,7 +8,7 @@ no answer may have a hidden text, and root must find the hidden part unchanged. 
 
 Left out, as documented exceptions: unique and foreign keys (hidden rows have the same keys in both worlds wherever the account
 writes), TRUNCATE and DROP of a shared table, AUTO_INCREMENT, relevance scores, optimizer statistics, status counters, times, and
-whether a role exists that GRANT or REVOKE names.
+whether a role exists that GRANT or REVOKE names.  On a query node, the row numbers in warnings are left out too.
 """
 
 from __future__ import annotations
@@ -35,6 +35,7 @@ from tests.servers.server import PASSWORD
 
 STATEMENTS_PER_SEED = 1000
 _TIME = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{6}")
+_ROW_NUMBER = re.compile(r" at row \d+")
 _CHANGED = "the hidden part has changed"
 _RELEASE = ("XA END 'ni'", "XA ROLLBACK 'ni'", "COMMIT", "UNLOCK TABLES")
 
@@ -76,8 +77,9 @@ def answer(link: pymysql.Connection[Any], sql: str) -> str:
 class Subject:
     """A server or a query node, on which the worlds are made."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, *, is_query_node: bool) -> None:
         self._port = port
+        self._is_query_node = is_query_node
         self._root = self._connect("root")
         self._as_root("CREATE OR REPLACE DATABASE ni")
         for user in (USER, OTHER):
@@ -117,7 +119,8 @@ class Subject:
                 answer(link, sql)
             for step in (*steps, Step(None)):
                 if step.sql is not None:
-                    found.append(answer(link, step.sql))
+                    text = answer(link, step.sql)
+                    found.append(_ROW_NUMBER.sub("", text) if self._is_query_node else text)
                     continue
                 for sql in _RELEASE:  # shrinking may have removed the end of a transaction, whose locks root would wait for
                     answer(link, sql)
@@ -138,10 +141,12 @@ def first_failure(subject: Subject, seed: int, steps: Sequence[Step], report: Re
     return None
 
 
-def run(port: int, seed: int, count: int, *, failures_max: int = 1, shrink_attempts: int = 30) -> Report:
+def run(
+    port: int, seed: int, count: int, *, failures_max: int = 1, shrink_attempts: int = 30, is_query_node: bool = False
+) -> Report:
     """Run `count` statements in both worlds, and print the progress and each failure."""
     report = Report()
-    with closing(Subject(port)) as subject:
+    with closing(Subject(port, is_query_node=is_query_node)) as subject:
         while report.statements < count and len(report.failures) < failures_max:
             steps = statements.steps_of(seed, min(STATEMENTS_PER_SEED, count))
             found = first_failure(subject, seed, steps, report)
@@ -196,7 +201,14 @@ def main(argv: Sequence[str] | None = None) -> int:
         if options.query_node:
             options.port = stack.enter_context(cluster(stack.enter_context(mariadb.start()))).node.port
         port = options.port or stack.enter_context(own_server(options.shards)).port
-        report = run(port, options.seed, options.statements, failures_max=options.failures, shrink_attempts=options.shrink)
+        report = run(
+            port,
+            options.seed,
+            options.statements,
+            failures_max=options.failures,
+            shrink_attempts=options.shrink,
+            is_query_node=options.query_node,
+        )
     print(f"{report.statements} statements in both worlds, {report.answered} without an error: {len(report.failures)} failures")
     return 1 if report.failures else 0
 
