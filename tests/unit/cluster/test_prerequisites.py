@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import functools
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
-from fauna.cli import main
+from fauna.cli import cluster_check, main
 from fauna.cli.doctor import data_node_findings
 from fauna.cluster import apparmor, prerequisites, run_as
 from fauna.cluster.server_process import Place, ServerProcess
+from fauna.cluster.status import NodeStatus
 from fauna.errors import StartError
 
 ENABLED, LOADED = "sys/module/apparmor/parameters/enabled", "sys/kernel/security/apparmor/profiles"
@@ -72,6 +74,11 @@ def test_commands_name_the_obstacles(tmp_path: Path, monkeypatch: pytest.MonkeyP
     assert main(["doctor", "--data", str(tmp_path / "data"), "--port", "0"]) == 0
     out = capsys.readouterr().out
     assert "MariaDB 10.11.6 is not supported" in out and "10.11.8 or later" in out and f"/{LOCAL}" in out
+    monkeypatch.setattr(cluster_check, "_group", lambda cluster, nodes: ())
+    monkeypatch.setattr(cluster_check, "problem_of", lambda certificate: None)
+    down = Mock(statuses=lambda: [NodeStatus("a", "data", None, 0, None, 0, None, None, "down")])
+    checked = cluster_check.examine(down, Mock(directory=tmp_path, certificates=tmp_path.joinpath))
+    assert {"MariaDB, for a cluster", "AppArmor, for a cluster"} <= {each.check for each in checked if each.state == "wrong"}
     monkeypatch.setattr(run_as.RunAs, "of", lambda directory: run_as.RunAs("", directory, directory, ()))
     with pytest.raises(StartError, match=r"10\.11\.6 is not supported.*mariadb-install-db failed"):
         ServerProcess(Place(tmp_path / "node", "127.0.0.1", 0, 1, True, None)).install()
