@@ -41,7 +41,7 @@ def test_the_demo_runs_in_a_fresh_clone(tmp_path: Path) -> None:
     done = subprocess.run(["make", "demo"], capture_output=True, text=True, check=False, cwd=clone)
     assert done.returncode == 0, done.stdout + done.stderr
     assert re.search(r"^All \d+ checks held\.$", done.stdout, re.MULTILINE)
-    assert {made.name for made in clone.rglob("src/**/*.so")} <= {"library.abi3.so"}  # a few seconds' work, not minutes'
+    assert {made.name for made in clone.glob("src/**/*.so")} <= {"library.abi3.so"}  # a few seconds' work, not minutes'
 
 
 def test_a_quiet_command_is_heard_of_while_it_runs_and_when_it_fails() -> None:
