@@ -242,7 +242,7 @@ class RelayedCommands(CommandPhase):
 
     @property
     def _is_defining(self) -> bool:
-        return self._after is not None and bool(self._after[0].defines)
+        return self._after is not None and self._statements.may_define(self._after[0])
 
     def _note_unheard(self, reply: bytes) -> None:
         """Record a definition whose client has gone: later statements are authorised on the local catalog."""

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from fauna.answer import CHARS, SqlType, Stored
 from fauna.errors import FaunaError, SqlError, unsupported
 from fauna.session import routine_grants
-from fauna.session.accounts_named import account_of
+from fauna.session.accounts_named import definer_named
 from fauna.session.charset import UTF8MB4, charset_named
 from fauna.session.definers import with_kept_clauses
 from fauna.session.evaluation import evaluate
@@ -25,7 +25,7 @@ from fauna.sql.parse import parse
 from fauna.sql.parse.deparse import quote_name
 from fauna.sql.parse.lexer import NO_BACKSLASH_ESCAPES, tokenize
 from fauna.sql.parse.raw_text import raw
-from fauna.wire.relay import policy_statements, restrictions
+from fauna.wire.relay import policy_statements, restrictions, view_locks
 from fauna.wire.relay.definitions import Definitions
 from fauna.wire.relay.dialect import Dialect
 from fauna.wire.relay.door import DoorClosed
@@ -39,6 +39,7 @@ from fauna.wire.relay.plain_text import may_have_comments, without_comments
 from fauna.wire.relay.primary_status import PrimaryStatus
 from fauna.wire.relay.replicas import Replicas
 from fauna.wire.relay.routes import Routes
+from fauna.wire.relay.routine_ddl import Effects, RoutineDdl
 from fauna.wire.relay.routing import HERE, Route, Way, innermost
 from fauna.wire.relay.row_views import FORBIDDEN, REFUSED, RowViews
 from fauna.wire.relay.secured_text import SecuredText
@@ -104,6 +105,7 @@ class ClientStatements:
         self.server = server
         self.permission = Permission(session, shared.definitions.hashed_tables)
         self._stored = StoredDefinitions(session, shared.definitions.hashed_tables)
+        self._routine_ddl = RoutineDdl(session)
         self.settings = shared.settings
         self.kills = shared.kills
         self.status = shared.status
@@ -136,9 +138,15 @@ class ClientStatements:
         Whether row policies hold on its tables."""
         session = self.session
         self.must_go_on(text)
-        if session.security.rights is not None or route.calls or self.definitions.needs_checks():
-            return self.permission.must_be_given(text, session.scope.flags)
-        return False
+        checked = session.security.rights is not None or bool(route.calls) or self.definitions.needs_checks()
+        secured = checked and self.permission.must_be_given(text, session.scope.flags)
+        if route.defines:
+            policy_statements.must_keep(session, self._defined(route), innermost(parse(text, session.scope.flags)))
+        if route.calls:
+            self._routine_ddl.check(route.calls)
+        if route.locks:
+            view_locks.must_lock(session.catalog, route.locks, session.database or "", self.definitions.is_materialised)
+        return secured
 
     def must_go_on(self, text: str) -> None:
         """Before a statement that does not go to the session here, which asks itself: errors 1820, 1226 and 1927."""
@@ -223,8 +231,6 @@ class ClientStatements:
         if route.way is Way.DOOR or route.way is Way.LISTS:
             if self.must_be_allowed(text, route):
                 route = replace(route, secured=True)
-            if route.defines:
-                policy_statements.must_keep(session, self._defined(route), text)
             if session.security.rights is not None and (
                 route.defines and self._as_stored(text) is not text or self.permission.needs_barrier
             ):
@@ -375,12 +381,13 @@ class ClientStatements:
         """Note what a statement has left behind, before the client has the end of its reply."""
         door = self.server.door
         done = door is not None and not door.end.error
-        if route.defines:
-            try:
-                for each in self.session.split(text):
-                    await asyncio.to_thread(self._note_definition, each, done=done)
-            except (FaunaError, DoorClosed) as problem:  # it is done, whatever the other nodes know of it
-                log.warning("query nodes do not know of a definition: %s", problem)
+        try:
+            for each in self.session.split(text) if route.defines else ():
+                await asyncio.to_thread(self._note_definition, each, done=done)
+            if route.calls and any(effects := self._routine_ddl.effects(route.calls)):  # also after an error: DDL commits
+                await asyncio.to_thread(self._note_call, effects)
+        except (FaunaError, DoorClosed) as problem:  # it is done, whatever the other nodes know of it
+            log.warning("query nodes do not know of a definition: %s", problem)
         if done:
             lost = self.server.remembered.lost
             for each in route.takes:
@@ -428,6 +435,26 @@ class ClientStatements:
         elif done and isinstance(statement, ast.DropProcedure):
             routine_grants.routine_dropped(self.session, statement)
 
+    def may_define(self, route: Route) -> bool:
+        """Tell whether a statement is DDL, or calls a procedure that is known to have some."""
+        return bool(route.defines or route.calls and self._routine_ddl.effects(route.calls).statements)
+
+    def _note_call(self, effects: Effects) -> None:
+        """Tell all query nodes what the DDL in a procedure has changed.  Waits: in a thread."""
+        definers = {}
+        for statement, names, definer in effects.statements:
+            if isinstance(statement, ast.CreateView):
+                user, _, host = definer.rpartition("@")
+                given = None if statement.definer == CURRENT_USER else statement.definer
+                definers[names[0]] = self._definer_clause(given or ((user, host) if definer else CURRENT_USER))
+        named = [name for each in effects.statements for name in each.names]
+        self.definitions.may_have_changed(named, definers, unknown=effects.unknown)
+
+    def _definer_clause(self, given: tuple[str, str]) -> str:
+        """A role has no host."""
+        user, host = definer_named(self.session, given)
+        return f"DEFINER={quote_name(user)}" + (f"@{quote_name(host)}" if host else "")
+
     def _defined(self, route: Route) -> list[Named]:
         return [Named(database or self.session.database or "", *rest) for database, *rest in route.defines]
 
@@ -441,12 +468,11 @@ class ClientStatements:
         find = catalog.relation if isinstance(statement, ast.CreateView) else partial(catalog.routine, statement.kind)
         if statement.if_not_exists and find(named.database, named.name) is not None:
             return ""
-        user, host = account_of(self.session, statement.definer or CURRENT_USER)
         security = f" SQL SECURITY {statement.security}" if isinstance(statement, ast.CreateView) else ""
         algorithm = ""
         if isinstance(statement, ast.CreateView) and self._stored.is_read_only(statement):
             algorithm = f"ALGORITHM={statement.algorithm} "  # the server has another one
-        return f"{algorithm}DEFINER={quote_name(user)}@{quote_name(host)}{security}"
+        return f"{algorithm}{self._definer_clause(statement.definer or CURRENT_USER)}{security}"
 
 
 def _of_all(routes: list[Route]) -> Route:
@@ -465,5 +491,6 @@ def _of_all(routes: list[Route]) -> Route:
         tuple([each for route in routes for each in route.leaves]),
         tuple([each for route in routes for each in route.takes]),
         tuple([each for route in routes for each in route.defines]),
+        calls=tuple([each for route in routes for each in route.calls]),
         counted=tuple([name for route in routes for name in route.counted]),
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import threading
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
 from fauna.errors import SqlError, error
@@ -30,6 +30,10 @@ _MADE: Final = (
     "PRIMARY KEY (db, name)) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin",
 )
 _TRIES_MAX: Final = 20
+_DDL_COUNT: Final = (
+    "SELECT CONCAT(@@server_id, ' ', SUM(VARIABLE_VALUE)) FROM information_schema.GLOBAL_STATUS "
+    "WHERE VARIABLE_NAME RLIKE '^COM_(CREATE|ALTER|DROP|RENAME)_(DB|TABLE|VIEW|INDEX|SEQUENCE)$'"
+)
 
 
 class Definitions:
@@ -46,6 +50,7 @@ class Definitions:
         self._seen: object = None
         self._hashed: frozenset[tuple[str, str]] = frozenset()
         self._has_functions = False
+        self._ddl_count: str | None = None  # the primary's, when all definitions were last compared
         self._catalog = LocalCatalog(node, ask, self._definer, self._options)
 
     def hashed_tables(self) -> frozenset[tuple[str, str]]:
@@ -92,9 +97,40 @@ class Definitions:
         """A statement has changed these.  definer: who has made the view or procedure, as CREATE has him."""
         listed = quote_string(json.dumps([list(each) for each in names]))
         for each in names if definer else ():
-            self._ask(f"REPLACE INTO {_DEFINERS} VALUES ({', '.join(map(quote_string, (*each, definer)))})")
+            self._keep_definer(each, definer)
         self._log(f"INSERT INTO {LOG} SELECT COALESCE(MAX(number), 0) + 1, {listed} FROM {LOG}")
         self.look()
+
+    def is_materialised(self, view: Named) -> bool:
+        return self._catalog.is_materialised(view)
+
+    def may_have_changed(self, names: Iterable[Named], definers: Mapping[Named, str], *, unknown: bool) -> None:
+        """Publish those of these definitions that a procedure has changed.
+
+        definers: the DEFINER clause of each view that it may have created.  unknown: it may have changed any other, too."""
+        with self._reading:
+            changed = self._catalog.outdated(dict.fromkeys(names))
+            if unknown and (count := self._ask(_DDL_COUNT)[0][0]) != self._ddl_count:
+                changed |= self._changed_by_dynamic_sql()
+                self._ddl_count = count
+        for view, definer in definers.items():
+            if changed.get(view, "").startswith("CREATE ALGORITHM="):
+                security = "INVOKER" if " SQL SECURITY INVOKER VIEW " in changed[view].partition(" AS ")[0] else "DEFINER"
+                self._keep_definer(view, f"{definer} SQL SECURITY {security}")
+        if changed:
+            self.changed(list(changed))
+            self.forget_options([each for each, text in changed.items() if not text])
+
+    def _changed_by_dynamic_sql(self) -> dict[Named, str]:
+        """If a table with policies is gone, any new table may be that one renamed: then none is published."""
+        changed = self._catalog.outdated(self._catalog.all_relations())
+        if any(not text and self._catalog.options_of(each) for each, text in changed.items()):
+            catalog = self._node.storage.catalog
+            return {each: text for each, text in changed.items() if text and catalog.relation(*each[:2]) is not None}
+        return changed
+
+    def _keep_definer(self, each: Named, definer: str) -> None:
+        self._ask(f"REPLACE INTO {_DEFINERS} VALUES ({', '.join(map(quote_string, (*each, definer)))})")
 
     def change_options(self, table: Named, change: Callable[[], str | None]) -> None:
         """Change what a table has here and not at the server, its row policies, by compare-and-set.

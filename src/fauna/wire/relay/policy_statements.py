@@ -14,7 +14,6 @@ from fauna.sql.parse.trees import walk
 from fauna.sql.show_policies import table_options
 from fauna.wire.relay.definitions import Definitions
 from fauna.wire.relay.local_catalog import Named
-from fauna.wire.relay.routing import innermost
 
 _OF_POLICIES: Final = (CreatePolicy, AlterPolicy, DropPolicy, ast.AlterTable)
 
@@ -33,18 +32,30 @@ def define(session: Session, definitions: Definitions, text: str) -> None:
     definitions.change_options(named, change)
 
 
-def must_keep(session: Session, named: list[Named], text: str) -> None:
-    """Errors 1828 and 1235 for a definition of a table whose policies would be lost by it, or hold no more."""
+def must_keep(session: Session, named: list[Named], statement: ast.Statement) -> None:
+    """Refuse DDL (1828, 1235) after which a table's policies or the hashing of a column would no longer hold."""
+    if isinstance(statement, ast.CreateTable) and statement.if_not_exists:
+        return
+    actions = statement.actions if isinstance(statement, ast.AlterTable) else ()
     for each in named:
         table = session.storage.catalog.relation(each.database, each.name)
-        if not isinstance(table, Table) or not (table.row_security.policies or table.row_security.enabled):
+        if not isinstance(table, Table):
             continue
-        statement = innermost(parse(text, session.scope.flags))
-        actions = statement.actions if isinstance(statement, ast.AlterTable) else ()
+        _must_stay_hashed(table, actions)
+        if not (table.row_security.policies or table.row_security.enabled):
+            continue
         if isinstance(statement, (ast.RenameTable, ast.CreateTable)) or any(isinstance(a, ast.RenameTableTo) for a in actions):
             raise unsupported("RENAME and CREATE OR REPLACE of a table with row policies, on a cluster")
         for action in actions:
             _must_keep_column(table, action)
+
+
+def _must_stay_hashed(table: Table, actions: tuple[object, ...]) -> None:
+    """MODIFY and CHANGE drop the CHECK by which a column is known to be HASHED."""
+    changed = {action.old_name.lower() for action in actions if isinstance(action, ast.ChangeColumn)}
+    for column in table.columns:
+        if column.is_hashed and column.name.lower() in changed:
+            raise unsupported(f"MODIFY and CHANGE of the HASHED column {column.name}, on a cluster")
 
 
 def _must_keep_column(table: Table, action: object) -> None:

@@ -11,6 +11,7 @@ from fauna.sql.parse import parse_full
 from fauna.sql.shape import lift
 from fauna.wire.relay.dialect import Dialect
 from fauna.wire.relay.routing import Route, Way, route_of
+from fauna.wire.relay.view_locks import locked_by
 
 ROUTES_MAX: Final = 4096
 TEXTS_MAX: Final = 1024
@@ -59,5 +60,5 @@ def _route(text: str, flags: int, system: str) -> Route:
     route = route_of(statement, system)
     if route.way in (Way.DOOR, Way.LISTS):
         name, written = counted_as_sent(statement), Dialect(text, flags, statement, str).written() is not text
-        return replace(route, written=written, counted=(name,) if name else ())
+        return replace(route, written=written, counted=(name,) if name else (), locks=locked_by(statement))
     return route

@@ -14,6 +14,7 @@ from fauna.session.system_tables import SYSTEM_SCHEMAS
 from fauna.sql import ast
 from fauna.sql.ast import policies as policy_ast
 from fauna.sql.ast.events import AlterEvent, CreateEvent
+from fauna.sql.ast.partitions import PartitionToTable, TableToPartition
 from fauna.sql.ast.routines import AlterRoutine, Compound, GetDiagnostics
 from fauna.sql.ast.triggers import CreateTrigger
 from fauna.sql.routines.allowed import plain_statements
@@ -48,9 +49,10 @@ class Route:
     leaves       what it leaves at its connection that no other can have, as the client will be told when it is lost
     takes        what of that is gone with it
     defines      what it makes, changes or drops, as `local_catalog.Named`; None: the session's database
-    after        any of these four: something is to be done when it has run
+    after        any of these four, or `calls`: something is to be done when it has run
     written      the text that goes there is another one: see `dialect`
-    calls        it is a procedure, of which its definer must have had the rights, whoever calls it
+    calls        the procedures that it calls, as (database, name): their bodies are checked whoever calls them
+    locks        the relations that it reads with a locking clause, likewise
     secured      row policies hold on its tables for this client: see `secured_text`
     counted      the names under which SHOW STATUS counts its statements
     """
@@ -62,18 +64,19 @@ class Route:
     takes: tuple[str, ...] = ()
     defines: tuple[tuple[str | None, str, str], ...] = ()
     written: bool = False
-    calls: bool = False
+    calls: tuple[tuple[str | None, str], ...] = ()
+    locks: tuple[tuple[str | None, str], ...] = ()
     secured: bool = False
     counted: tuple[str, ...] = ()
     after: bool = field(init=False, default=False)
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "after", bool(self.variables or self.leaves or self.takes or self.defines))
+        object.__setattr__(self, "after", bool(self.variables or self.leaves or self.takes or self.defines or self.calls))
 
     @property
     def is_plain(self) -> bool:
         """It goes to the primary as it is, and the reply is all that comes of it here."""
-        return self.way is Way.DOOR and not (self.after or self.written or self.calls or self.secured)
+        return self.way is Way.DOOR and not (self.after or self.written or self.secured)
 
 
 HERE: Final = Route(Way.HERE)
@@ -85,11 +88,13 @@ _WRITES: Final = Route(Way.DOOR, WRITE)
 _LISTS: Final = Route(Way.LISTS)
 _LISTED: Final = frozenset({"information_schema"})
 _OF_VALUES: Final = (ast.QueryStatement, ast.Do, ast.SetStatement)
+_NAMING_TABLES: Final = (ast.RenameTableTo, PartitionToTable, TableToPartition)
 _LOCKS: Final = "locks of GET_LOCK"
 _TABLE_LOCKS: Final = "locks of LOCK TABLES"
 _SHOWN_HERE: Final = frozenset({
     "GRANTS", "CREATE USER", "CREATE VIEW", "PRIVILEGES", "PROCESSLIST", "VARIABLES", "PLUGINS", "MASTER STATUS",
     "BINARY LOGS", "SLAVE STATUS", "PROFILES", "POLICIES", "CREATE POLICY", "ENGINES", "ENGINE STATUS", "DATABASES",
+    "CREATE PROCEDURE", "CREATE FUNCTION",
 })  # fmt: skip
 _SHOWN_LAST: Final = frozenset({"WARNINGS", "ERRORS", "COUNT WARNINGS", "COUNT ERRORS"})
 # Tables of information_schema that tell of accounts, sessions and settings, which are the query nodes'.
@@ -168,7 +173,8 @@ def _call(statement: ast.CallProcedure, database: str) -> Route:
     schema = statement.name[0].lower() if len(statement.name) > 1 else database
     if schema in SYSTEM_SCHEMAS:
         raise unsupported(f"CALL {schema}.{statement.name[-1]} on a cluster")
-    return replace(_writing(statement, ""), calls=True)
+    called = statement.name[0] if len(statement.name) > 1 else None, statement.name[-1]
+    return replace(_writing(statement, ""), calls=(called,))
 
 
 def _load(statement: ast.LoadData, database: str) -> Route:
@@ -200,7 +206,7 @@ def _definition(statement: Any, database: str) -> Route:
     if _secures(statement):
         return Route(Way.POLICY)
     used = Used(statement)
-    defined = tuple(_defined(statement))
+    defined = tuple(defined_by(statement))
     if {(each[0] or database).lower() for each in defined} & SYSTEM_SCHEMAS:
         return HERE  # which refuses it
     _schemas(used, database)
@@ -232,7 +238,7 @@ def _must_go_there(body: ast.Statement) -> None:
             raise unsupported(f"{type(statement).__name__} in a procedure on a cluster")
 
 
-def _defined(statement: Any) -> Iterator[tuple[str | None, str, str]]:
+def defined_by(statement: Any) -> Iterator[tuple[str | None, str, str]]:
     """What is no longer as it was."""
     if isinstance(statement, (ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase)):
         yield statement.name, "", ""
@@ -245,7 +251,7 @@ def _defined(statement: Any) -> Iterator[tuple[str | None, str, str]]:
         for part in ("tables", "views", "sequences"):
             named += getattr(statement, part, ())
         named += [name for pair in getattr(statement, "renames", ()) for name in pair]
-        named += [action.table for action in getattr(statement, "actions", ()) if isinstance(action, ast.RenameTableTo)]
+        named += [action.table for action in getattr(statement, "actions", ()) if isinstance(action, _NAMING_TABLES)]
         for name in named:
             yield name.schema, name.name, ""
 

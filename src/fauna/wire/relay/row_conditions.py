@@ -75,14 +75,19 @@ class RowConditions:
         """What rows must meet that are to be there; seen: they must be visible, too."""
         return _all_of([self._met(table, command, new=True), *([self._met(table, "SELECT", new=False)] if seen else ())])
 
-    def derived(self, relation: object, commands: Iterable[Command] = READ, alias: str = "") -> ast.Query:
-        """The rows of a table or a view that it may see.  alias: which the statement gives it."""
+    def derived(
+        self, relation: object, commands: Iterable[Command] = READ, alias: str = "", locking: ast.Locking | None = None
+    ) -> ast.Query:
+        """The rows of a table or a view that it may see.  alias: which the statement gives it.
+
+        locking: for the tables of a view, which the locking clause of a query around them would not reach."""
         if isinstance(relation, View):
             if relation.columns or relation.check_option and commands is not READ:
                 raise unsupported("a view with names for its columns, on a table with row policies, on a cluster")
             statement = parse(relation.text)
             assert isinstance(statement, ast.QueryStatement)
-            found = self._of_view(relation).among(self._as_written(statement.query, ascii_too=False), relation.schema)
+            query = self._as_written(statement.query, ascii_too=False)
+            found = self._of_view(relation).among(query, relation.schema, locking)
             assert isinstance(found, ast.Query)
             return found
         assert isinstance(relation, Table)
@@ -91,10 +96,11 @@ class RowConditions:
         items = tuple([_item(column.name, column.name in masked) for column in relation.columns]) if masked else _ALL
         return ast.Select(items, source, _all_of([self.on_rows(relation, commands), match]))
 
-    def among(self, node: object, schema: str) -> object:
+    def among(self, node: object, schema: str, locking: ast.Locking | None = None) -> object:
         """A tree of a text that belongs to a database, whose tables have the rows alone that may be seen."""
         common = {each.name.lower() for each in walk(node) if isinstance(each, ast.Cte)}
         gone: set[tuple[str, str]] = set()
+        locked = list(walk(node.source, without=(ast.Query,))) if locking is not None and isinstance(node, ast.Select) else []
         has_windows = any(isinstance(each, ast.WindowCall) for each in walk(node))
 
         def change(each: object) -> object:
@@ -108,7 +114,10 @@ class RowConditions:
             if not self.hold_on(relation):
                 return replace(each, table=ast.TableName(each.table.name, each.table.schema or schema))
             gone.add((each.table.schema or schema, each.table.name))
-            query = self.derived(relation)
+            own = locking if each in locked else None
+            query = self.derived(relation, locking=own)
+            if own is not None and isinstance(query, ast.Select):
+                query = replace(query, locking=own)
             if has_windows and isinstance(query, (ast.Select, ast.SetOperation)) and query.limit is None:
                 query = replace(query, limit=_NO_LIMIT)  # see `quiet`
             return ast.DerivedTable(query, each.alias or each.table.name)

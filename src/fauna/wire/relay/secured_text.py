@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 from fauna.catalog.schema import Table, View
@@ -78,9 +79,11 @@ class SecuredText:
         if isinstance(statement, (ast.Explain, ast.SetForStatement)):
             raise unsupported("nested SET STATEMENT and EXPLAIN on a table with row policies, on a cluster")
         _must_not_search(statement, found)
-        quiet = is_leakproof(statement, Kinds([*[each.relation for each in found], *others]))
-        written = self._write(statement, {id(each.node): each for each in found}, quiet=quiet)
         locking = locking_of(statement)
+        relations = [each.relation for each in found] + [each for each in others if each is not None]
+        merges_views = any(locking.values()) and all(map(self._has_stored_columns, relations))  # else all rows are locked
+        quiet = is_leakproof(statement, Kinds(relations, views=merges_views))
+        written = self._write(statement, {id(each.node): each for each in found}, quiet=quiet)
         for each in found:
             if isinstance(each.node, ast.NamedTable) and id(each.node) not in written:
                 self._read(each, locking.get(id(each.node)), quiet=quiet)
@@ -88,6 +91,18 @@ class SecuredText:
         if self._appends_check:
             self._must_update_alone(parse(text, self._flags), self.checked[0][0])
         return text
+
+    def _has_stored_columns(self, relation: object) -> bool:
+        """Tell whether reading a column of the relation evaluates no expression."""
+        if not isinstance(relation, View):
+            return isinstance(relation, Table)
+        query = getattr(parse(relation.text), "query", None)
+        if not isinstance(query, ast.Select) or query.with_ is not None or not isinstance(query.source, ast.NamedTable):
+            return False
+        name = query.source.table
+        return all(isinstance(item.expr, (ast.Name, ast.Star)) for item in query.items) and self._has_stored_columns(
+            self._session.catalog.relation(name.schema or relation.schema, name.name)
+        )
 
     def _edited(self) -> str:
         if self._session.variables.values["character_set_client"] != "utf8mb4" and not all(
@@ -177,7 +192,7 @@ class SecuredText:
         if node.index_hints or node.partitions:
             raise unsupported("index hints and PARTITION on a table with row policies, on a cluster")
         commands: tuple[Command, ...] = ("SELECT", "UPDATE") if locking is not None else ("SELECT",)
-        query = self._rows.derived(found.relation, commands, node.alias or self._name_at(found.end))
+        query = self._rows.derived(found.relation, commands, node.alias or self._name_at(found.end), locking)
         self._derive(found, query, locking, quiet=quiet)
 
     def _derive(self, found: _Found, query: ast.Query, locking: ast.Locking | None, *, quiet: bool) -> None:
@@ -186,7 +201,8 @@ class SecuredText:
         text = deparse_query(query) + ("" if is_merged or getattr(query, "limit", None) is not None else _ALL_ROWS)
         if locking is not None:
             wait = f" WAIT {locking.wait}" if locking.wait.isdigit() else f" {locking.wait}"
-            text += (" FOR UPDATE" if locking.mode == "UPDATE" else " LOCK IN SHARE MODE") + wait.rstrip()
+            text += " FOR UPDATE" if locking.mode == "UPDATE" else " LOCK IN SHARE MODE"
+            text = _with_wait(text, wait.rstrip())
         alias = "" if found.node.alias is not None else f" AS {quote_name(self._name_at(found.end))}"
         self._edits.append(Edit(found.start, found.end, f"({text}){alias}"))
 
@@ -228,6 +244,8 @@ class SecuredText:
         numbered = {column.name.lower() for column in table.columns if column.auto_increment}
         if not numbered.isdisjoint(_columns_in(condition)):
             raise unsupported("a row policy on AUTO_INCREMENT values of new rows, on a cluster")
+        if any(isinstance(each, ast.UserVariable) for each in walk(condition)):  # a view cannot have one
+            raise unsupported("INSERT under a row policy that reads a user variable, on a cluster")
         view = RowView(table, deparse(condition))
         self.views.append(view)
         self._edits.append(Edit(target.start, target.end, view.name))
@@ -345,6 +363,14 @@ class SecuredText:
             elif token.kind == END or depth == 0 and token.key in _AFTER_WHERE:
                 return place, where
         raise AssertionError("a text has an end")
+
+
+def _with_wait(query: str, wait: str) -> str:
+    """Add NOWAIT, SKIP LOCKED or WAIT to each locking clause of a deparsed query."""
+    for first, second in reversed(list(pairwise(tokenize(query)))):
+        if (first.key, second.key) in (("FOR", "UPDATE"), ("SHARE", "MODE")):
+            query = query[: second.end] + wait + query[second.end :]
+    return query
 
 
 def _must_not_search(statement: ast.Statement, found: list[_Found]) -> None:
