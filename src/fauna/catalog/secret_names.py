@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from typing import Final
 
 from fauna.catalog.schema import Catalog, Table, View
@@ -12,10 +13,13 @@ _latest: list[tuple[Catalog, frozenset[str]]] = []
 """The last result, with its catalog, which is immutable."""
 
 
-def secret_names(catalog: Catalog) -> frozenset[str]:
+def secret_names(catalog: Catalog, temporaries: Iterable[Table] = ()) -> frozenset[str]:
     """Return the names of secret columns, of their tables, and of the views, routines and tables with triggers that reach them.
 
-    Each name is represented by its longest word, in lower case."""
+    Each name is represented by its longest word, in lower case.  temporaries: the session's own tables."""
+    own = [table for table in temporaries if any(column.secret for column in table.columns)]
+    if own:
+        return _collect(catalog, own)
     for known, names in _latest[:1]:
         if known is catalog:
             return names
@@ -24,9 +28,9 @@ def secret_names(catalog: Catalog) -> frozenset[str]:
     return names
 
 
-def _collect(catalog: Catalog) -> frozenset[str]:
+def _collect(catalog: Catalog, temporaries: Iterable[Table] = ()) -> frozenset[str]:
     names: set[str] = set()
-    for table in catalog.tables():
+    for table in (*catalog.tables(), *temporaries):
         secret = [_word(column.name) for column in table.columns if column.secret]
         if secret:
             names |= {_word(table.name), *secret}

@@ -25,7 +25,7 @@ from fauna.errors import StartError
 from fauna.exporting import delimited, sqlite_file, statements, tables
 from fauna.exporting.output import complete, text_output
 from fauna.exporting.snapshot import Snapshot
-from fauna.exporting.visibility import hidden_objects
+from fauna.exporting.visibility import hidden_objects, refuse_masks
 from fauna.printable import printable, printable_json
 from fauna.progress import Progress
 
@@ -60,6 +60,7 @@ def run(args: argparse.Namespace) -> int:
         database = args.database or next(iter(link.run("SELECT DATABASE()").rows))[0]
         if database is None:
             raise StartError("which database? -D NAME tells")
+        refuse_masks(link)
         source = Snapshot(link, str(database))
         total = max(sum(size for size, _ in source.sizes().values()), 1)
 

@@ -31,6 +31,7 @@ from fauna.cli.sql import ACCESS_DENIED, add_connection
 from fauna.cli.sql import words as words
 from fauna.client.database import open_link
 from fauna.errors import StartError
+from fauna.exporting.visibility import refuse_masks
 from fauna.importing import directory, dump, mysql_server, sqlite_file
 from fauna.importing.columns import Conventions
 from fauna.importing.dates import FIRST_YEAR, ORDERS
@@ -149,6 +150,7 @@ def _server(args: argparse.Namespace, progress: Told) -> Report:
         raise StartError(f"which database? {shown.rstrip('/')}/NAME tells")
     with closing(_connected(args.source)) as source, closing(linked(args)) as link:
         into = _into_database(args) or database
+        refuse_masks(source)
         return mysql_server.import_server(
             link, source, shown.rsplit("/", 1)[0], database, into, add=args.add, progress=progress, warn=_warn
         )

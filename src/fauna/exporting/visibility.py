@@ -12,13 +12,24 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.exporting.snapshot import READ_ROUTINES, Snapshot
 from fauna.link.exceptions import Error
+from fauna.link.interface import Link
 
 _NAME: Final = r"\*|`(?:[^`]|``)*`"
 _GRANT: Final = re.compile(
     rf"(?P<verb>GRANT|REVOKE) (?P<privileges>.+?) ON (?P<database>{_NAME})\.(?P<table>{_NAME}) (?:TO|FROM) ", re.DOTALL
 )
 _ALL: Final = "ALL PRIVILEGES"
+_UNKNOWN_VARIABLE: Final = 1193
 _LISTS_ROUTINES: Final = frozenset({"EXECUTE", "ALTER ROUTINE", "CREATE ROUTINE", "SHOW_ROUTINE", "SHOW CREATE ROUTINE"})
+
+
+def refuse_masks(link: Link) -> None:
+    """Make a read of a secret column without DECRYPT an error, so that no mask is copied.  MySQL and MariaDB have no masks."""
+    try:
+        link.run("SET mask_secrets = OFF")
+    except Error as problem:
+        if problem.errno != _UNKNOWN_VARIABLE:
+            raise
 
 
 def hidden_objects(source: Snapshot, *, programs: bool = True) -> list[str]:

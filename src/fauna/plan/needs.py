@@ -31,13 +31,15 @@ class Needs:
     hashes   texts are hashed, to be stored or compared
     calls    stored functions run in the middle of it
     copies   for each hash that is copied, DECRYPT on the target and on the source: the first requires the second
+    outputs  DECRYPT on the ENCRYPTED columns from which a query's result comes; without it the result has masks
+    assigns  it sets user variables
     held_by  the rights that were found last to have all of it.  None are those of an account that holds every privilege; a plan
              that reads views is always asked for, for its definers may lose theirs
     """
 
     def __init__(
         self, tables: tuple[Need, ...], views: tuple[ViewNeeds, ...], columns: tuple[Need, ...], *, hashes: bool = False,
-        calls: bool = False, copies: tuple[tuple[Need, Need], ...] = (),
+        calls: bool = False, copies: tuple[tuple[Need, Need], ...] = (), outputs: tuple[Need, ...] = (), assigns: bool = False,
     ) -> None:  # fmt: skip
         self.tables = tables
         self.views = views
@@ -45,6 +47,8 @@ class Needs:
         self.hashes = hashes
         self.calls = calls
         self.copies = copies
+        self.outputs = outputs
+        self.assigns = assigns
         self.held_by: object = self if views else None
 
     def each(self) -> list[Need]:

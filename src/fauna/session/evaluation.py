@@ -13,6 +13,7 @@ from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading, table_access
 from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls
+from fauna.session.rights import must_hold
 from fauna.shard.postponed import Postponed
 from fauna.sql import ast
 from fauna.sql.parse.raw_text import of_statement
@@ -66,18 +67,23 @@ def evaluated_text(session: State, expr: ast.Expr) -> str:
 
 def _evaluated(session: State, expr: ast.Expr, in_utc: bool) -> tuple[SqlType, Stored]:
     query = ast.Select((ast.SelectItem(expr, "v", ""),), limit=_ONE)  # one of its own: sql_select_limit is not for this
-    types, rows = queried(session, query, in_utc=in_utc)
+    types, rows = queried(session, query, in_utc=in_utc, is_kept=True)
     if len(rows) > 1:
         raise error("SUBQUERY_NO_1_ROW")
     return types[0], rows[0][0] if rows else None
 
 
-def queried(session: State, query: ast.Query, *, in_utc: bool = False) -> tuple[list[SqlType], list[Row]]:
-    """The types of the columns, and all rows, of a query that is a part of the running statement."""
+def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: bool = False) -> tuple[list[SqlType], list[Row]]:
+    """The types of the columns, and all rows, of a query that is a part of the running statement.
+
+    is_kept: the values become variables or arguments, so they must not be masks."""
     args = [value for _, value in session.statement.params]
     types = tuple([sql_type for sql_type, _ in session.statement.params])
     plan = bind(session, ast.QueryStatement(query, is_value=True, in_utc=in_utc), types, args)
     assert isinstance(plan, QueryPlan)
+    if is_kept:
+        must_hold(session, plan.needs.outputs)
+        session.statement.assigns = True
     if session.table_locks.active:
         table_access.check_plan(session, plan.needs)
     if plan.sequences:

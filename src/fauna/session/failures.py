@@ -83,7 +83,8 @@ def failed(
 
 def discreet(session: State, text: str, problem: SqlError) -> SqlError:
     """A syntax error quotes the statement, and applications write errors into their logs."""
-    names = secret_names(session.storage.catalog) if problem.errno == PARSE_ERROR else frozenset[str]()
+    own = session.temporaries.by_name.values()
+    names = secret_names(session.storage.catalog, own) if problem.errno == PARSE_ERROR else frozenset[str]()
     hidden = secrets_in(text, names) if names else None
     if hidden is None:
         return problem

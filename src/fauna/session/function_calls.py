@@ -22,6 +22,7 @@ def begin_calls(session: State, plan: Plan) -> None:
         raise MustMove
     session.statement.calls, session.diagnostics.reusable = True, None
     session.statement.writes |= not isinstance(plan, QueryPlan)
+    session.statement.assigns |= plan.needs.assigns
     session.statement.used |= frozenset([(need.database, need.table) for need in _of_tables(plan)])
 
 

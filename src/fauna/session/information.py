@@ -19,7 +19,6 @@ from fauna.catalog.partitions import number as partition_number
 from fauna.catalog.partitions import sub_number
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table
-from fauna.catalog.secret_names import secret_names
 from fauna.chain.checkpoint import CheckpointError
 from fauna.errors import error
 from fauna.execute.table_sizes import size_of
@@ -72,7 +71,7 @@ def info_context(session: State) -> InfoContext:
 
 def _processes(session: State, only_of: str | None) -> list[Process]:
     """List the connections of one user, or of all."""
-    found = with_waits(session, session.node.sessions.processes(secret_names(session.storage.catalog)))
+    found = with_waits(session, session.node.sessions.processes(session.storage.catalog))
     return [process for process in found if only_of in (None, process.user)]
 
 

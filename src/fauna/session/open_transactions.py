@@ -8,11 +8,9 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from fauna.access.secret_text import without_secrets
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Table
-from fauna.catalog.secret_names import secret_names
-from fauna.session.sessions import Connected
+from fauna.session.sessions import Connected, shown_text
 from fauna.shard.lock_report import LockWait
 from fauna.shard.shard import Transaction
 from fauna.sql.convert.timestamp import zone
@@ -27,8 +25,7 @@ def open_transactions(session: State) -> list[OpenTransaction]:
     """Of all clients."""
     found = _running(session)
     numbers = {transaction.lock_owner: each.transactions.opened.number for each, transaction in found}
-    names = secret_names(session.storage.catalog)
-    return [_described(session, each, transaction, numbers, names) for each, transaction in found]
+    return [_described(session, each, transaction, numbers) for each, transaction in found]
 
 
 def waiting_count(session: State) -> int:
@@ -42,15 +39,13 @@ def _running(session: State) -> list[tuple[Connected, Transaction]]:
     return [(each, transaction) for each, transaction in found if transaction is not None and not each.killed]
 
 
-def _described(
-    session: State, each: Connected, transaction: Transaction, numbers: Mapping[Hashable, int], names: frozenset[str]
-) -> OpenTransaction:
+def _described(session: State, each: Connected, transaction: Transaction, numbers: Mapping[Hashable, int]) -> OpenTransaction:
     opened, values, client = each.transactions.opened, each.variables.values, each.client
     shards, owner = session.storage.shards, transaction.lock_owner
     waits = ((number, shard.wait_of(owner)) for number, shard in enumerate(shards))
     wanted = next((_wanted(session, number, wait, numbers) for number, wait in waits if wait is not None), None)
     runs = each.statement.runs or wanted is not None  # who waits is called again when it may go on
-    text = without_secrets(each.statement.text, each.scope.flags, names) or None if runs else None
+    text = shown_text(each, session.storage.catalog) if runs else None
     return OpenTransaction(
         opened.number, client.connection_id, client.user, client.host,
         _time(session, opened.at_s), int(time.time() - opened.at_s),

@@ -30,6 +30,7 @@ from fauna.session.audit import noted
 from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.lone_insert import insert_alone
+from fauna.session.masked_values import check_query
 from fauna.session.packet_rows import PacketRows
 from fauna.session.rights import must_hold_all
 from fauna.session.tally import change_of
@@ -67,6 +68,8 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
         noted.planned(session, plan)
     if plan.needs.held_by is not session.security.rights:
         must_hold_all(session, plan.needs)
+    if plan.needs.outputs or plan.needs.assigns:
+        check_query(session, plan.needs)
     if session.table_locks.active:
         table_access.check_plan(session, plan.needs, writes=bool(plan.locking) and not plan.shared)
     if session.variables.values["max_execution_time"]:

@@ -8,7 +8,8 @@ from typing import Protocol
 
 from fauna.access.roster import Name
 from fauna.access.secret_text import without_secrets
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.secret_names import secret_names
 from fauna.errors import error
 from fauna.session.admission import Admission
 from fauna.session.client_info import ClientInfo
@@ -17,6 +18,7 @@ from fauna.session.plan_scope import PlanScope
 from fauna.session.security_context import SecurityContext
 from fauna.session.statement import Statement
 from fauna.session.tally import Tally
+from fauna.session.temporary_tables import TemporaryTables
 from fauna.session.transactions import Transactions
 from fauna.session.variables import SessionVariables
 from fauna.shard.watch import Watch
@@ -33,6 +35,7 @@ class Connected(Protocol):
     security: SecurityContext
     statement: Statement
     tally: Tally
+    temporaries: TemporaryTables
     transactions: Transactions
     variables: SessionVariables
     watch: Watch
@@ -40,6 +43,12 @@ class Connected(Protocol):
     def ask_rights(self) -> None: ...
     def interrupt(self) -> None: ...
     def close(self) -> None: ...
+
+
+def shown_text(session: Connected, catalog: Catalog) -> str | None:
+    """Return the text of a session's statement without its secrets.  Safe to call from any thread."""
+    names = secret_names(catalog, list(session.temporaries.by_name.values()))
+    return without_secrets(session.statement.text, session.scope.flags, names) or None
 
 
 class Sessions:
@@ -141,8 +150,8 @@ class Sessions:
             f"Queries per second avg: {questions / max(uptime, 1):.3f}"
         )
 
-    def processes(self, names: frozenset[str] = frozenset()) -> list[Process]:
-        """names: of statements that may hold secrets, see `catalog.secret_names`."""
+    def processes(self, catalog: Catalog) -> list[Process]:
+        """List the sessions.  The catalog tells which statements may hold secrets."""
         now = time.time()
         return [
             Process(
@@ -153,7 +162,7 @@ class Sessions:
                 "Query" if s.statement.runs else "Sleep",
                 int(now - s.statement.started_s),
                 "",
-                (without_secrets(s.statement.text, s.scope.flags, names) or None) if s.statement.runs else None,
+                shown_text(s, catalog) if s.statement.runs else None,
             )
             for s in list(self._by_id.values())
         ]

@@ -154,6 +154,9 @@ class State:
         own = self.temporaries.by_name
         return catalog.with_temporaries(own) if own else catalog
 
+    def _may_mask(self) -> bool:
+        return bool(self.variables.values["mask_secrets"]) and self.security.may_mask()
+
     def scope_changed(self) -> None:
         """A variable, the database or the temporary tables changed: plans are looked up anew."""
         self.scope_is_old = True
@@ -294,7 +297,7 @@ class State:
             limits=SizeLimits(values["group_concat_max_len"], values["max_allowed_packet"]),
             session=SessionCalls(
                 self.now, self.watch.stop_reason, lambda: not self.statement.inline, self.sequences, self.hashes,
-                self.security.may_decrypt, self.stored_function, self.bodies.variable, self.security.may_mask,
+                self.security.may_decrypt, self.stored_function, self.bodies.variable, self._may_mask,
             ),  # fmt: skip
         )
         context.warnings_max = values["max_error_count"]

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.answer import SqlType, Stored
+from fauna.errors import SqlError
 from fauna.execute.over_shards import Fetched
 
 Params = Sequence[tuple[SqlType, Stored]]
@@ -31,13 +32,17 @@ class Statement:
     noted             gets what is fetched from several shards, for EXPLAIN ANALYZE
     used              tables of the statements that it runs in the middle of, by database and name
     writes            it, or a statement that it runs in the middle of, is a write that calls functions or meets triggers
+    assigns           it, or a statement that it runs in the middle of, keeps what its functions return, as `SET @v` does
+    takes             its rows go to a routine's variables
+    outermost         the client's statement, if this is a part of a routine
+    mask              of a client's statement: the error for storing the mask that a routine has taken; see `masked_values`
     taken             rowids, as JSON, that its parts with SKIP LOCKED have locked, by the name that it asks for them
     note              what the audit trail is to say of it; None: nothing, or nothing yet
     """
 
     __slots__ = (
         "calls", "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "retried", "runs",
-        "started_s", "taken", "text", "times", "used", "wide", "writes",
+        "started_s", "taken", "text", "times", "used", "wide", "writes", "assigns", "takes", "outermost", "mask",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -53,4 +58,6 @@ class Statement:
         self.taken: dict[str, str] | None = None
         self.note: object | None = None
         self.used = _NO_TABLES
-        self.writes = False
+        self.writes = self.assigns = self.takes = False
+        self.outermost: Statement | None = None
+        self.mask: SqlError | None = None

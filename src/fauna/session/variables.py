@@ -307,6 +307,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("low_priority_updates", False, check=_boolean),
     Variable("lower_case_file_system", False, "global", read_only=True),
     Variable("lower_case_table_names", 0, "global", read_only=True),
+    Variable("mask_secrets", True, "session", _boolean),
     Variable("max_allowed_packet", 16777216, check=_integer(1024, 1073741824)),
     Variable("max_connections", 1200, "global", _integer(10, 100000)),
     Variable("max_error_count", 64, check=_integer(0, 65535)),

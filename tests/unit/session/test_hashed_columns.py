@@ -11,7 +11,6 @@ import pytest
 from fauna.access.hashed_text import Cost, hash_of, is_hash
 from fauna.answer import MustWait, varbinary, varchar
 from fauna.catalog.schema import MASK
-from fauna.catalog.secret_names import secret_names
 from fauna.errors import SqlError
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session import session as session_module
@@ -258,8 +257,7 @@ def test_texts_that_others_see(users: Session) -> None:
     run_on(users, "CREATE VIEW w AS SELECT * FROM m")
     for text in ("INSERT INTO m VALUES (1, 'hunter2')", "SELECT 1 FROM w WHERE id = 'hunter2'"):
         users.statement.text, users.statement.runs = text, True
-        names = secret_names(users.storage.catalog)
-        (shown,) = [process.info for process in users.node.sessions.processes(names) if process.info]
+        (shown,) = [process.info for process in users.node.sessions.processes(users.storage.catalog) if process.info]
         assert "hunter2" not in shown and MASK in shown
     with pytest.raises(SqlError, match="near 'foo '<secret>''") as caught:
         users.execute("INSERT INTO m VALUES (1, 'a') foo 'hunter2'", inline=False)

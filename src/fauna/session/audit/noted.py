@@ -104,9 +104,26 @@ def stated(session: State, statement: ast.Statement) -> None:
         session.node.audit.add(_record(session, Note(event, objects, "passwords"), DONE), counted=True)
         return
     hidden: Hidden = "passwords"
-    if event != DCL and (secret_names(session.storage.catalog) or _defines_secrets(session.statement.text)):
+    if event != DCL and (_secret_names(session) or _defines_secrets(session.statement.text)):
         hidden = "strings" if event == DDL else "values"
+    elif isinstance(statement, ast.CallProcedure) and _shreds_by_secret(session, statement):
+        hidden = "values"
     session.statement.note = Note(event, objects, hidden)
+
+
+def _secret_names(session: State) -> frozenset[str]:
+    return secret_names(session.storage.catalog, session.temporaries.by_name.values())
+
+
+def _shreds_by_secret(session: State, call: ast.CallProcedure) -> bool:
+    """Tell whether a call of fauna.shred may name a row by an ENCRYPTED key.  Other keys belong in the record."""
+    if ".".join(call.name).lower() != "fauna.shred" or not call.args:
+        return False
+    first = call.args[0]
+    named = first.value.lower() if isinstance(first, ast.Literal) and isinstance(first.value, str) else None
+    tables = [table for table in session.catalog.tables() if named is None or table.name.lower() in named]
+    keys = [(table, part) for table in tables if table.primary_key is not None for part in table.primary_key.parts]
+    return not tables or any(table.by_name[part.column.lower()].secret for table, part in keys)
 
 
 def _event_of(statement: ast.Statement) -> str:
@@ -158,11 +175,12 @@ def _keeps_secrets(catalog: Catalog, database: str, name: str) -> bool:
 
 
 def _may_pass_secrets(session: State, plan: Plan, tables: Iterable[tuple[str, str]]) -> bool:
-    """Tell whether a stored function or a trigger may carry the statement's values to a secret column."""
+    """Tell whether the statement's values may reach a secret column by a function or trigger, or in a temporary table."""
     relations = [session.catalog.relation(*name) for name in tables]
-    if not plan.needs.calls and not any(isinstance(each, Table) and each.triggers for each in relations):
+    has_triggers = any(isinstance(each, Table) and each.triggers for each in relations)
+    if not (plan.needs.calls or has_triggers or session.temporaries.by_name):
         return False
-    return secrets_in(session.statement.text, secret_names(session.storage.catalog)) == "values"
+    return secrets_in(session.statement.text, _secret_names(session)) == "values"
 
 
 def _defines_secrets(text: str) -> bool:
@@ -204,7 +222,7 @@ def failed(session: State, problem: BaseException) -> None:
     event = DML if text.lstrip().upper().startswith(_ROWS) else OTHER
     wanted = session.security.audited and audit.rules.wants(session.client.user, event, writes=True, tables=("*.*",))
     if wanted or errno in _DENIED:
-        note = Note(event, (), "values" if secret_names(session.storage.catalog) else "passwords")
+        note = Note(event, (), "values" if _secret_names(session) else "passwords")
         audit.add(_record(session, note, failed_with(errno)), counted=not wanted)
 
 

@@ -286,6 +286,7 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
     assert isinstance(insert, InsertPlan)
     insert = replace(insert, needs=Needs((), (), (), calls=bool(context.needed.functions)))
     must_hold(session, [need for need in context.needed.columns if need.privilege == DECRYPT])
+    session.statement.assigns = True  # the results of its functions are stored
     must_keep_masks(session, context.needed.hashes.copies)
     statement = session.new_context(storing=True)
     for condition, *parts in insert.notes:

@@ -10,6 +10,7 @@ from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError, error, unsupported
 from fauna.plan.context import StatementContext, this_thread
 from fauna.session.failures import failed
+from fauna.session.masked_values import must_hold_no_mask
 from fauna.session.routines import rows, signals
 from fauna.session.routines.anchors import column_type
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
@@ -347,17 +348,21 @@ def _next_result(run: Running, frame: Frame, it: code.Run) -> Result:
         calls.procedure, frame.waiting = frame.waiting, None
     try:
         frame.inner = None
-        return _result_of(run, frame, it.statement, it.slots) if inner is None else _counted(run, inner(inline=False))
+        if inner is not None:
+            return _counted(run, inner(inline=False))
+        return _result_of(run, frame, it.statement, it.slots, takes=it.into is not None)
     except MustWait:
         frame.inner, frame.waiting = inner, calls.procedure
         raise
 
 
-def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tuple[code.Target, ...]) -> Result:
-    """A statement as if the client had sent it."""
+def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tuple[code.Target, ...], *, takes: bool) -> Result:
+    """A statement as if the client had sent it.  takes: its rows go to variables."""
     session = run.session
     given = arguments(session, frame, slots)
-    begin_statement(session, frame, given)
+    begin_statement(session, frame, given).takes = takes
+    if slots and not isinstance(statement, ast.QueryStatement):
+        must_hold_no_mask(session)
     result: Result | LocalInfile
     if isinstance(statement, CACHED):
         result = session.run_kept(frame.linked.statement(statement, len(slots)), given)
@@ -440,7 +445,7 @@ def _open(run: Running, frame: Frame, it: code.Open) -> int | None:
     for slot, name, type_, value in it.arguments:
         frame.values[slot] = frame.linked.type(run.session, type_, name), None
         assign(run.session, frame, slot, name, evaluated(run.session, frame, value))
-    frame.cursors[it.cursor] = OpenCursor(_result_of(run, frame, it.query, it.slots))
+    frame.cursors[it.cursor] = OpenCursor(_result_of(run, frame, it.query, it.slots, takes=True))
     return frame.at if run.session.diagnostics.context.warnings_count and run.warned(frame) else None
 
 

@@ -10,6 +10,7 @@ from fauna.errors import SqlError, error
 from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading, table_access
 from fauna.session.function_calls import begin_calls, end_calls, shares_table
+from fauna.session.masked_values import check_query, must_hold_no_mask
 from fauna.session.rights import must_hold_all
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import types_of
@@ -35,9 +36,9 @@ def begin_statement(session: State, frame: Frame, given: list[Value]) -> Stateme
     around, before = frame.around, session.statement
     assert around is not None
     running = session.statement = Statement(around.text, given, False, around.started_s)
-    running.note = before.note
+    running.note, running.outermost = before.note, around.outermost or around
     if session.transactions.within:
-        running.used, running.writes = around.used, around.writes
+        running.used, running.writes, running.assigns = around.used, around.writes, around.assigns
     else:
         running.started_s = session.storage.clock.now_us() / 1_000_000
     return running
@@ -104,6 +105,9 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
     """The only value of the only row."""
     if plan.needs.held_by is not session.security.rights:
         must_hold_all(session, plan.needs)
+    if plan.needs.outputs or plan.needs.assigns:
+        session.statement.takes = True
+        check_query(session, plan.needs)
     if session.table_locks.active:
         table_access.check_plan(session, plan.needs)
     if plan.sequences:
@@ -158,6 +162,7 @@ def give_back(session: State, caller: Frame | None, values: Iterable[tuple[Targe
     """What OUT parameters hold, to variables of the body that has called, if any has, or to user variables."""
     for target, name, value in values:
         if isinstance(target, str):
+            must_hold_no_mask(session)
             session.variables.user_defined[target[1:].lower()] = kept(*as_local_time(*value, session.zone()))
         else:
             assert caller is not None
@@ -168,6 +173,7 @@ def assign(session: State, frame: Frame, target: Target, name: str, given: Value
     """To a variable of the body, as its type holds it, or to a user variable."""
     sql_type, value = given
     if isinstance(target, str):
+        must_hold_no_mask(session)
         session.variables.user_defined[target[1:].lower()] = kept(*as_local_time(sql_type, value, session.zone()))
         return
     own = frame.values[target][0]

@@ -45,6 +45,7 @@ class Needed:
     sources  views that are read, by the aliases of their rows
     past     by the aliases of tables of the past: the latest name of each column that still exists, by its number
     secrets  the HASHED and ENCRYPTED columns of its tables, as database, table and name
+    outputs, assigns  see `Needs`
     hashes, sequences, functions  of all of the statement; sequences: ids of those whose values it takes; functions: stored ones
     """
 
@@ -58,6 +59,8 @@ class Needed:
     hashes: HashUse = field(default_factory=HashUse)
     sequences: list[int] = field(default_factory=list)
     functions: list[tuple[str, str]] = field(default_factory=list)
+    outputs: tuple[Need, ...] = ()
+    assigns: bool = False
 
     @property
     def definer(self) -> str:
@@ -135,7 +138,8 @@ class Needed:
     def found(self) -> Needs:
         calls = bool(self.functions)
         asked = tuple(self.tables), tuple(self._of_views()), tuple(self.columns)
-        return Needs(*asked, hashes=self.hashes.any, calls=calls, copies=tuple(self.hashes.copies))
+        copies = tuple(self.hashes.copies)
+        return Needs(*asked, hashes=self.hashes.any, calls=calls, copies=copies, outputs=self.outputs, assigns=self.assigns)
 
     def has_secrets(self) -> bool:
         """Tell whether a table of this text, or of a view in it, has a secret column."""

@@ -31,6 +31,7 @@ from fauna.sql.bind.locked_tables import has_untold_rows, locked_tables
 from fauna.sql.bind.measured import measured
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder
+from fauna.sql.bind.secret_values import check_result
 from fauna.sql.bind.short_sort import short_sort
 from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
 from fauna.sql.parse.query import counts_found_rows
@@ -58,6 +59,7 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     """A SELECT ready to run."""
     context.locking.outermost = query.locking if isinstance(query, ast.Select) else None
     bound = QueryBinder(context).bind(query)
+    check_result(context, bound, into=bool(into))
     if _is_in_utc(context):
         bound = with_instants(context, bound, range(len(bound.outputs)) if _is_assigned(context) else ())
     if not into and _is_for_client(context):

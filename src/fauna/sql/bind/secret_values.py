@@ -44,6 +44,7 @@ class _Rows:
 
     def __init__(self, around: _Rows | None, is_secret: Callable[[Column], bool]) -> None:
         self.is_secret = is_secret
+        self.assigned: list[Found] = [] if around is None else around.assigned  # what `:=` is given
         self.columns: dict[str, Mapping[str, Found]] = {} if around is None else dict(around.columns)
         self.ctes: dict[str, Mapping[str, Found]] = {} if around is None else dict(around.ctes)
 
@@ -61,6 +62,29 @@ def check_written(context: BindContext, values: BoundQuery, table: Table, target
             for schema, name, column in found if target.is_hashed else ():
                 copy = Need(DECRYPT, table.schema, table.name, (target.name,)), Need(DECRYPT, schema, name, (column,))
                 context.needed.hashes.copies[copy] = None
+
+
+def check_result(context: BindContext, query: BoundQuery, *, into: bool) -> None:
+    """Record the ENCRYPTED columns from which a query's result comes, and require DECRYPT on those that go to user variables."""
+    context.needed.assigns |= into
+    if not context.needed.has_secrets():
+        return
+    rows = _Rows(None, lambda each: each.is_encrypted)
+    found = _all(_origins(query, rows))
+    context.needed.outputs = tuple([Need(DECRYPT, *name[:2], name[2:]) for name, table in found.items() if not table.temporary])
+    _require(context, found if into else _all(rows.assigned))
+
+
+def check_assigned(context: BindContext, value: Typed) -> None:
+    """Require DECRYPT on the ENCRYPTED values that `:=` puts into a user variable."""
+    context.needed.assigns = True
+    if context.needed.has_secrets():
+        _require(context, _of(value, _Rows(None, lambda each: each.is_encrypted)))
+
+
+def _require(context: BindContext, found: Found) -> None:
+    for (_, _, column), source in found.items():
+        context.needed.column(DECRYPT, source, column)
 
 
 def secrets_of(query: BoundQuery) -> list[Found]:
@@ -115,7 +139,10 @@ def _of(node: Typed, rows: _Rows) -> Found:
         return _origins(node.query, rows)[0] if isinstance(node.operation, (OneValue, OnlyValue)) else _NOTHING
     if not isinstance(node, (Op, AggregateOp)) or isinstance(node.operation, _TESTS) or node.type is BOOL_TYPE:
         return _NOTHING
-    return _all([_of(each, rows) for each in node.args])
+    found = _all([_of(each, rows) for each in node.args])
+    if node.name == ":=":
+        rows.assigned.append(found)
+    return found
 
 
 def _all(found: Iterable[Found]) -> Found:

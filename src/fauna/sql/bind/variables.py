@@ -16,6 +16,7 @@ from fauna.sql.bind.coerce import shown, to_text, unrounded
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literals import marker
 from fauna.sql.bind.merge import with_implicit_collation
+from fauna.sql.bind.secret_values import check_assigned
 from fauna.sql.user_variables import UNDEFINED, assignment_type, type_in_variable
 
 _GROWING_SCALE: Final = 20
@@ -88,6 +89,7 @@ def assign_variable(binder: Binder, node: ast.AssignVariable) -> Typed:
                 value = shown(unrounded(binder.scalar(node.value)))
     if value.type.kind in (Kind.ENUM, Kind.SET):
         value = to_text(value, value.type.collation)
+    check_assigned(context, value)
     context.volatile = True
     context.users.assigned[name] = type_in_variable(value.type)
     context.users.assignments += 1

@@ -181,7 +181,7 @@ class SampleDeviation(Variance):
 
 
 class _JsonItems:
-    """Items of a JSON aggregate, up to max_allowed_packet; those beyond it are left out, with a warning.
+    """Items of a JSON aggregate, up to max_allowed_packet; the rest is left out, with a warning that fails a strict write.
 
     They are kept as the bytes of the result, each with its separator, and their sizes, by which they leave a window."""
 
@@ -198,7 +198,7 @@ class _JsonItems:
         if len(self._text) <= current().limits.max_allowed_packet:
             return False
         if not self._cut:
-            current().warn("CUT_VALUE_GROUP_CONCAT", len(self._sizes) + 1, f"{self.name}()")
+            report("CUT_VALUE_GROUP_CONCAT", len(self._sizes) + 1, f"{self.name}()")
         self._cut = True
         return True
 

@@ -143,6 +143,25 @@ def test_audit_masks_values_that_reach_a_secret_indirectly(root: Session) -> Non
     assert "hunter2" not in recorded()
 
 
+def test_temporary_tables_and_shredded_keys_are_masked(root: Session) -> None:
+    run(
+        root, "CREATE TABLE dk (m VARCHAR(50) ENCRYPTED DETERMINISTIC PRIMARY KEY, d TEXT ENCRYPTED)",
+        "INSERT INTO dk VALUES ('hunter3', 'x')", "SET GLOBAL server_audit_events = 'QUERY', GLOBAL server_audit_logging = ON",
+        "CALL fauna.shred('dk', 'hunter3')", "CALL fauna.shred('pa', 1)", "DROP TABLE dk, pa",
+        "CREATE TEMPORARY TABLE tt (e TEXT ENCRYPTED)", "INSERT INTO tt VALUES ('hunter3')", "UPDATE tt SET e = 'hunter3'",
+    )  # fmt: skip
+    listed = str(run(root, "SELECT info FROM information_schema.processlist, tt WHERE e = 'hunter3'"))
+    assert "e = '<secret>'" in listed
+    with pytest.raises(SqlError) as refusal:
+        root.execute("INSERT INTO tt VALUES (,'hunter3')", inline=False)
+    assert "hunter3" not in refusal.value.message
+    run(root, "SELECT 'the end'", "SET GLOBAL server_audit_logging = OFF")
+    wait_for(lambda: "the end" in str(run(root, "SELECT statement FROM fauna.audit")))
+    recorded = str(run(root, "SELECT statement FROM fauna.audit"))
+    assert "INSERT INTO tt VALUES ('<secret>')" in recorded and "fauna.shred('pa', 1)" in recorded
+    assert "hunter3" not in recorded
+
+
 def test_failed_events_log_no_secret(node: Node, root: Session, caplog: pytest.LogCaptureFixture) -> None:
     run(root, "CREATE EVENT `e\nforged` ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO UPDATE pa SET n = diag")
     run(root, "CREATE EVENT f ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO DELETE FROM missing")
