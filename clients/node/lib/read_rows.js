@@ -4,7 +4,7 @@ const { batches } = require('./batches.js');
 const { explained, run } = require('./statement.js');
 const { remember, selectRows } = require('./stored_values.js');
 const { describe } = require('./table.js');
-const { forColumn, isInteger, isPlain } = require('./values.js');
+const { forColumn, isInteger, isPlain, keyCondition, keyMark, keyParams } = require('./values.js');
 
 const NONE = Symbol('no key');
 const ROWS_AHEAD = 100;
@@ -48,18 +48,18 @@ async function readExact(connection, table, keys, { lock = false } = {}) {
   if (!keys.length) return [];
   const { primaryKey } = table;
   const names = primaryKey.map((column) => column.quoted).join(', ');
-  const marks = primaryKey.length > 1 ? `(${primaryKey.map(() => '?').join(', ')})` : '?';
-  const list = keys.map(() => marks).join(', ');
+  const marks = (key) => primaryKey.map((column, at) => keyMark(column, key[at])).join(', ');
+  const list = keys.map((key) => (primaryKey.length > 1 ? `(${marks(key)})` : marks(key))).join(', ');
   const sql = `${selectRows(table)} WHERE (${names}) IN (${list})${lock ? ' FOR UPDATE' : ''}`;
-  const { rows } = await run(connection, sql, keys.flat());
-  const byKey = new Map(rows.map((row) => [text(primaryKey.map((column) => row[column.name])), remember(table, row)]));
-  return keys.map((key) => byKey.get(text(key)));
+  const { rows } = await run(connection, sql, keys.flatMap((key) => keyParams(table, key)));
+  const spelling = (key) => text(keyParams(table, key));
+  const byKey = new Map(rows.map((row) => [spelling(primaryKey.map((column) => row[column.name])), remember(table, row)]));
+  return keys.map((key) => byKey.get(spelling(key)));
 }
 
 /** The server may find equal what differs as text: 'a' and 'A', 1.5 and 1.50, a date and a Date. */
 async function readOne(connection, table, key) {
-  const condition = table.primaryKey.map((column) => `${column.quoted} = ?`).join(' AND ');
-  const { rows: [row] } = await run(connection, `${selectRows(table)} WHERE ${condition}`, key);
+  const { rows: [row] } = await run(connection, `${selectRows(table)} WHERE ${keyCondition(table, key)}`, keyParams(table, key));
   return row && remember(table, row);
 }
 
@@ -67,13 +67,19 @@ async function readOne(connection, table, key) {
 async function* scan(connection, name) {
   const table = await describe(connection, name);
   const floats = table.columns.filter((column) => /^float\b/.test(column.type) && !table.primaryKey.includes(column));
+  const stream = connection.connection.execute(selectRows(table)).stream({ highWaterMark: ROWS_AHEAD });
+  // mysql2 reports a fatal error, such as a refused column name or a lost connection, to the connection and not to the stream.
+  const fail = (problem) => stream.destroy(problem);
+  connection.connection.on('error', fail);
   try {
-    for await (const row of connection.connection.execute(selectRows(table)).stream({ highWaterMark: ROWS_AHEAD })) {
+    for await (const row of stream) {
       for (const { name: float } of floats) if (typeof row[float] === 'number') row[float] = shortFloat(row[float]);
       yield remember(table, row);
     }
   } catch (problem) {
     throw explained(problem);
+  } finally {
+    connection.connection.off('error', fail);
   }
 }
 

@@ -7,6 +7,9 @@ const isPlain = (value) => {
 };
 
 const isInteger = (column) => /^(tiny|small|medium|big)?int\b/.test(column.type);
+const isTimestamp = (column) => /^timestamp\b/.test(column.type);
+const hasMembers = (column) => /^(enum|set)\b/.test(column.type);
+const isBit = (column) => /^bit\b/.test(column.type);
 const isText = (column) => /char\b|text\b|^enum\b|^set\b/.test(column.type);
 
 /**
@@ -21,4 +24,21 @@ function forColumn(column, value) {
   return ownForm && typeof value.toJSON === 'function' ? value.toJSON() : value;
 }
 
-module.exports = { forColumn, isInteger, isPlain };
+/** Converts bytes to the form that compares equal in WHERE: digits for BIT, and text for a member of a binary ENUM or SET. */
+function forKey(column, value) {
+  if (!ArrayBuffer.isView(value)) return value;
+  const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+  if (isBit(column)) return String(BigInt(`0x0${bytes.toString('hex')}`));
+  return hasMembers(column) && Buffer.from(bytes.toString()).equals(bytes) ? bytes.toString() : value;
+}
+
+/** Returns the placeholder for `forKey(column, value)`.  MariaDB would look up the digits of a BIT key as bytes. */
+const keyMark = (column, value) => (isBit(column) && ArrayBuffer.isView(value) ? 'CAST(? AS UNSIGNED)' : '?');
+
+/** Builds the condition for one primary key, whose parameters are `keyParams(table, key)`. */
+const keyCondition = (table, key) => table.primaryKey.map((column, at) => `${column.quoted} = ${keyMark(column, key[at])}`).join(' AND ');
+
+/** Applies `forKey` to each value of a primary key. */
+const keyParams = (table, key) => key.map((value, at) => forKey(table.primaryKey[at], value));
+
+module.exports = { forColumn, forKey, hasMembers, isInteger, isPlain, isTimestamp, keyCondition, keyMark, keyParams };

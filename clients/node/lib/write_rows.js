@@ -2,10 +2,11 @@
 
 const { batches } = require('./batches.js');
 const { readExact } = require('./read_rows.js');
+const { refuseAmbiguousKeys } = require('./repeated_hour.js');
 const { run } = require('./statement.js');
 const { storedForm } = require('./stored_values.js');
 const { describe, ifReadable } = require('./table.js');
-const { forColumn } = require('./values.js');
+const { forColumn, hasMembers, isTimestamp, keyCondition, keyParams } = require('./values.js');
 
 const DEFAULT = Symbol('DEFAULT'); // the column's default value
 const DUPLICATE = 1062;
@@ -28,6 +29,7 @@ async function prepareRows(connection, name, rows, { lock }) {
  * except that an existing row keeps its invisible columns.
  */
 async function writeRows(connection, { table, rows }) {
+  await refuseAmbiguousKeys(connection, table, rows.map((row) => keyOf(table, row)).filter((key) => key.every(isGiven)));
   for (const group of byKeptColumns(table, rows)) {
     for (const batch of batches(group, table.columns.length)) await writeBatch(connection, table, batch);
   }
@@ -95,7 +97,11 @@ function byKeptColumns(table, rows) {
  */
 const showsTime = (column, expression) => `CAST(${column.quoted} AS CHAR) = CAST(${expression} AS CHAR)`;
 
-const isTimestamp = (column) => /^timestamp\b/.test(column.type);
+/** Tells whether several stored values may read as this one: ENUM's error value reads as '', and a SET may hide its empty member. */
+function isAmbiguousMember(column, value) {
+  if (!hasMembers(column) || !(typeof value === 'string' || Buffer.isBuffer(value))) return false;
+  return column.type.startsWith('enum') ? value.length === 0 : /[(,]''[,)]/.test(column.type);
+}
 
 /** Builds a column's assignment for ON DUPLICATE KEY UPDATE. */
 function assignment(column) {
@@ -103,22 +109,25 @@ function assignment(column) {
   return `${column.quoted} = ${isTimestamp(column) ? `IF(${showsTime(column, value)}, ${column.quoted}, ${value})` : value}`;
 }
 
-/** Finds the TIMESTAMP columns that a row leaves as they are.  IF cannot do so in UPDATE: a parameter makes its result text. */
-async function unchangedTimestamps(connection, table, columns, valueOf, where) {
-  const given = columns.filter((column) => isTimestamp(column) && isGiven(valueOf(column)));
+/** Finds the ambiguous values that a row leaves as they are.  IF cannot do so in UPDATE: a parameter makes its result text. */
+async function unchangedColumns(connection, table, columns, valueOf, where) {
+  const given = columns.filter((column) => (isTimestamp(column) && isGiven(valueOf(column))) || isAmbiguousMember(column, valueOf(column)));
   if (!given.length) return [];
-  const list = given.map((column) => `${showsTime(column, '?')} AS ${column.quoted}`).join(', ');
-  const params = [...given, ...table.primaryKey].map(valueOf);
+  const shows = (column) => (isTimestamp(column) ? showsTime(column, '?') : `HEX(CAST(${column.quoted} AS CHAR)) = HEX(CAST(? AS CHAR))`);
+  const list = given.map((column) => `${shows(column)} AS ${column.quoted}`).join(', ');
+  const params = [...given.map(valueOf), ...keyParams(table, table.primaryKey.map(valueOf))];
   const result = await ifReadable(run(connection, `SELECT ${list} FROM ${table.name}${where} FOR UPDATE`, params));
   return given.filter((column) => Number(result?.rows[0]?.[column.name]) === 1);
 }
 
-/** Tells whether the row has 0 in an AUTO_INCREMENT key, for which INSERT generates a new key even if row 0 exists. */
-const hasZeroKey = (table, row) => keyOf(table, row).some((value, at) => table.primaryKey[at].autoIncrement && String(value) === '0');
+/** Tells whether INSERT may change a value of an existing row: 0 in an AUTO_INCREMENT column, or an ambiguous ENUM or SET value. */
+function needsUpdate(table, row) {
+  return table.columns.some((column, at) => (column.autoIncrement && String(row[at]) === '0') || isAmbiguousMember(column, row[at]));
+}
 
 async function writeBatch(connection, table, batch) {
   const replaced = table.columns.filter((column, at) => !table.primaryKey.includes(column) && !column.generated && !isKept(column, batch[0][at]));
-  if (batch.some((row) => hasZeroKey(table, row))) {
+  if (table.primaryKey.length && batch.some((row) => needsUpdate(table, row))) {
     for (const row of batch) await writeRow(connection, table, replaced, row);
     return;
   }
@@ -148,14 +157,14 @@ const isGiven = (value) => value !== DEFAULT;
 /** One row by itself: the server says whether its key is there, by its own rules of what is equal. */
 async function writeRow(connection, table, replaced, row) {
   const valueOf = (column) => row[table.columns.indexOf(column)];
-  const key = keyOf(table, row);
+  const key = keyParams(table, keyOf(table, row));
   if (key.every(isGiven)) {
-    const found = ` WHERE ${table.primaryKey.map((column) => `${column.quoted} = ?`).join(' AND ')}`;
+    const found = ` WHERE ${keyCondition(table, keyOf(table, row))}`;
     if (!replaced.length) {
       const { rows } = await run(connection, `SELECT 1 FROM ${table.name}${found} FOR UPDATE`, key);
       if (rows.length) return;
     } else {
-      const same = await unchangedTimestamps(connection, table, replaced, valueOf, found);
+      const same = await unchangedColumns(connection, table, replaced, valueOf, found);
       // Assigning a column to itself keeps ON UPDATE CURRENT_TIMESTAMP from changing it.
       const assignments = replaced.map((column) => `${column.quoted} = ${same.includes(column) ? column.quoted : mark(valueOf(column))}`).join(', ');
       const params = replaced.filter((column) => !same.includes(column)).map(valueOf).filter(isGiven);

@@ -136,3 +136,61 @@ test('transactions that write the same JSON row do not conflict', async () => {
     await pool.close();
   }
 });
+
+const selected = async (sql) => (await db.query(sql)).map((row) => Object.values(row).map(Number));
+
+test('BIT and binary ENUM keys find their rows', async () => {
+  for (const [type, first, unique] of [['BIT(64)', '18446744073709551615', 'UNIQUE'], ['BIT(9)', 300, ''], ["ENUM('x','é') CHARACTER SET binary", 2, 'UNIQUE']]) {
+    await db.execute(`CREATE OR REPLACE TABLE t (k ${type} PRIMARY KEY, u INT ${unique}, j JSON)`);
+    await db.execute(`INSERT INTO t VALUES (${first}, 1, '"42"'), (1, 2, 'null')`);
+    const rows = await scanned(db, 't');
+    assert.deepEqual(await db.read.table('t', rows), rows);
+    await db.write.table('t', rows.map((row) => ({ ...row, u: row.u + 10 })));
+    assert.deepEqual(await db.query('SELECT u, CAST(j AS CHAR) AS j FROM t ORDER BY u'), [{ u: 11, j: '"42"' }, { u: 12, j: 'null' }]);
+  }
+});
+
+test('an ambiguous TIMESTAMP key is refused', async (t) => {
+  const [{ known }] = await db.query("SELECT CONVERT_TZ('2024-01-01', '+00:00', 'Europe/Berlin') AS known");
+  if (!known) return t.skip('the server has no time zone tables');
+  await db.execute('CREATE OR REPLACE TABLE t (id INT, at TIMESTAMP(3), n INT, PRIMARY KEY (id, at))');
+  await db.execute("SET time_zone = '+00:00'");
+  await db.execute("INSERT INTO t VALUES (1, '2021-10-31 01:30:00.5', 1), (2, '2021-10-31 00:30:00.5', 2), (3, '2021-10-31 02:30:00', 3)");
+  await db.execute("SET time_zone = 'Europe/Berlin'");
+  const rows = (await scanned(db, 't')).map((row) => ({ ...row, n: row.n + 10 }));
+  await assert.rejects(db.write.table('t', rows), { name: 'RangeError', message: /ambiguous/ });
+  await db.write.table('t', rows.filter(({ id }) => id > 1));
+  assert.deepEqual(await selected('SELECT UNIX_TIMESTAMP(at), n FROM t ORDER BY id'), [[1635643800.5, 1], [1635640200.5, 12], [1635647400, 13]]);
+  return db.execute('SET time_zone = DEFAULT');
+});
+
+test('0 in an AUTO_INCREMENT column outside the primary key', async () => {
+  await db.execute('CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, v INT AUTO_INCREMENT, KEY (v))');
+  await db.execute('INSERT INTO t VALUES (1, 1)');
+  await db.execute('UPDATE t SET v = 0');
+  await db.write.table('t', await scanned(db, 't'));
+  assert.deepEqual(await selected('SELECT id, v FROM t'), [[1, 0]]);
+});
+
+test('ENUM and SET values that read as the empty string', async () => {
+  await db.execute("CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, e ENUM('a',''), s SET('','a'), plain ENUM('a'), n INT)");
+  await db.execute("INSERT IGNORE INTO t VALUES (1, 'zz', 1, 'zz', 0), (2, '', 3, 'a', 0), (3, 'a', 0, 'a', 0)");
+  await db.write.table('t', (await scanned(db, 't')).map((row) => ({ ...row, n: 1 })));
+  const sql = 'SELECT e + 0, s + 0, plain + 0, n FROM t ORDER BY id';
+  assert.deepEqual(await selected(sql), [[0, 1, 0, 1], [2, 3, 1, 1], [1, 0, 1, 1]]);
+  await db.write.table('t', [{ id: 3, e: '', s: 'a', plain: 'a', n: 2 }]);
+  assert.deepEqual((await selected(sql))[2], [2, 2, 1, 2]);
+});
+
+test('a scan throws when the driver refuses a column name', async () => {
+  await db.execute('CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, __proto__ INT)');
+  await db.execute('INSERT INTO t VALUES (1, 1)');
+  const pool = await fauna.connect(process.env.FAUNA_DB_TEST); // the error ends the connection
+  try {
+    await assert.rejects(scanned(pool, `${NAME}.t`), /__proto__/);
+    await assert.rejects(pool.transaction((tx) => scanned(tx, `${NAME}.t`)), /__proto__/);
+    assert.deepEqual(await pool.query('SELECT 1 AS one'), [{ one: 1 }]);
+  } finally {
+    await pool.close();
+  }
+});
