@@ -131,7 +131,7 @@ def test_values_and_expressions_keep_their_meaning(importer: Importer) -> None:
         """
         CREATE TABLE t (a INT, twice INT AS (a * 2), half AS (a / 2), big, n INTEGER, at DATETIME, s TEXT CHECK (length(s) < 2));
         INSERT INTO t VALUES (7, 9007199254740995, 1, '2025-03-17 01:02:03.1234567', 'é'), (8, 0.25, '', NULL, NULL);
-        CREATE VIEW v AS SELECT length(s) AS chars, a / 2 AS half FROM t;
+        CREATE VIEW v AS SELECT length(s) AS chars, a / 2.0 AS half FROM t;
         """,
     )
     for each in (
@@ -144,3 +144,27 @@ def test_values_and_expressions_keep_their_meaning(importer: Importer) -> None:
     importer.db.execute("UPDATE t SET a = 5 WHERE a = 7")
     assert importer.texts()[0] == ("5", "10", "3", "9007199254740995.00", "1", "2025-03-17 01:02:03.1234567", "é")
     assert importer.texts("SELECT chars FROM v")[0] == ("1",)
+
+
+def test_a_view_is_kept_only_with_equal_rows(importer: Importer) -> None:
+    different = {"joined": "s || p", "inverted": "~a", "coerced": "s = 0", "day": "d + 0", "half": "a / 2"}
+    told = imported(
+        importer,
+        """
+        CREATE TABLE t (a INT, b INT, s TEXT, p DECIMAL(10,2), d DATE, at DATETIME, c TIME, r REAL, mixed, bin BLOB);
+        INSERT INTO t VALUES (3, 4, 'x', 1.5, '2024-01-01', '2024-01-31T10:11:10.5Z', '10:00', 1e-7, 1, x'00ff'),
+          (9, 5, 'é', 0.1, NULL, '2024-01-31 00:00:00', NULL, 2, 'y', x'');
+        CREATE VIEW above AS SELECT 1 AS one FROM half;
+        CREATE VIEW plain AS SELECT * FROM t;
+        CREATE VIEW scalar AS SELECT max(a, b) AS m, min(a, b, 4) AS n FROM t;
+        CREATE VIEW summed AS SELECT max(coalesce(a, b)) AS m, sum(p) AS p, sum(r) AS r FROM t;
+        CREATE VIEW cased AS SELECT CASE WHEN a > 3 THEN 'x' ELSE 'X' END = 'x' AS same FROM t;
+        """
+        + "".join(f"CREATE VIEW {name} AS SELECT {sql} AS v FROM t;" for name, sql in different.items()),
+    )
+    for name in different:
+        assert f"the view {name}: it would have other values" in told
+    assert "the view above: it reads a view that is left out" in told and "plain" not in told
+    assert {row[0] for row in importer.texts("SHOW TABLES")} == {"t", "plain", "scalar", "summed", "cased"}, told
+    assert importer.texts("SELECT * FROM scalar") == [("4", "3"), ("9", "4")]
+    assert importer.texts("SELECT * FROM cased") == [("0",), ("1",)]

@@ -35,6 +35,7 @@ from fauna.exporting.visibility import refuse_masks
 from fauna.importing import directory, dump, mysql_server, sqlite_file
 from fauna.importing.columns import Conventions
 from fauna.importing.dates import FIRST_YEAR, ORDERS
+from fauna.importing.delimited import BACKSLASHES
 from fauna.importing.kind import kind_of
 from fauna.importing.report import Report
 from fauna.importing.table import TableOptions, import_table
@@ -66,6 +67,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     text.add_argument("--header", action=argparse.BooleanOptionalAction, help="whether the columns' names stand above them")
     text.add_argument("--header-line", metavar="N", type=int, help="the line with the columns' names")
     text.add_argument("--no-quotes", action="store_true", help="quotes are ordinary characters, as in many TSV files")
+    text.add_argument("--backslashes", choices=BACKSLASHES,
+                      help="in quotes: plain characters; escapes, as in MySQL's files; or kept, as in PHP's")  # fmt: skip
     text.add_argument("--decimal", metavar="MARK", type=_choice(".", ","), action="append", default=[],
                       help="the decimal mark, . or , (COLUMN=MARK for one column; may be given again)")  # fmt: skip
     text.add_argument("--dates", metavar="ORDER", type=_choice(*ORDERS), action="append", default=[],
@@ -205,7 +208,7 @@ def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress
         args.encoding, _DELIMITERS.get(args.delimiter, args.delimiter), args.header_line or args.header,
         Conventions(marks.pop("", None), orders.pop("", None), marks, orders, args.first_year),
         dict(map(_type, args.type)), _lines(args.skip_lines), args.sums, args.skip_bad, args.add, args.formulas, args.sheet,
-        rows=args.rows, quotes=not args.no_quotes, rounds=args.round,
+        rows=args.rows, quotes=not args.no_quotes, rounds=args.round, backslashes=args.backslashes,
         key=tuple(name.strip() for name in args.primary_key.split(",") if name.strip()),
     )  # fmt: skip
     return import_table(link, path, name, _into_table(args), options, progress)

@@ -6,6 +6,7 @@ user, because they are typing errors or rows that do not belong to the table.  `
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -76,6 +77,7 @@ class Column:
     # Texts.
     declared: Seen = field(default_factory=Seen)  # declared as text, though they read as something else
     documents: Seen = field(default_factory=Seen)
+    encoded: Seen = field(default_factory=Seen)  # JSON strings that hold an object or array
     json_dates: Seen = field(default_factory=Seen)
     formula: Seen = field(default_factory=Seen)
     hard_spaces: Seen = field(default_factory=Seen)
@@ -94,6 +96,7 @@ class Column:
     signed: bool = False
     like_code: bool = True  # all of them match `_LIKE_CODE`
     spellings: dict[str, str] = field(default_factory=dict)  # of fractions, by their digits without trailing zeros
+    serial: str = ""  # the first one that may be a spreadsheet's day
     respelled: Seen = field(default_factory=Seen)  # 1.10 beside 1.1
 
     # Dates and times.
@@ -125,6 +128,8 @@ class Column:
         else:
             seen = self._kind_of(line, value) if key is value else self._declared(line, value)
         seen.add(line, value)
+        if not self.serial and len(value) >= 5 and value[5:6] in ("", ".") and dates.is_serial(value):
+            self.serial = value
         if len(self.recent) < RECENT_MAX and len(value) < TEXT_CHARS:
             self.recent[key] = seen
 
@@ -135,6 +140,8 @@ class Column:
             self.bare, self.like_code, self.signed = True, False, True
             self._measure(line, value, numbers.number(value, "."))
             return self.kinds["number"]
+        if is_encoded(value):
+            self.encoded.add(line, value)
         seen = self._kind_of(line, value)
         if seen is self.error:
             return self.kinds["text"]
@@ -259,6 +266,17 @@ class Column:
         """Return the values that are not of this kind."""
         others = [seen for other, seen in self.kinds.items() if other != kind] if kind != "text" else []
         return [seen for seen in (self.error, *others) if seen.count]
+
+
+def is_encoded(value: str) -> bool:
+    """Check whether a cell is a JSON string that holds the text of an object or array."""
+    if not isinstance(value, JsonString) or value[:1] not in ("{", "["):
+        return False
+    try:
+        json.loads(value)
+    except (ValueError, RecursionError):
+        return False
+    return True
 
 
 def only_dashes(cells: Iterable[str | None]) -> bool:

@@ -22,24 +22,36 @@ from fauna.link.exceptions import InterfaceError
 CELL_CHARS_MAX: Final = 1 << 26
 DELIMITERS: Final = {",": "comma", ";": "semicolon", "\t": "tab", "|": "vertical bar"}
 SAMPLE_LINES: Final = 400
-_CONTENT: Final = {False: re.compile(r'(?:[^"]++|"")*+'), True: re.compile(r'(?:[^"\\]++|\\[\s\S]|"")*+')}
+BACKSLASHES: Final = ("plain", "escape", "keep")
+"""What a backslash in quotes is: an ordinary character; an escape, as in MySQL's files; or, as in PHP's, an ordinary character
+after which a quote is not doubled."""
+_CONTENT: Final = {
+    "plain": re.compile(r'(?:[^"]++|"")*+'),
+    "escape": re.compile(r'(?:[^"\\]++|\\[\s\S]|"")*+'),
+    "keep": re.compile(r'(?:[^"\\]++|\\++[\s\S]?|"")*+'),
+}
 _QUOTED: Final = re.compile(r'"(?:[^"]++|"")*+"')
-_ESCAPE: Final = re.compile(r"\\([\s\S])")
+_ESCAPE: Final = re.compile(r'\\([\s\S])|""')
+_KEPT: Final = re.compile(r'(\\++"?)|""')
 _ESCAPED: Final = {"n": "\n", "t": "\t", "r": "\r", "0": "\0", "Z": "\x1a", "b": "\b"}
 _SEPARATOR_LINE: Final = re.compile(r"sep=(.)\s*$", re.IGNORECASE)
 EMPTY_ROWS: Final = "empty rows are left out"
 _TRIMMED: Final = "spaces around cells without quotes are removed"
+_UNESCAPED: Final = "backslashes in quotes are read as escapes; --backslashes keep leaves them in the text"
+_CONTROLS: Final = r"\n, \t and the like are read as control characters; --backslashes keep leaves them in the text"
 _SPANS_LINES: Final = "a cell in quotes spans several lines; --no-quotes reads quotes as ordinary characters"
 
 
 @dataclass(frozen=True, slots=True)
 class Format:
-    """backslashes  in quotes, a backslash hides the next character, as MySQL's own files have it
+    """backslashes  one of `BACKSLASHES`
+    guessed      `backslashes` was recognised, so a cell that contradicts it stops the import
     told         the file's first line names the delimiter, as Excel wants it
     quotes       False if quotes are ordinary characters"""
 
     delimiter: str
-    backslashes: bool = False
+    backslashes: str = "plain"
+    guessed: bool = False
     told: bool = False
     quotes: bool = True
 
@@ -70,7 +82,7 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
 
 def _simple(line: str, form: Format) -> Cells | None:
     """The cells of a line that Python's csv module reads as we do, which is most of them, and quick."""
-    if form.backslashes or '""' in line or NULL in line or line.count('"') % 2:
+    if form.backslashes != "plain" or '""' in line or NULL in line or line.count('"') % 2:
         return None
     try:
         cells = next(csv.reader((line.rstrip("\r\n"),), delimiter=form.delimiter, strict=True))
@@ -100,6 +112,7 @@ def _with_quotes(
             start += 1
         if line[start : start + 1] == '"':
             cell, line, at = _quoted(line, start + 1, number, more, form, name)
+            cell = _decoded(cell, number, form, name, notices)
             cells.append(cell)
             if ("\n" in cell or "\r" in cell) and _may_be_rows(cell, delimiter):
                 notices.add(_SPANS_LINES, number, cell)
@@ -121,7 +134,7 @@ def _may_be_rows(cell: str, delimiter: str) -> bool:
 
 
 def _quoted(line: str, at: int, number: int, more: Iterator[tuple[int, str]], form: Format, name: str) -> tuple[str, str, int]:
-    """The cell whose quote has opened before `at`, the line that it ends on, and where."""
+    """The undecoded cell whose quote has opened before `at`, the line that it ends on, and where."""
     parts: list[str] = []
     size = 0
     content = _CONTENT[form.backslashes]
@@ -138,22 +151,39 @@ def _quoted(line: str, at: int, number: int, more: Iterator[tuple[int, str]], fo
             raise InterfaceError(
                 0, f"{name}, line {number}: a quote is opened here, and never closed (--no-quotes ignores quotes)"
             )
-    cell = "".join(parts).replace('""', '"')
-    if form.backslashes:
-        cell = _ESCAPE.sub(lambda found: _ESCAPED.get(found[1], found[1]), cell)
-    return cell, line, match.end() + 1
+    return "".join(parts), line, match.end() + 1
 
 
-def recognised(lines: Iterable[str], name: str, delimiter: str | None = None, *, quotes: bool = True) -> Format:
-    """How the file is written, by its first lines.  delimiter, quotes: what the user says."""
+def _decoded(cell: str, number: int, form: Format, name: str, notices: Notices) -> str:
+    """Return the text that stands between a cell's quotes."""
+    if form.backslashes == "plain":
+        return cell.replace('""', '"')
+    if form.backslashes == "keep":
+        return _KEPT.sub(lambda found: found[1] or '"', cell)
+    escaped = set(_ESCAPE.findall(cell))  # with "" for a doubled quote
+    if form.guessed and escaped:
+        if escaped - {*_ESCAPED, *"\\\"'\r\n", form.delimiter}:
+            raise InterfaceError(
+                0, f'{name}, line {number}: the file has \\" for quotes, but a program that escapes backslashes does not '
+                f"write {cell[:40]!r}: --backslashes keep leaves all backslashes in the text, as for PHP's fputcsv; "
+                "--backslashes escape reads them as LOAD DATA does"
+            )  # fmt: skip
+        notices.add(_CONTROLS if escaped & _ESCAPED.keys() else _UNESCAPED, number, cell)
+    return _ESCAPE.sub(lambda found: _ESCAPED.get(found[1], found[1] or '"'), cell)
+
+
+def recognised(
+    lines: Iterable[str], name: str, delimiter: str | None = None, *, quotes: bool = True, backslashes: str | None = None
+) -> Format:
+    """How the file is written, by its first lines.  delimiter, quotes, backslashes: what the user says."""
     sample = list(islice(lines, SAMPLE_LINES))
     first = _SEPARATOR_LINE.match(sample[0]) if sample else None
     if first:
-        return _with_backslashes(sample[1:], Format(delimiter or first[1], quotes=quotes), name, told=True)
+        return _with_backslashes(sample[1:], Format(delimiter or first[1], quotes=quotes), name, backslashes, told=True)
     if delimiter is not None and len(delimiter) != 1 and (not delimiter or quotes and any('"' in line for line in sample)):
         raise InterfaceError(0, f"--delimiter is one character, not {delimiter!r}")
     delimiters = [delimiter] if delimiter else [";"] if _is_one_column_of_numbers(sample) else list(DELIMITERS)
-    forms = [_with_backslashes(sample, Format(each, quotes=quotes), name) for each in delimiters]
+    forms = [_with_backslashes(sample, Format(each, quotes=quotes), name, backslashes) for each in delimiters]
     return max(forms, key=lambda form: _fitness(sample, form, name))
 
 
@@ -171,19 +201,19 @@ def quotes_all(lines: Iterable[str], form: Format) -> bool:
     return not outside.replace(form.delimiter, "").split('"')[0].strip()
 
 
-def _with_backslashes(sample: list[str], form: Format, name: str, *, told: bool = False) -> Format:
+def _with_backslashes(sample: list[str], form: Format, name: str, given: str | None, *, told: bool = False) -> Format:
     """Whether `\\"` is a quote in a cell: only when the rows cannot be read otherwise."""
-    form = replace(form, told=told)
-    if not any('\\"' in line for line in sample):
+    form = replace(form, told=told, backslashes=given or "plain")
+    if given or not any('\\"' in line for line in sample):
         return form
-    escaped = replace(form, backslashes=True)
+    escaped = replace(form, backslashes="escape", guessed=True)
     return escaped if _malformed(sample, form, name) > _malformed(sample, escaped, name) else form
 
 
 def _sampled(sample: list[str], form: Format, name: str) -> Iterator[Cells | Malformed]:
     """The rows of a sample, whose last one may be cut off."""
     try:
-        for _, cells in rows(sample, replace(form, told=False), name, Notices()):
+        for _, cells in rows(sample, replace(form, told=False, guessed=False), name, Notices()):
             yield cells
     except InterfaceError:
         yield Malformed("")

@@ -33,7 +33,9 @@ def import_directory(
         raise InterfaceError(0, f"{name} is a directory without {SCHEMA}: name one of its files")
     databases = Databases(link, add=add)
     report = Report(name, "an exported directory", into)
-    exact = TableOptions("utf-8-sig", ",", True, Conventions(".", "ymd"), sums=True, add=True, formulas=formulas)
+    exact = TableOptions(
+        "utf-8-sig", ",", True, Conventions(".", "ymd"), sums=True, add=True, formulas=formulas, backslashes="plain"
+    )
     try:
         databases.enter(into)
         schema = dump.import_dump(

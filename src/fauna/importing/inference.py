@@ -46,7 +46,9 @@ def _reasons_for_text(column: Column, kind: str, given: Conventions) -> Iterator
     if code.count and found.count:
         yield f"because some values are codes: they begin with a zero or a plus sign, or are addresses ({code})"
     if kind == "text" and found.count:
-        yield f"though some values are numbers ({found}); others are not ({column.kinds['text']})"
+        others = [seen for seen in (*column.slips("number"), column.documents) if seen.count]
+        other = column.kinds["text"] if column.kinds["text"].count else next(iter(others), None)
+        yield f"though some values are numbers ({found}); others are not ({other})"
     if column.json_dates.count and not _uniform_dates(column):
         yield f"because not all values are dates of one form that DATE or DATETIME can hold ({column.json_dates})"
     if kind == "number":

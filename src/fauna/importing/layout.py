@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from fauna.importing import dates, numbers
-from fauna.importing.cells import Cells, Malformed
+from fauna.importing.cells import Cells, Document, Malformed
 from fauna.link.exceptions import InterfaceError
 
 NAME_CHARS_MAX: Final = 64
@@ -170,7 +170,7 @@ class _Rows:
 
     def are_names(self, index: int) -> bool:
         cells = self._rows[index]
-        if self._no_header:
+        if self._no_header or any(isinstance(cell, Document) for cell in cells):
             return False
         if len(cells) > 1 and cells == [None, *map(str, range(len(cells) - 1))]:  # pandas numbers unnamed columns
             return True

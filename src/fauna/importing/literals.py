@@ -16,7 +16,7 @@ from typing import Final
 from fauna.catalog.literals import quote_plain
 from fauna.importing import dates, numbers
 from fauna.importing.cells import JsonString, Number, Text
-from fauna.importing.columns import FORMULA_TEXT, MISSING, TRUTH
+from fauna.importing.columns import FORMULA_TEXT, MISSING, TRUTH, is_encoded
 
 Literal = Callable[[str], str]
 
@@ -32,6 +32,10 @@ _TYPE: Final = re.compile(r"\s*(?P<word>\w*)(?:\s+precision)?\s*(?:\(\s*(?P<size
 _SERVERS_NUMBER: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,3})?")
 _SERVERS_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?: [0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?)?")
 _HEX: Final = re.compile(r"0x(?:[0-9A-Fa-f]{2})*")
+_TEXT_BYTES: Final = {"tinytext": (1 << 8) - 1, "text": (1 << 16) - 1, "mediumtext": (1 << 24) - 1}
+_GEOMETRIES: Final = frozenset(
+    "geometry point linestring polygon multipoint multilinestring multipolygon geometrycollection geomcollection".split()
+)
 _FLOAT_BITS: Final = 24
 _FLOAT_MAX: Final = 3.4028235e38
 
@@ -72,17 +76,20 @@ def for_times(sql_type: str) -> Literal:
     return partial(_time, _parts(sql_type)[1])
 
 
-def for_texts(sql_type: str, *, formulas: bool) -> Literal:
-    """formulas: an apostrophe before a formula belongs to the text"""
+def for_texts(sql_type: str, *, formulas: bool, decodes: bool) -> Literal:
+    """formulas  an apostrophe before a formula belongs to the text
+    decodes   a JSON column takes the object or array that a JSON string holds, instead of the string"""
     text = quote_plain if formulas else _without_apostrophe
-    if family(sql_type) == "binary":
-        return partial(_binary, text)
     word, size, _ = _parts(sql_type)
+    if family(sql_type) == "binary" or word in _GEOMETRIES:
+        return partial(_binary, text)
+    if word in _TEXT_BYTES:
+        return partial(_spaces_fit, text, _TEXT_BYTES[word])
     if word in ("enum", "set"):
         return partial(_member, text, sql_type)
     if word in ("char", "varchar"):
         return partial(_spaces_kept, text, size if word == "varchar" else 0)
-    return partial(_json, text) if word == "json" else text
+    return partial(_json, text, decodes) if word == "json" else text
 
 
 def _is_missing(value: str) -> bool:
@@ -179,6 +186,13 @@ def _spaces_kept(text: Literal, chars: int, value: str) -> str:
     return text(value)
 
 
+def _spaces_fit(text: Literal, size: int, value: str) -> str:
+    """Servers also drop the trailing spaces beyond the `size` bytes of a TEXT column without an error."""
+    if value[-1:] == " " and len(value.encode()) > size >= len(value.rstrip(" ")):
+        raise Inexact(text(value))
+    return text(value)
+
+
 def _member(text: Literal, sql_type: str, value: str) -> str:
     """Servers take digits that are no member of an ENUM or SET for a position."""
     if value.isdigit() and f"'{value}'" not in sql_type:
@@ -186,19 +200,10 @@ def _member(text: Literal, sql_type: str, value: str) -> str:
     return text(value)
 
 
-def _json(text: Literal, value: str) -> str:
-    """A JSON string stays a string, unless it holds an object or array that was encoded twice."""
-    if isinstance(value, JsonString) and not (value[:1] in ("{", "[") and _is_json(value)):
+def _json(text: Literal, decodes: bool, value: str) -> str:
+    if isinstance(value, JsonString) and not (decodes and is_encoded(value)):
         return quote_plain(json.dumps(value, ensure_ascii=False))
     return text(value)
-
-
-def _is_json(value: str) -> bool:
-    try:
-        json.loads(value)
-    except (ValueError, RecursionError):
-        return False
-    return True
 
 
 def _binary(text: Literal, value: str) -> str:

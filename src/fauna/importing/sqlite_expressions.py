@@ -15,11 +15,14 @@ _TOKEN: Final = re.compile(rf"{_QUOTED.pattern}|\w+(?:\.[0-9]+)?|\|\||==|\S", re
 _DIFFERENT: Final = {
     "/": "/ keeps the fraction of whole numbers",
     "%": "% keeps the fractions of its operands",
+    **dict.fromkeys("~&|", "bit operators have unsigned results"),
     "like": "LIKE minds letter case unless the column is NOCASE",
 }
+_SCALAR: Final = {"max": "greatest", "min": "least"}
 # Functions that both have, with different results for some arguments.
 _DIFFERENT_FUNCTIONS: Final = frozenset(
-    "avg cast char concat date format greatest hex log lower ltrim quote round rtrim substr substring time trim upper".split()
+    "avg cast char concat date format greatest hex least log lower ltrim quote round rtrim "
+    "substr substring time trim upper".split()
 )
 
 
@@ -31,6 +34,7 @@ def _tokens(sql: str) -> Iterator[tuple[re.Match[str], bool]]:
 def respelled(sql: str) -> str:
     """Return the text for `DIALECT`."""
     parts, at = [], 0
+    mask = masked(sql, _QUOTED)
     for token, called in _tokens(sql):
         text = token[0]
         if text[0] == "[":
@@ -39,14 +43,35 @@ def respelled(sql: str) -> str:
             text = " "
         elif called and text.lower() == "length":
             text = "char_length"
+        elif called and text.lower() in _SCALAR and _has_several_arguments(mask, mask.index("(", token.end())):
+            text = _SCALAR[text.lower()]
         parts += [sql[at : token.start()], "=" if text == "==" else text]
         at = token.end()
     return "".join(parts)
 
 
+def _has_several_arguments(mask: str, start: int) -> bool:
+    depth = 0
+    for char in mask[start : group_end(mask, start)]:
+        depth += {"(": 1, ")": -1}.get(char, 0)
+        if char == "," and depth == 1:
+            return True
+    return False
+
+
+def computes(sql: str) -> bool:
+    """Check whether a query has operators or functions, which convert between types by other rules in MySQL."""
+    words = [token[0].lower() for token, _ in _tokens(sql)]
+    return any(
+        word in ("||", "==", "+", "-", "=", "<", ">", "(", "between", "case", "union")
+        or (word == "*" and before not in ("select", "distinct", "all", ".", ","))
+        for before, word in zip(words, words[1:], strict=False)
+    )
+
+
 def differences(sql: str) -> str:
     """Name the operators and functions in it whose results may differ from SQLite's; "" if there are none."""
-    words = [(token[0].lower(), called) for token, called in _tokens(sql)]
+    words = [(token[0].lower(), called) for token, called in _tokens(respelled(sql))]
     found = [_DIFFERENT[word] for word, _ in words if word in _DIFFERENT]
     found += [f"{word}() follows MySQL's rules" for word, called in words if called and word in _DIFFERENT_FUNCTIONS]
     return "; ".join(dict.fromkeys(found))

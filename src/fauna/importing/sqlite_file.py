@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from functools import partial
 from pathlib import Path
 from typing import Any
 
 import apsw
 
 from fauna.catalog.literals import quote_name, quote_plain
-from fauna.importing import dates, numbers, sqlite_expressions, sqlite_schema
-from fauna.importing.definitions import in_any_order
+from fauna.importing import dates, numbers, sqlite_expressions, sqlite_schema, sqlite_views
 from fauna.importing.fresh import Databases
 from fauna.importing.literals import family
 from fauna.importing.report import Report, Table
@@ -64,7 +62,7 @@ def _bring(link: Link, file: SqliteFile, report: Report, progress: Callable[[flo
         report.tables.append(Table(table.name, rows, [(column.name, column.sql_type) for column in table.columns]))
         _add_checks(link, file, table.name, report)
         done += count
-    _views(link, file, report)
+    sqlite_views.create(link, file, report)
     report.left_out += [f"{name}: a trigger" for kind, name, _, _ in file.objects if kind == "trigger"]
 
 
@@ -75,15 +73,6 @@ def _add_checks(link: Link, file: SqliteFile, table: str, report: Report) -> Non
             report.left_out.append(f"{table}: CHECK {condition[:60]}: {problem}")
         elif different := sqlite_expressions.differences(condition):
             report.notes.append(f"{table}: CHECK {condition[:60]} may accept other rows than in SQLite: here {different}")
-
-
-def _views(link: Link, file: SqliteFile, report: Report) -> None:
-    views = {name: str(sql) for kind, name, _, sql in file.objects if kind == "view"}
-    failed = in_any_order(views, partial(run_in_dialect, link))
-    report.left_out += [f"the view {name}: {why}" for name, why in failed.items()]
-    for name, sql in views.items():
-        if name not in failed and (different := sqlite_expressions.differences(sql)):
-            report.notes.append(f"the view {name} may give other results than in SQLite: here {different}")
 
 
 def _write(link: Link, file: SqliteFile, table: sqlite_schema.Table, progress: Callable[[int], None]) -> int:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import re
 import unicodedata
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
@@ -62,6 +62,19 @@ class SqliteFile:
 
     def rows(self, table: str, columns: Sequence[str]) -> Iterator[tuple[Any, ...]]:
         return iter(self._connection.execute(f"SELECT {', '.join(map(quoted, columns))} FROM {quoted(table)}"))
+
+    def read_bounded(self, sql: str, consume: Callable[[Iterator[tuple[Any, ...]]], None], steps: int) -> str:
+        """Pass a query's rows to `consume`, within so many steps of SQLite's; return why that failed, or ""."""
+        self._connection.set_progress_handler(lambda: True, steps)
+        try:
+            consume(iter(self._connection.execute(sql)))
+        except apsw.InterruptError:
+            return "SQLite takes too long to compute them"
+        except (apsw.Error, UnicodeDecodeError) as problem:
+            return f"SQLite cannot compute them: {problem}"
+        finally:
+            self._connection.set_progress_handler(None)
+        return ""
 
     def close(self) -> None:
         self._connection.close()

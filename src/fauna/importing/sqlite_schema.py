@@ -70,14 +70,15 @@ class Table:
 def run_in_dialect(link: Link, sql: str) -> str:
     """Run a statement that SQLite had; return why it failed, or ""."""
     mode = value_of(link, "SELECT @@sql_mode") or ""
-    link.run(f"SET sql_mode = '{sqlite_expressions.DIALECT}'")
+    collation = value_of(link, "SELECT @@collation_connection")
+    link.run(f"SET sql_mode = '{sqlite_expressions.DIALECT}', collation_connection = '{COLLATION}'")
     try:
         link.run(sqlite_expressions.respelled(sql))
         return ""
     except Error as problem:
         return problem.message
     finally:
-        link.run(f"SET sql_mode = '{mode}'")
+        link.run(f"SET sql_mode = '{mode}', collation_connection = '{collation}'")
 
 
 class Schema:

@@ -57,6 +57,7 @@ class TableOptions:
     quotes    False if quotes are ordinary characters
     rounds    values that an existing column would round or cut are stored that way, instead of stopping
     key       the columns of a new table's primary key; NAME=auto adds an AUTO_INCREMENT column
+    backslashes  one of `delimited.BACKSLASHES`
     """
 
     encoding: str | None = None
@@ -74,9 +75,12 @@ class TableOptions:
     quotes: bool = True
     rounds: bool = False
     key: tuple[str, ...] = ()
+    backslashes: str | None = None
 
     def source(self) -> SourceOptions:
-        return SourceOptions(self.encoding, self.delimiter, self.header, self.skipped, self.sheet, self.rows, self.quotes)
+        return SourceOptions(
+            self.encoding, self.delimiter, self.header, self.skipped, self.sheet, self.rows, self.quotes, self.backslashes
+        )
 
 
 class _Bad:
@@ -240,7 +244,8 @@ def _known_columns(
     if len(set(taken)) < len(taken):
         raise Ask(f"two of its columns are the table's {max(taken, key=taken.count)!r}: --type 'NAME=skip' leaves one out")
     if not taken:
-        raise Ask(f"the table has none of its columns; it has {', '.join(each.name for each in known)}")
+        hint = "; no header was recognised, and --header takes the first row as one" if columns[0].name == "column_1" else ""
+        raise Ask(f"the table has none of its columns; it has {', '.join(each.name for each in known)}{hint}")
     if more and absent:
         hint = f"rename it there, or --type '{more[0]}=skip' leaves it out"
         raise Ask(f"the table has no column {more[0]!r}, and the file no {absent[0]!r}: {hint}")

@@ -27,7 +27,8 @@ class SourceOptions:
     skipped  lines whose rows are left out
     sheet    of a workbook
     rows     the member of a JSON object that holds the rows
-    quotes   False if quotes are ordinary characters"""
+    quotes   False if quotes are ordinary characters
+    backslashes  one of `delimited.BACKSLASHES`"""
 
     encoding: str | None = None
     delimiter: str | None = None
@@ -36,6 +37,7 @@ class SourceOptions:
     sheet: str | None = None
     rows: str | None = None
     quotes: bool = True
+    backslashes: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,11 +124,13 @@ def _json(file: TextFile, options: SourceOptions) -> TableSource:
 
 
 def _delimited(file: TextFile, options: SourceOptions) -> TableSource:
-    form = delimited.recognised(file.lines(), file.name, options.delimiter, quotes=options.quotes)
+    form = delimited.recognised(
+        file.lines(), file.name, options.delimiter, quotes=options.quotes, backslashes=options.backslashes
+    )
     source = _laid_out(file.name, lambda notices: delimited.rows(file.lines(), form, file.name, notices), {}, options)
     if source.layout.width > 1:
         source.recognised["delimiter"] = DELIMITERS.get(form.delimiter, form.delimiter)
-    if form.backslashes:
+    if form.backslashes == "escape":
         source.recognised["escapes"] = "backslashes"
     return replace(source, quotes_all=form.quotes and delimited.quotes_all(file.lines(), form))
 

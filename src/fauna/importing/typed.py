@@ -84,7 +84,7 @@ def as_told(column: Column, sql_type: str, given: Conventions, *, formulas: bool
     """Give the column the type that the user names: one of `WORDS`, or MySQL's."""
     word = sql_type.strip().lower()
     sql_type = _type_for(word, column, given) if word in WORDS else sql_type
-    return replace(_of_type(column, sql_type, given, formulas), rounds=True)
+    return replace(_of_type(column, sql_type, given, formulas, told=True), rounds=True)
 
 
 def _type_for(word: str, column: Column, given: Conventions) -> str:
@@ -110,7 +110,7 @@ def into(column: Column, known: Known, given: Conventions, *, formulas: bool, to
     elif kind == "date" and not told:
         inference.check_zones(column, f"mend them; --type '{column.name}=date' takes those without a zone as UTC")
     nothing = "''" if known.required and kind in ("text", "binary") else "NULL"
-    return replace(_of_type(column, known.sql_type, given, formulas), name=known.name, nothing=nothing)
+    return replace(_of_type(column, known.sql_type, given, formulas, told=told), name=known.name, nothing=nothing)
 
 
 def without(column: Column) -> Decided:
@@ -129,7 +129,7 @@ def _key(name: str) -> str:
     return re.sub(r"[\W_]+", "", unicodedata.normalize("NFKC", name)).casefold()
 
 
-def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool) -> Decided:
+def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, *, told: bool = False) -> Decided:
     kind = literals.family(sql_type)
     if kind == "number":
         mark = inference.mark_of(column, given)
@@ -141,7 +141,10 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool) 
         literal = literals.for_times(sql_type)
         notes = [f"read as hours and minutes ({column.no_seconds})"] if column.no_seconds.count else []
     else:
-        literal, notes = literals.for_texts(sql_type, formulas=formulas), list(_text_notes(column, formulas))
+        literal, notes = literals.for_texts(sql_type, formulas=formulas, decodes=told), list(_text_notes(column, formulas))
+        if column.encoded.count and sql_type.lower() == "json":
+            effect = "are decoded" if told else f"stay strings; --type '{column.name}=json' decodes them"
+            notes.append(f"strings that hold an object or array ({column.encoded}) {effect}")
     if kind in ("number", "date", "time"):
         notes += [f"read as NULL: {seen}" for seen in (column.missing, column.empty) if seen.count]
     return Decided(column.name, sql_type, literal, tuple(f"{column.name}: {note}" for note in notes))
@@ -166,9 +169,8 @@ def _date_notes(column: Column, first_year: int) -> Iterator[str]:
     if column.short_years.count:
         years = f"{first_year} to {first_year + 99}"
         yield f"years of two digits are read as {years} ({column.short_years}); --first-year YEAR moves this range"
-    seen = column.kinds["number"]
-    if dates.is_serial(seen.value):
-        yield f"numbers are read as a spreadsheet's days ({seen.value} is {dates.of_serial(seen.value)})"
+    if column.serial:
+        yield f"numbers are read as a spreadsheet's days ({column.serial} is {dates.of_serial(column.serial)})"
 
 
 def _text_notes(column: Column, formulas: bool) -> Iterator[str]:

@@ -10,6 +10,7 @@ import zlib
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime, time, timedelta
+from functools import lru_cache
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any, Final
@@ -24,6 +25,10 @@ _CONTENT_TYPES: Final = "[Content_Types].xml"
 _CONTENT_TYPES_BYTES: Final = 1 << 20
 _NOISE_DIGITS: Final = 12
 _PADDED: Final = re.compile(r"0[0\\ -]*0")  # a format for codes, such as 00000 or 000\-0000
+# The parts of a number format: a currency, other brackets, padding, a quoted text, a currency sign.
+_FORMAT_PART: Final = re.compile(r'\[\$([^\]-]*)[^\]]*\]|\[[^\]]*\]|[_*].|"([^"]*)"|([$¢£¥\u20a0-\u20cf])')
+_DAY_MILLISECONDS: Final = 86_400_000
+_NOISE_MILLISECONDS: Final = 0.02  # a day's number of 15 digits is exact to about 0.01 ms
 _ESCAPE: Final = re.compile(r"_x([0-9A-Fa-f]{4})_")
 # openpyxl raises whatever its parsers do; xml.etree's ParseError and lxml's are SyntaxErrors.
 _DAMAGED: Final = (KeyError, IndexError, ValueError, TypeError, OSError, EOFError, SyntaxError, zipfile.BadZipFile, zlib.error)
@@ -71,6 +76,8 @@ class Sheet:
         try:
             with self._path.open("rb") as file:
                 book = load_workbook(file, read_only=True, data_only=not formulas)
+                if formulas:
+                    book._date_formats = set()  # dates stay numbers, which openpyxl does not round
                 for sheet in book.worksheets:
                     sheet.reset_dimensions()  # some programs declare a smaller range than they write
                 yield book
@@ -81,16 +88,42 @@ class Sheet:
         with self._opened() as book, self._opened(formulas=True) as formulas:
             pairs = zip(book[self.name].iter_rows(), formulas[self.name].iter_rows(values_only=True), strict=True)
             last = 0
+            units: dict[int, str] = {}
             for number, (row, written) in enumerate(pairs, 1):
                 if any(_is_uncalculated(cell, text) for cell, text in zip_longest(row, written)):
                     yield number, Malformed("a formula that was never calculated; open the file in a spreadsheet, and save it")
                 elif any(cell.value not in (None, "") for cell in row):
                     for empty in range(last + 1, number):
                         notices.add(EMPTY_ROWS, empty, "")
+                    _notice_units(row, units, number, notices)
+                    _notice_rounded_times(row, written, number, notices)
                     yield number, [_cell(cell, number, notices) for cell in row]
                 else:
                     continue
                 last = number
+
+
+@lru_cache(maxsize=256)
+def _unit(number_format: str) -> str:
+    """Return the currency or text that a format shows beside a positive number."""
+    return "".join("".join(part) for part in _FORMAT_PART.findall(number_format.partition(";")[0])).strip()
+
+
+def _notice_units(row: Any, units: dict[int, str], line: int, notices: Notices) -> None:
+    """units: the first unit of each column, which is added to"""
+    for cell in row:
+        unit = _unit(cell.number_format or "") if isinstance(cell.value, int | float) else ""
+        if unit and units.setdefault(cell.column, unit) != unit:
+            what = f"column {cell.column_letter} shows several currencies or units; its numbers are stored without them"
+            notices.add(what, line, f"{unit} after {units[cell.column]}")
+
+
+def _notice_rounded_times(row: Any, written: Any, line: int, notices: Notices) -> None:
+    for cell, days in zip(row, written, strict=False):
+        if cell.data_type == "d" and isinstance(days, float):
+            milliseconds = days % 1 * _DAY_MILLISECONDS
+            if abs(milliseconds - round(milliseconds)) > _NOISE_MILLISECONDS:
+                notices.add("times are rounded to milliseconds, as the spreadsheet does on display", line, str(cell.value))
 
 
 def _is_uncalculated(cell: Any, written: Any) -> bool:
