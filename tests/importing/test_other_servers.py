@@ -135,7 +135,12 @@ def test_every_column_attribute_arrives(
     if (way, source.name) == ("live", "mariadb118"):
         expected = [*expected, "stamped: the history", "versioned: the history"]
     assert len(lost) == len(expected) and all(what in "\n".join(lost) for what in expected), lost
-    assert all("has no transactions" in note for note in report["notes"]), report["notes"]
+    notes = [note for note in report["notes"] if "has no transactions" not in note]
+    if source.name == "mariadb118":
+        expected = [] if way == "live" else ["stamped: the dump has no history", "versioned: the dump has no history"]
+    else:
+        expected = [] if way == "export" else ["v_casts: "]  # its CAST(… AS CHAR) has the target's default collation
+    assert len(notes) == len(expected) and all(what in "\n".join(notes) for what in expected), notes
     assert_equal(source, "old", target, "new", USE)
 
 

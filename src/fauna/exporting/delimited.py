@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from fauna.exporting.snapshot import Column, short_float
+from fauna.exporting.snapshot import Column
 
 NULL: Final = r"\N"  # as SELECT … INTO OUTFILE and mariadb-dump --tab write it
 _UNSEEN: Final = r"[\s\x00-\x1f\x7f\ufeff\u200b-\u200f\u202a-\u202e\u2060-\u2069]"
@@ -51,7 +51,7 @@ def _cell(text: str, form: Form, special: re.Pattern[str]) -> str:
 
 def _writer(column: Column, form: Form, special: re.Pattern[str]) -> Any:
     if column.is_number:
-        return short_float if column.data_type == "float" else str
+        return column.float_text if column.data_type == "float" else str
 
     if column.data_type in _MOMENTS:
         return str

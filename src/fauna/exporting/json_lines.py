@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fauna.exporting.delimited import text_of
-from fauna.exporting.snapshot import Column, short_float
+from fauna.exporting.snapshot import Column
 
 _PLAIN: Final = frozenset("tinyint smallint mediumint int bigint double year bit".split())
 _ZEROFILL: Final = re.compile(r"\A0+(?=[0-9])")
@@ -41,7 +41,7 @@ def _json(value: Any, column: Column) -> str:
     if column.data_type in _PLAIN:
         return _ZEROFILL.sub("", str(value))
     if column.data_type == "float":
-        return short_float(value)
+        return column.float_text(value)
     text = text_of(value, binary=column.is_binary)
     if column.is_json:
         try:

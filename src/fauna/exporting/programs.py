@@ -16,12 +16,14 @@ _TRIGGER_HEAD: Final = re.compile(
 
 
 class Program(NamedTuple):
-    """what: as messages call it.  sql_mode, time_zone: those that it was made with"""
+    """what: as messages call it.  The settings are those that it was made with; `collation` is the connection's."""
 
     what: str
     name: str
     text: str
     sql_mode: str
+    collation: str
+    database_collation: str
     time_zone: str = ""
 
 
@@ -34,13 +36,15 @@ def programs(source: Snapshot, left_out: list[str]) -> Iterator[Program]:
         )
         for name in names:
             try:
-                yield Program(f"the {kind.lower()}", name, source.definition(kind, name, 2), source.shown(kind, name, 1))
+                text, mode = source.definition(kind, name, 2), source.shown(kind, name, 1)
+                yield Program(f"the {kind.lower()}", name, text, mode, source.shown(kind, name, 4), source.shown(kind, name, 5))
             except HiddenDefinition as hidden:
                 left_out.append(hidden.message)
     yield from _triggers(source, schema, left_out)
     for name in source.strings(f"SELECT event_name FROM information_schema.events WHERE event_schema = {schema}"):
         mode, zone = source.shown("EVENT", name, 1), source.shown("EVENT", name, 2)
-        yield Program("the event", name, source.definition("EVENT", name, 3), mode, zone)
+        collation, of_database = source.shown("EVENT", name, 5), source.shown("EVENT", name, 6)
+        yield Program("the event", name, source.definition("EVENT", name, 3), mode, collation, of_database, zone)
 
 
 def _triggers(source: Snapshot, schema: str, left_out: list[str]) -> Iterator[Program]:
@@ -62,4 +66,4 @@ def _triggers(source: Snapshot, schema: str, left_out: list[str]) -> Iterator[Pr
             continue
         body = shown[head.end() :]
         text = f"CREATE TRIGGER {quote_name(name)} {time} {event} ON {quote_name(table)} FOR EACH ROW {body}"
-        yield Program("the trigger", name, text, mode)
+        yield Program("the trigger", name, text, mode, source.shown("TRIGGER", name, 4), source.shown("TRIGGER", name, 5))

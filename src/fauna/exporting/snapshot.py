@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
+from fauna.exporting.exact import decoded, exact_table
 from fauna.exporting.portable import portable_table
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
@@ -19,6 +20,7 @@ _BINARY: Final = frozenset("binary varbinary tinyblob blob mediumblob longblob v
 _SHAPES: Final = frozenset({"geometry", "point", "linestring", "polygon"})
 NUMBERS: Final = frozenset("tinyint smallint mediumint int bigint decimal double year float bit".split())
 _GENERATED: Final = re.compile(r"\b(?:GENERATED|VIRTUAL|PERSISTENT)\b", re.IGNORECASE)
+_SCALE: Final = re.compile(r",(\d+)\)")
 READ_ROUTINES: Final = "SHOW_ROUTINE ON *.* (MySQL) or SELECT ON mysql.proc (MariaDB)"
 _GRANTS: Final = {"VIEW": "SELECT and SHOW VIEW", "TRIGGER": "TRIGGER"}
 _DENIED: Final = frozenset({1142, 1143, 1227, 1370})
@@ -57,6 +59,14 @@ class Column:
         exact = {"float": f"CAST({name} AS DOUBLE)", "bit": f"{name} + 0", "vector": f"CAST({name} AS BINARY)"}
         return exact.get(self.data_type, name)
 
+    def float_text(self, value: str) -> str:
+        """Return a FLOAT with its declared decimals, or else with the fewest digits that give the same FLOAT."""
+        scale = _SCALE.search(self.column_type)
+        if scale is None:
+            return short_float(value)
+        text = f"{float(value):.{scale[1]}f}"
+        return text.rstrip("0").rstrip(".") if "." in text else text
+
     @property
     def is_number(self) -> bool:
         return self.data_type in NUMBERS
@@ -90,6 +100,7 @@ class Snapshot:
         self.link = link
         self.database = database
         self.is_mariadb = is_mariadb(link)
+        self._is_faunadb = "faunadb" in self.strings("SELECT CONCAT(VERSION(), @@version_comment)")[0].lower()
         link.run("SET sql_mode = '', time_zone = '+00:00'")
         with contextlib.suppress(Error):
             link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # it waits for whoever takes the rows
@@ -110,7 +121,8 @@ class Snapshot:
     def shown(self, what: str, name: str, place: int = 1) -> str:
         """Return a column of SHOW CREATE.  Raises HiddenDefinition if the account may not read the definition."""
         try:
-            found = next(iter(self.link.run(f"SHOW CREATE {what} {quote_name(name)}").rows))[place]
+            with self._unconverted() if what == "TABLE" else contextlib.nullcontext():
+                found = next(iter(self.link.run(f"SHOW CREATE {what} {quote_name(name)}").rows))[place]
         except Error as problem:
             if what not in _GRANTS or problem.errno not in _DENIED:
                 raise
@@ -118,15 +130,30 @@ class Snapshot:
         if found is None:
             grant = _GRANTS.get(what, READ_ROUTINES)
             raise HiddenDefinition(0, f"the {what.lower()} {name}: the source account cannot read its definition without {grant}")
-        return found.decode() if isinstance(found, bytes) else str(found)
+        return decoded(found) if isinstance(found, bytes) else str(found)
+
+    @contextlib.contextmanager
+    def _unconverted(self) -> Iterator[None]:
+        """Get results as bytes: the conversion from the server's utf8mb3 damages four-byte characters and binary strings."""
+        if self._is_faunadb:
+            yield
+            return
+        self.link.run("/*!40101 SET character_set_results = binary */")  # a link undoes a plain SET of a character set
+        try:
+            yield
+        finally:
+            if self.link.open:
+                self.link.run("SET character_set_results = utf8mb4")
 
     def definition(self, what: str, name: str, place: int = 1) -> str:
         """The same without who has made it: whoever runs it does."""
         return _DEFINER.sub("", self.shown(what, name, place), count=1)
 
-    def table_definition(self, table: str) -> str:
-        """Return a CREATE TABLE that the server's own kind and MySQL 8 accept."""
-        shown = self.shown("TABLE", table)
+    def table_definition(self, table: str, notes: list[str]) -> str:
+        """Return a CREATE TABLE that the server's own kind and MySQL 8 accept; add what may be inexact to `notes`."""
+        doubts: list[str] = []
+        shown = exact_table(self.link, table, self.shown("TABLE", table), doubts, exact_texts=self._is_faunadb)
+        notes += [f"{table}: {doubt}" for doubt in doubts]
         return portable_table(shown) if self.is_mariadb else shown
 
     def views(self, names: Iterable[str], left_out: list[str]) -> dict[str, str]:

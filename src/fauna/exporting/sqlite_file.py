@@ -13,10 +13,12 @@ from typing import Any, Final
 import apsw
 
 from fauna.catalog.literals import quote_for_any_mode
-from fauna.exporting.snapshot import Column, Snapshot, short_float
+from fauna.exporting.snapshot import Column, Snapshot
 from fauna.link.exceptions import InterfaceError
 
 _DEFAULT: Final = re.compile(r"-?[0-9.]+|'(?:[^']|'')*'|current_timestamp\(?\)?", re.IGNORECASE)
+_INTEGER_MAX: Final = 2**63 - 1
+_REAL_DIGITS: Final = 15
 _PLAIN_TYPES: Final = frozenset(
     "tinyint smallint mediumint int bigint decimal double float char varchar date datetime timestamp time".split()
 )
@@ -33,7 +35,7 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
             if kind == "SEQUENCE":
                 left_out.append(f"{name}: a sequence")
             elif kind != "VIEW":
-                _write_table(source, file, name, progress)
+                left_out += _write_table(source, file, name, progress)
         readable = source.views([name for name, kind in objects.items() if kind == "VIEW"], left_out)
         views = {name: _view(source, name) for name in readable}
         for _ in range(len(views)):
@@ -54,14 +56,16 @@ def _names(names: Iterable[str]) -> str:
     return ", ".join(map(_id, names))
 
 
-def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[str, int], None]) -> None:
+def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[str, int], None]) -> list[str]:
+    """Write a table, and return the column types that it loses."""
     columns = source.columns(table, computed=True)
+    long = _long_numbers(source, table, columns)
     keys = _keys(source, table)
     counted = source.strings(
         f"SELECT column_name FROM information_schema.columns WHERE {_of(table)} AND extra LIKE '%auto_increment%'"
     )
-    counted = counted if keys.get("PRIMARY") == (True, counted) else []
-    parts = _column_definitions(source, table, columns, counted)
+    counted = counted if keys.get("PRIMARY") == (True, counted) and not long.intersection(counted) else []
+    parts = _column_definitions(source, table, columns, counted, long)
     if "PRIMARY" in keys and not counted:
         parts.append(f"PRIMARY KEY ({_names(keys['PRIMARY'][1])})")
     parts += _foreign_keys(source, table)
@@ -73,14 +77,40 @@ def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[st
     following = source.strings(f"SELECT auto_increment FROM information_schema.tables WHERE {_of(table)}")
     if counted and following and following[0].isdigit():
         file.execute("DELETE FROM sqlite_sequence WHERE name = ?", (table,))
-        file.execute("INSERT INTO sqlite_sequence VALUES (?, ?)", (table, int(following[0]) - 1))
+        file.execute("INSERT INTO sqlite_sequence VALUES (?, ?)", (table, min(int(following[0]) - 1, _INTEGER_MAX)))
+    return [
+        f"{table}.{column.name}: the type {column.column_type}, whose values SQLite would round; they are TEXT, with all digits"
+        for column in columns
+        if column.name in long
+    ]
+
+
+def _long_numbers(source: Snapshot, table: str, columns: Sequence[Column]) -> set[str]:
+    """Return the columns with a number that neither SQLite's INTEGER nor its REAL holds."""
+    wide = [column for column in columns if _may_be_long(column)]
+    if not wide:
+        return set()
+    with source.rows(table, wide) as rows:
+        return {column.name for row in rows for column, value in zip(wide, row, strict=True) if value and _is_long(str(value))}
+
+
+def _may_be_long(column: Column) -> bool:
+    if column.data_type == "decimal":
+        return int(re.findall(r"\d+", column.column_type)[0]) > _REAL_DIGITS
+    return column.column_type == "bit(64)" or column.data_type == "bigint" and "unsigned" in column.column_type
+
+
+def _is_long(number: str) -> bool:
+    if "." not in number:
+        return not -_INTEGER_MAX - 1 <= int(number) <= _INTEGER_MAX
+    return len(number.rstrip("0").replace(".", "").lstrip("-0")) > _REAL_DIGITS
 
 
 def _of(table: str) -> str:
     return f"table_schema = DATABASE() AND table_name = {quote_for_any_mode(table)}"
 
 
-def _column_definitions(source: Snapshot, table: str, columns: Sequence[Column], counted: list[str]) -> list[str]:
+def _column_definitions(source: Snapshot, table: str, columns: Sequence[Column], counted: list[str], long: set[str]) -> list[str]:
     found = []
     rows = source.link.run(
         f"SELECT column_name, is_nullable, column_default, collation_name FROM information_schema.columns WHERE {_of(table)}"
@@ -88,7 +118,7 @@ def _column_definitions(source: Snapshot, table: str, columns: Sequence[Column],
     facts = {str(name): (nullable == "NO", default, str(collation or "")) for name, nullable, default, collation in rows}
     for column in columns:
         required, default, collation = facts[column.name]
-        text = f"{_id(column.name)} {_declared(column)}"
+        text = f"{_id(column.name)} {'TEXT' if column.name in long else _declared(column)}"
         if column.name in counted:
             found.append(f"{_id(column.name)} INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL")
             continue
@@ -97,7 +127,8 @@ def _column_definitions(source: Snapshot, table: str, columns: Sequence[Column],
         if collation and not collation.endswith("_bin"):
             text += " COLLATE NOCASE"
         if default is not None and _DEFAULT.fullmatch(str(default)):
-            text += f" DEFAULT {str(default).removesuffix('()')}"
+            literal = str(default).removesuffix("()")
+            text += f" DEFAULT '{literal}'" if column.name in long and "'" not in literal else f" DEFAULT {literal}"
         found.append(text)
     return found
 
@@ -154,7 +185,8 @@ def _write_rows(source: Snapshot, file: Any, table: str, columns: Sequence[Colum
         for count, row in enumerate(rows, 1):
             if floats:
                 row = tuple(
-                    short_float(value) if place in floats and value is not None else value for place, value in enumerate(row)
+                    columns[place].float_text(value) if place in floats and value is not None else value
+                    for place, value in enumerate(row)
                 )
             file.execute(f"INSERT INTO {_id(table)} VALUES ({marks})", row)
             if not count % 10_000:

@@ -9,7 +9,7 @@ from typing import Any, Final
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.portable import set_sql_mode
 from fauna.exporting.programs import programs
-from fauna.exporting.snapshot import Column, Snapshot, short_float
+from fauna.exporting.snapshot import Column, Snapshot
 
 STATEMENT_CHARS: Final = 1 << 19
 # Here a backslash is an escape, as it is by default where the statements are run.
@@ -41,7 +41,7 @@ def statements(
             yield f"\n{source.shown('SEQUENCE', name)};\nSELECT SETVAL({quote_name(name)}, {source.next_number(name)}, 0);\n"
     for name, kind in objects.items():
         if kind not in ("SEQUENCE", "VIEW") and (tables is None or name in tables):
-            yield f"\n{source.table_definition(name)};\n"
+            yield f"\n{source.table_definition(name, left_out)};\n"
             if rows:
                 if name in versioned:
                     left_out.append(f"{name}: the history of its rows; the current rows are exported")
@@ -85,7 +85,7 @@ def _literal(value: Any, column: Column) -> str:
     if isinstance(value, bytes):
         return f"X'{value.hex()}'"
     if column.is_number:
-        return short_float(value) if column.data_type == "float" else str(value)
+        return column.float_text(value) if column.data_type == "float" else str(value)
     return f"X'{value.encode().hex()}'" if column.is_binary else f"'{value.translate(_ESCAPES)}'"
 
 

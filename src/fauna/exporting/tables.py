@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -16,6 +17,8 @@ from fauna.link.exceptions import InterfaceError
 
 SCHEMA: Final = "schema.sql"
 STEP_ROWS: Final = 10_000
+_FLOAT: Final = 4
+_SCALE_MAX: Final = 30  # a greater one means that none is declared
 Told = Callable[[str, int], None]
 # MySQL's type numbers, for answers: their columns have no types by name.
 _TYPES: Final = {
@@ -40,32 +43,38 @@ class Form:
         return json_lines.lines(columns, rows) if self.name == "jsonl" else delimited.lines(columns, rows, self.delimited)
 
 
-def write_answer(source: Snapshot, sql: str, path: Path | None, form: Form, told: Told) -> None:
-    """The rows of a SELECT."""
+def write_answer(source: Snapshot, sql: str, path: Path | None, form: Form, told: Told) -> list[str]:
+    """Write the rows of a SELECT; return what the file does not keep."""
     answer = source.link.run(sql, stream=True, as_text=True)
     if answer.shape is None:
         raise InterfaceError(0, "this statement answers no rows")
     columns = [Column(each.name, _TYPES.get(each.type_code, "varchar"), "") for each in answer.shape.columns]
+    rounded = [
+        f"{each.name}: any digits of this FLOAT after the sixth, which the server does not send; CAST(… AS DOUBLE) keeps them"
+        for each in answer.shape.columns
+        if each.type_code == _FLOAT and not 0 < (each.scale or 0) <= _SCALE_MAX
+    ]
     try:
-        _write(form, path, columns, iter(answer.rows), "query", told)
+        return rounded + _write(form, path, columns, iter(answer.rows), "query", told)
     finally:
         answer.close()
 
 
-def write_table(source: Snapshot, table: str, path: Path | None, form: Form, told: Told) -> None:
+def write_table(source: Snapshot, table: str, path: Path | None, form: Form, told: Told) -> list[str]:
+    """Write the rows of a table; return what the file does not keep."""
     columns = source.columns(table, computed=True)
     with source.rows(table, columns) as rows:
-        _write(form, path, columns, rows, table, told)
+        return _write(form, path, columns, rows, table, told)
 
 
 def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form: Form, told: Told) -> list[str]:
-    """Write each table to a file of its name, all tables if `tables` is empty; return the definitions that are left out."""
+    """Write each table to a file of its name, all tables if `tables` is empty; return what is left out."""
     left_out: list[str] = []
     directory.mkdir(0o700, parents=True, exist_ok=True)
     if any(directory.iterdir()) and not form.replace:
         raise InterfaceError(0, f"{directory} is there already, and has files; --replace writes over them")
     for table in tables or _all_tables(source):
-        write_table(source, table, directory / f"{file_name(table)}.{form.name}", form, told)
+        left_out += write_table(source, table, directory / f"{file_name(table)}.{form.name}", form, told)
     with text_output(directory / SCHEMA, replace=form.replace) as out:
         for text in statements(source, tables or None, rows=False, progress=told, left_out=left_out):
             out.write(text)
@@ -92,14 +101,32 @@ def file_name(table: str) -> str:
 
 def _write(
     form: Form, path: Path | None, columns: Sequence[Column], rows: Iterable[Sequence[Any]], name: str, told: Told
-) -> None:
+) -> list[str]:
     if form.name == "xlsx" and path is not None:
         with complete(path, replace=form.replace) as partial, workbook.written(partial) as book:
             book.add_sheet(name, columns, _counted(rows, name, told))
-        return
+        return []
+    nulls: Counter[str] = Counter()
+    if form.name in ("json", "jsonl"):
+        rows = _counting_json_nulls(columns, rows, nulls)
     with text_output(path, replace=form.replace, encoding=form.encoding) as out:
         for line in form.lines(columns, _counted(rows, name, told)):
             out.write(line)
+    return [
+        f"{name}.{column}: the difference between JSON null ({count:,} of its values) and SQL NULL; CSV and SQL keep it"
+        for column, count in nulls.items()
+    ]
+
+
+def _counting_json_nulls(
+    columns: Sequence[Column], rows: Iterable[Sequence[Any]], nulls: Counter[str]
+) -> Iterator[Sequence[Any]]:
+    places = [place for place, column in enumerate(columns) if column.is_json]
+    for row in rows:
+        for place in places:
+            if row[place] is not None and row[place].strip() in ("null", b"null"):
+                nulls[columns[place].name] += 1
+        yield row
 
 
 def _counted(rows: Iterable[Sequence[Any]], name: str, told: Told) -> Iterator[Sequence[Any]]:

@@ -17,7 +17,7 @@ from typing import Any, Final
 from xml.sax.saxutils import escape, quoteattr
 
 from fauna.exporting.delimited import text_of
-from fauna.exporting.snapshot import Column, short_float
+from fauna.exporting.snapshot import Column
 from fauna.link.exceptions import InterfaceError
 
 ROWS_MAX: Final = 1_048_576
@@ -124,7 +124,7 @@ def _cells(table: str, columns: Sequence[Column], letters: list[str], number: in
     for column, letter, value in zip(columns, letters, row, strict=True):
         if value is None:
             continue
-        text = short_float(value) if column.data_type == "float" else text_of(value, binary=column.is_binary)
+        text = column.float_text(value) if column.data_type == "float" else text_of(value, binary=column.is_binary)
         if len(text) > CELL_CHARS_MAX:
             why = f"{column.name} has {len(text):,} characters, and a cell holds {CELL_CHARS_MAX:,}"
             raise InterfaceError(0, f"{table}, row {number - 1}: {why}; export it as CSV or JSON")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from fauna.exporting.portable import INVISIBLE_INDEX
@@ -34,6 +34,19 @@ _MYSQL_ONLY: Final = re.compile(
 _UNICODE_COLLATION: Final = re.compile(
     r"(?P<charset>[a-z0-9]+)_(?:\w+_)?(?P<family>0900|uca1400)_(?:\w+?_)??(?P<pad>nopad_)?(?P<level>a[is]_c[is]|bin)(?:_ks)?"
 )
+_UTF8MB4_TEXT: Final = re.compile(r"\b_utf8mb4 ?'|\bcharset utf8mb4\)", re.IGNORECASE)
+_LITERALS: Final = r"_utf8mb4'_*'(?:(?:,| and )_utf8mb4'_*')*"
+# The column's collation decides these comparisons, and JSON paths have none.
+_DECIDED: Final = re.compile(
+    rf"`(?:\)? (?:[<=>]+|(?:not )?(?:like|between|in)) \(?{_LITERALS})"
+    rf"|\b(?:json_\w+|regexp_\w+|strcmp|instr|field|nullif)\(`_*`,{_LITERALS}",
+    re.IGNORECASE,
+)
+_COMPARISON: Final = re.compile(
+    r" (?:[<=>]+|like|between|in) |\b(?:strcmp|locate|instr|field|find_in_set|nullif|least|greatest|regexp_\w+)\("
+    r"|\bcase (?!when)|\b(?:distinct|union|group by|order by)\b",
+    re.IGNORECASE,
+)
 Run = Callable[[str], object]
 
 
@@ -57,6 +70,23 @@ def from_mysql(definition: str) -> tuple[str, list[str]]:
         return ""
 
     return replaced(definition, _MYSQL_ONLY, respelled), lost
+
+
+def default_collation_notes(definition: str) -> list[str]:
+    """Report the lines of a MySQL 8 definition that may compare texts in utf8mb4's default collation, which differs here."""
+    return [
+        f"{line.strip(' ,')[:80]}: may give other results, because texts that come from no column compare in the target's "
+        "default collation of utf8mb4 instead of utf8mb4_0900_ai_ci; add COLLATE to the expression"
+        for line, mask in zip(definition.split("\n"), _masked_lines(definition), strict=True)
+        if _UTF8MB4_TEXT.search(rest := _DECIDED.sub("", mask)) and _COMPARISON.search(rest)
+    ]
+
+
+def _masked_lines(definition: str) -> Iterator[str]:
+    mask, at = masked(definition), 0
+    for line in definition.split("\n"):
+        yield mask[at : at + len(line)]
+        at += len(line) + 1
 
 
 def make(run: Run, definition: str) -> list[str]:

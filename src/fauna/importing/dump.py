@@ -12,7 +12,8 @@ from fauna.catalog.literals import quote_name
 from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import is_mariadb
-from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, from_mysql, make
+from fauna.exporting.sql_text import masked
+from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, default_collation_notes, from_mysql, make
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
 from fauna.importing.fresh import Databases
 from fauna.importing.report import Report, Table
@@ -41,6 +42,9 @@ _SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXI
 _SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
 # About the old server's log, not about data; only whoever replicates may set it.
 _REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
+_VIEW: Final = re.compile(_BEFORE + rb"CREATE\s[^`]*(?:`[^\n]*\n[^`]*)?\bVIEW\s+" + _NAME, re.IGNORECASE)
+_MYSQL_8: Final = re.compile(rb"-- Server version:?\s+(?:[89]|\d\d)\.(?![^\n]*MariaDB)")
+_VERSIONED: Final = re.compile(r"\bWITH\s+SYSTEM\s+VERSIONING\b", re.IGNORECASE)
 _FOREIGN: Final = {
     b"PostgreSQL database dump": "PostgreSQL's, which MySQL's dialect does not read",
     b"PRAGMA foreign_keys": "SQLite's; import the database file itself instead",
@@ -74,6 +78,16 @@ class _Run:
     size: int = 0
     not_created: dict[str, str] = field(default_factory=dict)  # by table: the reason
     sequences: set[str] = field(default_factory=set)
+    versioned: list[str] = field(default_factory=list)
+    has_history: bool = False
+    from_mysql_8: bool = False
+
+    def watched(self, lines: Iterator[bytes]) -> Iterator[bytes]:
+        """Yield the lines, and recognise the comment that names the source server."""
+        for line in lines:
+            if _MYSQL_8.match(line):
+                self.from_mysql_8 = True
+            yield line
 
     def statement(self, piece: Piece, splitter: Splitter) -> None:
         if _REPLICATION.match(piece.sql):
@@ -94,7 +108,11 @@ class _Run:
             self._define_sequence(piece, _name(sequence))
         else:
             self._run(piece, insert)
+        if self.from_mysql_8 and insert is None and (defined := table or _VIEW.match(piece.sql)) and is_mariadb(self.link):
+            notes = default_collation_notes(piece.sql.decode("utf-8", "replace"))
+            self.report.notes += [f"line {piece.line}: {_name(defined)}: {note}" for note in notes]
         if _SET.match(piece.sql):
+            self.has_history |= b"system_versioning_insert_history" in piece.sql
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
 
     def _enter_current(self, piece: Piece) -> None:
@@ -137,6 +155,8 @@ class _Run:
             self._failed(problem, piece)
             return
         self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
+        if creates and _VERSIONED.search(masked(text)):
+            self.versioned.append(table)
 
     def _define_sequence(self, piece: Piece, name: str) -> None:
         try:
@@ -212,7 +232,7 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
         with path.open("rb") as file:
             splitter = Splitter()
             splitter.charset, splitter.backslash_escapes = link.text_rules()
-            for piece in _pieces(sql_lines(file, name, options.encoding), splitter, name):
+            for piece in _pieces(run.watched(sql_lines(file, name, options.encoding)), splitter, name):
                 run.statement(piece, splitter)
                 progress(min(file.tell() / size, 1.0), f"{sum(run.rows.values()):,} rows")
         if link.in_transaction:
@@ -223,6 +243,12 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
         raise
     run.report.database = run.database
     run.report.tables += [Table(table, rows) for table, rows in run.rows.items()]
+    if not run.has_history:
+        run.report.notes += [
+            f"{table}: the dump has no history of its rows; the history begins with this import"
+            for table in run.versioned
+            if run.rows.get(table)
+        ]
     return run.report
 
 

@@ -8,12 +8,14 @@ from dataclasses import replace
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
+from fauna.exporting.exact import STRING
 from fauna.exporting.portable import set_sql_mode
-from fauna.exporting.programs import programs
+from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, is_generated, is_mariadb
+from fauna.exporting.sql_text import masked
 from fauna.exporting.visibility import hidden_objects
 from fauna.importing.checksums import Checksums
-from fauna.importing.definitions import FLAT_GEOMETRY, from_mysql, in_any_order, make
+from fauna.importing.definitions import FLAT_GEOMETRY, default_collation_notes, from_mysql, in_any_order, make
 from fauna.importing.fresh import Databases
 from fauna.importing.report import Report, Table
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
@@ -43,7 +45,7 @@ def import_server(
                 warn(hidden)
         databases.enter(into)
         set_modes(link, backslash_escapes=True)
-        _make_database(link, old, into)
+        report.left_out += _make_database(link, old, into)
         link.run("SET foreign_key_checks = 0")
         _bring(link, old, report, progress)
         link.run("SET foreign_key_checks = 1")
@@ -58,10 +60,11 @@ def import_server(
     return report
 
 
-def _make_database(link: Link, old: Snapshot, into: str) -> None:
+def _make_database(link: Link, old: Snapshot, into: str) -> list[str]:
     collation = old.strings("SELECT @@collation_database")[0]
-    make(link.run, f"CREATE DATABASE IF NOT EXISTS {quote_name(into)} COLLATE {quote_plain(collation)}")
+    lost = make(link.run, f"CREATE DATABASE IF NOT EXISTS {quote_name(into)} COLLATE {quote_plain(collation)}")
     link.run(f"USE {quote_name(into)}")
+    return [f"the database's collation: {what}" for what in lost]
 
 
 def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float, str], None]) -> None:
@@ -84,21 +87,47 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         _create_table(link, old, name, sequences, report)
         report.tables.append(_copy_rows(link, old, name, report, told, stable=sizes[name][1] in _TRANSACTIONAL))
         done += sizes[name][0]
+    collation = value_of(link, "SELECT @@collation_connection") or ""
     _bring_programs(link, old, report)
-    views = old.views([name for name, kind in objects.items() if kind == "VIEW"], report.left_out)
-    report.left_out += [f"the view {name}: {why}" for name, why in in_any_order(views, lambda sql: _tried(link, sql)).items()]
+    _bring_views(link, old, [name for name, kind in objects.items() if kind == "VIEW"], report)
+    _set_collation(link, collation)
 
 
-def _tried(link: Link, sql: str) -> str:
-    try:
-        link.run(sql)
+def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) -> None:
+    views = old.views(names, report.left_out)
+
+    def create(name: str) -> str:
+        try:
+            lost = _set_collation(link, old.shown("VIEW", name, 3))
+            link.run(views[name])
+        except Error as problem:
+            return problem.message
+        report.left_out += [f"the view {name}: {what}" for what in lost]
+        if _changes_default_collation(link, old):
+            report.notes += [f"the view {name}: {note}" for note in default_collation_notes(views[name])]
         return ""
+
+    report.left_out += [f"the view {name}: {why}" for name, why in in_any_order({name: name for name in views}, create).items()]
+
+
+def _changes_default_collation(link: Link, old: Snapshot) -> bool:
+    return not old.is_mariadb and is_mariadb(link) and not old.strings("SELECT VERSION()")[0].startswith("5.")
+
+
+def _set_collation(link: Link, collation: str) -> list[str]:
+    """Set the character set and collation of literals; return what the target lacks."""
+    try:
+        return make(link.run, f"SET collation_connection = {quote_plain(collation)}")
     except Error as problem:
-        return problem.message
+        link.run("SET NAMES utf8mb4")
+        return [f"the collation {collation} of its literals: {problem.message}"]
 
 
 def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], report: Report) -> None:
-    definition, lost = with_local_sequences(old.table_definition(name), sequences), list[str]()
+    definition, lost = with_local_sequences(old.table_definition(name, report.notes), sequences), list[str]()
+    report.notes += _empty_member_notes(old, name)
+    if _changes_default_collation(link, old):
+        report.notes += [f"{name}: {note}" for note in default_collation_notes(definition)]
     if not old.is_mariadb and is_mariadb(link):
         definition, lost = from_mysql(definition)
         if not any(FLAT_GEOMETRY in each for each in lost):
@@ -110,6 +139,24 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
             problem.errno, f"{report.source}: the table {name} cannot be created: {problem.message}; nothing is imported"
         ) from None
     report.left_out += [f"{name}: {what}" for what in lost]
+
+
+def _empty_member_notes(old: Snapshot, table: str) -> list[str]:
+    """Report the ENUM and SET values that change their number, because rows are copied as texts."""
+    notes = []
+    for column in old.columns(table):
+        members = STRING.findall(masked(column.column_type)) if column.data_type in ("enum", "set") else []
+        if "''" not in members:
+            continue
+        name = quote_name(column.name)
+        if column.data_type == "enum":
+            holds, change = f"{name} + 0 = 0", "the error value (number 0) becomes the empty member"
+        else:
+            empty = 1 << members.index("''")
+            holds, change = f"{name} & {empty}", "values may lose the empty member, which changes their number"
+        if old.strings(f"SELECT 1 FROM {quote_name(table)} WHERE {holds} LIMIT 1"):
+            notes.append(f"{table}.{column.name}: {change}")
+    return notes
 
 
 def _spatial_notes(old: Snapshot, table: str) -> list[str]:
@@ -202,10 +249,32 @@ def _bring_programs(link: Link, old: Snapshot, report: Report) -> None:
     before = value_of(link, "SELECT @@sql_mode") or "", value_of(link, "SELECT @@time_zone") or "SYSTEM"
     for program in programs(old, report.left_out):
         _set(link, program.sql_mode, program.time_zone or before[1])
-        why = _tried(link, program.text)
-        if why:
-            report.left_out.append(f"{program.what} {program.name}: {why}")
+        try:
+            lost = _create_program(link, program)
+        except Error as problem:
+            lost = [problem.message]
+        report.left_out += [f"{program.what} {program.name}: {what}" for what in lost]
     _set(link, *before)
+
+
+def _create_program(link: Link, program: Program) -> list[str]:
+    """Create it with its collations; its variables take the one that the database has at this moment."""
+    lost = _set_collation(link, program.collation)
+    current = value_of(link, "SELECT default_collation_name FROM information_schema.schemata WHERE schema_name = DATABASE()")
+    if current == program.database_collation:
+        link.run(program.text)
+        return lost
+    alter = f"ALTER DATABASE {quote_name(value_of(link, 'SELECT DATABASE()') or '')} COLLATE"
+    try:
+        lost += make(link.run, f"{alter} {quote_plain(program.database_collation)}")
+    except Error as problem:
+        link.run(program.text)
+        return [*lost, f"the collation {program.database_collation} of its variables: {problem.message}"]
+    try:
+        link.run(program.text)
+    finally:
+        link.run(f"{alter} {quote_plain(current or '')}")
+    return lost
 
 
 def _set(link: Link, sql_mode: str, time_zone: str) -> None:
