@@ -11,7 +11,7 @@ import apsw
 
 from fauna.answer import MustMove, Row
 from fauna.errors import FaunaError, error
-from fauna.shard.engines.sqlite.connection import Handle
+from fauna.shard.engines.sqlite.connection import NOWHERE, Handle
 from fauna.shard.engines.sqlite.errors import translate
 from fauna.shard.engines.sqlite.settings import EngineSettings
 from fauna.shard.memory_rows import MemoryRows
@@ -204,6 +204,10 @@ class ReaderPool:
         """One on which no transaction is open."""
         handle = self.take_latest()
         handle.end_reading()
+        if handle.connection.in_transaction:  # the watch of its previous statement can interrupt that COMMIT
+            handle.guard.start(None, inline=False)
+            handle.execute("COMMIT")
+            handle.reads_at = NOWHERE
         return handle
 
     def take_latest(self) -> Handle:
