@@ -28,7 +28,7 @@ def as_displayed(left: Typed, right: Typed) -> tuple[Typed, Typed]:
     """
     if left.type.kind in STRINGS or right.type.kind in STRINGS:
         text, other = (left, right) if left.type.kind in STRINGS else (right, left)
-        # MariaDB compares as decimals only a constant string with a value that varies; all other pairs as doubles.
+        # MariaDB compares a constant string and a non-constant number as decimals, and any other such pair as doubles.
         return (shown(left), shown(right)) if is_constant(text) and not is_constant(other) else (left, right)
     if left.type.kind not in FLOATS and right.type.kind not in FLOATS:
         return shown(left), shown(right)

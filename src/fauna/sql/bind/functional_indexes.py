@@ -74,7 +74,9 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
     given, held = bound.type, column.type
     if extra_scale(bound) or given.scale != held.scale and (given.kind is not Kind.DOUBLE or given.scale < NOT_FIXED):
         return False
-    if given.kind in CHARS and given.collation != held.collation or contains(bound, _depends_on_setting):
+    if given.kind in CHARS and given.collation != held.collation:
+        return False
+    if contains(bound, _depends_on_setting):
         return False
     if len(binder.scope.sources) == 1:
         return True
@@ -84,5 +86,5 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
 
 
 def _depends_on_setting(node: Typed) -> bool:
-    """Tell whether a function is called with a session setting other than the default, with which the index is computed."""
+    """Tell whether a function is called with a non-default session setting.  An index is computed with the defaults."""
     return isinstance(node, Op) and isinstance(node.operation, Ours) and node.operation.name == "with_setting"

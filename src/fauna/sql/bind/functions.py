@@ -107,6 +107,7 @@ from fauna.sql.bind.stored_functions import bind_stored
 from fauna.sql.bind.unify import chosen_type, unified, unified_unrounded
 from fauna.sql.bind.varying_fraction import with_varying_fraction
 from fauna.sql.bind.volatile import evaluated_once
+from fauna.sql.bind.years import as_plain_number
 from fauna.sql.bind.zero_dates import without_zero_dates
 from fauna.sql.collation_clause import resolve
 from fauna.sql.convert import Mode, spec
@@ -632,7 +633,7 @@ def _ceil(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 
 def _interval(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     # A bound beside a YEAR is a number, not a two-digit year.
-    value, *bounds = [Op(BIGINT_TYPE, a.nullable, "VALUE", (a,), SAME) if a.type.kind is Kind.YEAR else a for a in args]
+    value, *bounds = [as_plain_number(a) for a in args]
 
     def position(number: Typed) -> Typed:
         tests = [compare(binder.context, "<", number, bound) for bound in bounds]

@@ -20,7 +20,7 @@ def with_years(operands: list[Typed]) -> list[Typed]:
 
 
 def as_plain_number(node: Typed) -> Typed:
-    """Return a YEAR as a number, against which constants stay as they are."""
+    """Return a YEAR as a BIGINT, so that a two-digit constant compared with it gets no century."""
     return Op(BIGINT_TYPE, node.nullable, "VALUE", (node,), SAME) if node.type.kind is Kind.YEAR else node
 
 

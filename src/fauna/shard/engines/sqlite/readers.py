@@ -204,7 +204,7 @@ class ReaderPool:
         """One on which no transaction is open."""
         handle = self.take_latest()
         handle.end_reading()
-        if handle.connection.in_transaction:  # the watch of its previous statement can interrupt that COMMIT
+        if handle.connection.in_transaction:  # the previous statement's watch can interrupt the COMMIT of end_reading
             handle.guard.start(None, inline=False)
             handle.execute("COMMIT")
             handle.reads_at = NOWHERE
