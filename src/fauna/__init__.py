@@ -105,6 +105,8 @@ _ELSEWHERE: Final = {
 
 
 def __getattr__(name: str) -> Any:
+    if name in ("errors", "settings"):
+        return importlib.import_module(f"fauna.{name}")
     if name not in __all__:
         raise AttributeError(f"module 'fauna' has no attribute {name!r}")
     if name in ("aio", "database"):

@@ -16,7 +16,7 @@ SOURCE = Path(fauna.__file__).parent
 FLOORS = """
     __main__
     cli
-    dialects
+    dialects database aio
     demo
     importing exporting
     node
