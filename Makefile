@@ -54,7 +54,7 @@ format: .venv/.dev ## rewrite the tests and the benchmark in the house format
 
 docs: .venv/.tests ## regenerate the reference pages that come from code
 	$(BIN)/python -m fauna.settings > docs/reference/settings.md
-	$(BIN)/python -m tests.scripts.compatibility > docs/reference/compatibility.md
+	$(BIN)/python -m tests.golden.compatibility > docs/reference/compatibility.md
 
 clean: ## remove what these targets made
 	find src -name '*.so' -delete

@@ -18,7 +18,7 @@ sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 import bench  # noqa: E402
 from bench import embedded, many_rows, page, sysbench  # noqa: E402
 from bench.figures import CHAIN, SYSBENCH, Figure, growth, table  # noqa: E402
-from tests.servers import NotAvailable, Server, faunadb, mariadb  # noqa: E402
+from tests.harness import NotAvailable, Server, faunadb, mariadb  # noqa: E402
 
 THREADS = 8
 SMALL_ROWS = 100_000

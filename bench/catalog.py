@@ -23,7 +23,7 @@ from typing import Any, Final
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
-from tests.servers import Server, faunadb, mariadb  # noqa: E402
+from tests.harness import Server, faunadb, mariadb  # noqa: E402
 
 FEW, MANY, DUMPED = 10, 400, 300
 REPEATS: Final = 30

@@ -28,7 +28,7 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
 from bench import sysbench  # noqa: E402
-from tests.servers import NotAvailable, Server, faunadb  # noqa: E402
+from tests.harness import NotAvailable, Server, faunadb  # noqa: E402
 
 TESTS: Final = {"point SELECT": ("oltp_point_select", 1), "point SELECT, 8 clients": ("oltp_point_select", 8),
                 "transaction of 4 writes": ("oltp_write_only", 1)}  # fmt: skip

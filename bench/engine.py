@@ -9,8 +9,8 @@ from collections.abc import Callable
 import apsw
 
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Isolation, TableAccess, Terms, lock_now
+from fauna.shard.sqlite.shard import SqliteShard
 
 ROWS = 100_000
 

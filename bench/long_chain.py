@@ -30,12 +30,12 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
 from fauna.execute.engine import configure, equal_key  # noqa: E402
-from fauna.session.node import Node  # noqa: E402
+from fauna.session.instance.instance import Node  # noqa: E402
 from fauna.settings import Settings  # noqa: E402
 from fauna.shard.data_directory import DataDirectory  # noqa: E402
-from fauna.shard.engines.sqlite.shard import Callbacks, SqliteShard  # noqa: E402
 from fauna.shard.shard import Isolation, Terms, lock_now  # noqa: E402
-from tests.servers import faunadb  # noqa: E402
+from fauna.shard.sqlite.shard import Callbacks, SqliteShard  # noqa: E402
+from tests.harness import faunadb  # noqa: E402
 from tests.unit.session.running import run_on  # noqa: E402
 
 DATABASE: Final = "bench"

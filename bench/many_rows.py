@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from bench import processor
 from bench.figures import ADD_INDEX, LOAD, LOAD_DATA, ORDERED, RESTORE, SCAN, Figure, Speed
-from tests.servers import NotAvailable, Server
+from tests.harness import NotAvailable, Server
 
 DATABASE: Final = "many_rows"
 COLUMNS: Final = (

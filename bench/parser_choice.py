@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from fauna.sql.parse import parse, parse_expression
+from fauna.parser import parse, parse_expression
 
 try:
     import sqlglot

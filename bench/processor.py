@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from typing import Final
 
-from tests.servers import Server
+from tests.harness import Server
 
 REST_S: Final = 0.3
 _REST_MAX_S: Final = 30.0

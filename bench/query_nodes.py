@@ -30,9 +30,9 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
 from bench import processor, sysbench  # noqa: E402
-from tests.servers import free_port  # noqa: E402
-from tests.servers.local_cluster import LocalCluster  # noqa: E402
-from tests.servers.server import PASSWORD  # noqa: E402
+from tests.harness import free_port  # noqa: E402
+from tests.harness.local_cluster import LocalCluster  # noqa: E402
+from tests.harness.server import PASSWORD  # noqa: E402
 
 EXCHANGES: Final = 100  # of each connection in a round
 SELECT: Final = b"\x03SELECT c FROM sbtest1 WHERE id = 4711"

@@ -29,7 +29,7 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
 from bench import spider_servers, sysbench  # noqa: E402
-from tests.servers import NotAvailable, Server, faunadb  # noqa: E402
+from tests.harness import NotAvailable, Server, faunadb  # noqa: E402
 
 DATABASE: Final = "shop"
 SCRIPT: Final = Path(__file__).with_suffix(".lua")

@@ -13,7 +13,7 @@ import contextlib
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from tests.servers import NotAvailable, Server, mariadb
+from tests.harness import NotAvailable, Server, mariadb
 
 BUFFER_POOL = "--innodb-buffer-pool-size=512M"
 

@@ -12,7 +12,7 @@ from typing import Final
 
 from bench import processor
 from bench.figures import Speed
-from tests.servers import NotAvailable, Server
+from tests.harness import NotAvailable, Server
 
 DATABASE: Final = "sbtest"
 TESTS: Final = ("oltp_point_select", "oltp_read_only", "oltp_read_write", "oltp_write_only")

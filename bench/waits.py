@@ -21,7 +21,7 @@ import pymysql
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
-from tests.servers import Server, faunadb  # noqa: E402
+from tests.harness import Server, faunadb  # noqa: E402
 
 ALONE_S: Final = 3.0
 WORK: Final = {

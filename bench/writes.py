@@ -28,7 +28,7 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
 from bench.processor import cpu_at_rest_ns  # noqa: E402
-from tests.servers import NotAvailable, Server, faunadb, mariadb  # noqa: E402
+from tests.harness import NotAvailable, Server, faunadb, mariadb  # noqa: E402
 
 DATABASE: Final = "writes"
 BATCH_ROWS: Final = 1_000

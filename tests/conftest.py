@@ -18,8 +18,8 @@ import pytest
 
 from fauna.txn.statistics import StatisticsGatherer
 from tests.alone import machine
-from tests.relay.cluster import cluster
-from tests.servers import NotAvailable, Server, faunadb, mariadb
+from tests.harness import NotAvailable, Server, faunadb, mariadb
+from tests.router.cluster import cluster
 from tools.compile import stale
 
 LONG_MAX_S = 7200
@@ -117,7 +117,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         if "mariadb_server" in getattr(item, "fixturenames", ()) or "[mariadb" in item.name:
             item.add_marker(pytest.mark.oracle)
     if os.environ.get("FAUNA_QUERY_NODE"):
-        from tests.scripts.test_query_node import RIGHTS_DIFFERENT
+        from tests.golden.test_query_node import RIGHTS_DIFFERENT
 
         for item in items:
             if item.name in RIGHTS_DIFFERENT:

@@ -2,7 +2,7 @@
 
     python tools/character_sets.py --socket /path/to/mariadb.sock
 
-Writes src/fauna/catalog/encodings.json, read by fauna.sql.parse.encodings:
+Writes src/fauna/catalog/encodings.json, read by fauna.parser.encodings:
 
     {"latin1": {"bytes": "…"}}              one-byte sets: the character of each byte, U+FFFE for none
     {"ujis": {"own": {"f5a1": "…"}}}        others: the characters, from a code on, that Python's codec has not or has others for
@@ -19,7 +19,7 @@ from typing import Any
 
 import pymysql
 
-from fauna.sql.parse.encodings import BASES
+from fauna.parser.encodings import BASES
 
 OUT = Path(__file__).parent.parent / "src/fauna/catalog/encodings.json"
 NONE = "\ufffe"

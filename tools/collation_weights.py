@@ -2,7 +2,7 @@
 
     python tools/collation_weights.py --socket /path/to/mariadb.sock
 
-Writes src/fauna/sql/collation_weights/<table>.bin, read by fauna.sql.collation.  The layout, before zlib:
+Writes src/fauna/sql/collation_weights/<table>.bin, read by fauna.sql.runtime.collation.  The layout, before zlib:
 
     one page per 256 code points that holds anything but the table's rule (general: the code point itself, U+FFFD
     past the BMP; unicode, unicode_520 and uca1400: the implicit weights of the Unicode collation algorithm;
@@ -21,14 +21,14 @@ from typing import Any
 
 import pymysql
 
-from fauna.sql.collation import _RULES
+from fauna.sql.runtime.collation import _RULES
 
 OUT = Path(__file__).parent.parent / "src/fauna/sql/collation_weights"
 BY_RULE = 255
 # Those without contractions ('ch' as one letter), which weights of single characters cannot tell.
 LANGUAGES = "swedish german2 polish romanian slovenian latvian estonian icelandic spanish turkish esperanto roman persian".split()
 
-# Of the character sets before Unicode; where `fauna.sql.collation` goes by the characters' codes there is no table.
+# Of the character sets before Unicode; where `fauna.sql.runtime.collation` goes by the characters' codes there is no table.
 OWN_TABLES = """
     armscii8_general_ci cp1250_croatian_ci cp1250_general_ci cp1250_polish_ci cp1251_bulgarian_ci cp1251_general_ci
     cp1251_general_cs cp1251_ukrainian_ci cp1256_general_ci cp1257_general_ci cp1257_lithuanian_ci cp850_general_ci

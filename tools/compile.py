@@ -41,45 +41,37 @@ MADE = ROOT / ".venv" / ".compiled"  # how make knows that there is something co
 MODULES = [
     f"fauna/{name}.py"
     for name in """
-    ticket clock answer/packets answer/result serving/awaited_calls serving/blocking_calls serving/driver serving/loop_driver
-    chain/encoding chain/merkle plan/context plan/distribution plan/needs plan/parameters plan/placement plan/plan plan/query
-    plan/references plan/steps plan/writing coordinator/local_decisions coordinator/decision_records
-    coordinator/local_rows coordinator/local_file
-    shard/watch shard/start_gate shard/keyed_change shard/deadlines shard/write_lock shard/row_locks
-    shard/conflict shard/memory_rows
-    txn/growth txn/recorded_commits txn/committer txn/spread
-    execute/run execute/inserting execute/triggered_inserting execute/row_numbering execute/writing
-    execute/point_writes execute/short_sort
-    execute/executor execute/over_shards execute/auto_increment
-    access/column_secrets session/variables session/temporary_tables session/state session/reading session/locking_reads
-    session/run_plans session/next_transaction session/transactions session/session session/xa
-    session/statement session/diagnostics session/plan_scope session/binding session/lifted_plans session/supplies
-    session/embedded_shards session/security_context session/prepared_statement session/prepared_statements session/packet_read
-    session/packet_statement session/packet_write session/lone_insert session/lone_select
-    session/state_changes session/statements
-    session/transaction_statements session/sequences session/table_locks session/audit/rules txn/storage
-    shard/engines/sqlite/settings shard/engines/sqlite/shard_parts
-    shard/engines/sqlite/branch shard/engines/sqlite/connection shard/engines/sqlite/group_commit shard/engines/sqlite/captured
-    shard/engines/sqlite/syncs_in_python serving/wakeups
-    shard/engines/sqlite/recent_commits shard/engines/sqlite/open_results shard/engines/sqlite/prepared_branches
-    shard/engines/sqlite/snapshot shard/engines/sqlite/statements shard/engines/sqlite/waiting shard/engines/sqlite/work
-    shard/engines/sqlite/shard shard/engines/sqlite/readers shard/engines/sqlite/savepoints shard/engines/sqlite/block_sealer
-    shard/engines/sqlite/transaction_row_locks shard/engines/sqlite/netting chain/packing
-    shard/engines/sqlite/packet_reader shard/engines/sqlite/lasting_reads
-    shard/engines/sqlite/rows_to_read shard/engines/sqlite/sealed_tables shard/engines/sqlite/rows_met
-    shard/engines/sqlite/log_room shard/engines/sqlite/wal_checkpoint shard/engines/sqlite/recorded_texts
-    shard/engines/sqlite/write_set shard/engines/sqlite/writer shard/engines/sqlite/blocks shard/engines/sqlite/versions
-    shard/engines/sqlite/version_tables shard/engines/sqlite/noted_changes shard/engines/sqlite/prepared_writes
-    verification/fold verification/folded_changes verification/indexes verification/sums
-    wire/client_charsets wire/commands wire/command_phase wire/command_reply wire/connection wire/cursors wire/execution
-    wire/framing wire/incoming wire/infile wire/layers wire/lending wire/lent_commands wire/lent_reads
-    wire/prepared_statement wire/prepared_statements
-    wire/replies wire/row_sender wire/rows wire/short_texts wire/simple_commands wire/text_statements wire/values
-    wire/relay/door wire/relay/remembered wire/relay/reply_end wire/relay/routes
-    wire/relay/client_statements
-    sql/shape sql/multi_statements session/plan_cache link/interface link/placeholders link/stored_values
-    client/embedded_statements
-    wire/relay/server_session wire/relayed_commands wire/relayed_prepared cluster/door cluster/gate cluster/tls_line
+    access/secrets/column_secrets chain/encoding chain/merkle chain/packing client/embedded_statements clock
+    cluster/failover/fence cluster/proxy/listener cluster/proxy/tls_connection coordinator/decision_records
+    coordinator/local_decisions coordinator/local_file coordinator/local_rows execute/auto_increment execute/executor
+    execute/inserting execute/point_writes execute/row_numbering execute/run execute/scatter_gather execute/short_sort
+    execute/triggered_inserting execute/writing link/interface link/placeholders link/stored_values parser/multi_statements
+    parser/normalize plan/context plan/distribution plan/parameters plan/placement plan/plan plan/query plan/references
+    plan/required_privileges plan/steps plan/writing result/__init__ result/packets router/backend/connection
+    router/backend/response_parser router/backend/session router/backend/session_state router/commands router/offload
+    router/prepared router/route_cache router/session serving/awaited_calls serving/blocking_calls serving/driver
+    serving/loop_driver serving/wakeups session/audit/rules session/binding session/diagnostics session/digest_plans
+    session/embedded_shards session/fastpath/autocommit_insert session/fastpath/embedded_select session/fastpath/guard
+    session/fastpath/point_write session/fastpath/select session/instance/table_locks session/locking_reads
+    session/next_transaction session/plan_cache session/plan_scope session/prepared_statement session/prepared_statements
+    session/privileges/security_context session/reading session/run_plans session/sequences session/session
+    session/session_values session/state session/state_changes session/statement session/statements/dispatch
+    session/statements/transaction session/statements/xa session/temporary_tables session/transactions session/variables
+    shard/conflict shard/deadlines shard/interrupt shard/keyed_change shard/memory_rows shard/row_locks shard/sqlite/branch
+    shard/sqlite/chain/block_sealer shard/sqlite/chain/blocks shard/sqlite/chain/captured shard/sqlite/chain/netting
+    shard/sqlite/chain/rows_to_read shard/sqlite/chain/sealed_tables shard/sqlite/connection shard/sqlite/history/version_tables
+    shard/sqlite/history/versions shard/sqlite/mvcc/change_capture shard/sqlite/mvcc/matched_rows
+    shard/sqlite/mvcc/recent_commits shard/sqlite/mvcc/row_locks shard/sqlite/mvcc/savepoints shard/sqlite/mvcc/snapshot
+    shard/sqlite/mvcc/lock_waits shard/sqlite/mvcc/pending_writes shard/sqlite/mvcc/write_set shard/sqlite/open_results
+    shard/sqlite/fastpath_reader shard/sqlite/read_transactions shard/sqlite/reader_pool shard/sqlite/settings shard/sqlite/shard
+    shard/sqlite/shard_parts shard/sqlite/statements shard/sqlite/two_phase/prepared_branches
+    shard/sqlite/two_phase/prepared_writes shard/sqlite/two_phase/recorded_texts shard/sqlite/wal/checkpoint
+    shard/sqlite/wal/group_commit shard/sqlite/wal/preallocate shard/sqlite/wal/syncs_in_python shard/sqlite/writer
+    shard/start_gate shard/write_lock ticket txn/commit_notifier txn/committer txn/distributed_transaction txn/recorded_commits
+    txn/storage verification/fold verification/folded_changes verification/indexes verification/sums wire/client_charsets
+    wire/command_phase wire/command_reply wire/commands wire/connection wire/cursors wire/execution wire/framing wire/incoming
+    wire/infile wire/layers wire/offload wire/offload_reads wire/prepared_statement wire/prepared_statements wire/replies
+    wire/row_codec wire/row_sender wire/rows wire/short_texts wire/simple_commands wire/text_statements
     """.split()
 ]
 NATIVE = SOURCES / "fauna" / "native"
@@ -92,9 +84,9 @@ def compiled() -> list[Path]:
 
 
 def stale() -> list[Path]:
-    """The sources that are newer than what was compiled of them."""
-    made = {path.with_name(path.name.split(".")[0] + ".py"): path for path in compiled()}
-    return [source for source, path in made.items() if source.exists() and source.stat().st_mtime > path.stat().st_mtime]
+    """Return the sources that changed, moved or were deleted after they were compiled."""
+    made = {path.with_name(path.name.split(".")[0] + ".py"): path for path in compiled() if path.parent != SOURCES}
+    return [source for source, path in made.items() if not source.exists() or source.stat().st_mtime > path.stat().st_mtime]
 
 
 def remove() -> None:

@@ -24,7 +24,7 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from fauna.directories.encryption.key_source import KeySource
+from fauna.encryption.key_source import KeySource
 from fauna.errors import StartError
 
 Value = int | float | str | bool | Path

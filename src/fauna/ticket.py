@@ -1,4 +1,4 @@
-"""Something that happens later, once (the protocol is `fauna.answer.Ticket`)."""
+"""Something that happens later, once (the protocol is `fauna.sqltypes.Ticket`)."""
 
 from __future__ import annotations
 

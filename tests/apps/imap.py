@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.servers import free_port
+from tests.harness import free_port
 
 START_TIMEOUT_S = 20.0
 SETTINGS = """protocols = imap

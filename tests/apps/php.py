@@ -19,7 +19,7 @@ from pathlib import Path
 import pytest
 
 from tests.apps.programs import unprivileged_user
-from tests.servers import free_port
+from tests.harness import free_port
 
 START_TIMEOUT_S = 20.0
 SETTINGS = {

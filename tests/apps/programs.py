@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 RUN_TIMEOUT_S = 900
 STOP_TIMEOUT_S = 30

@@ -9,7 +9,7 @@ import pytest
 
 from tests.apps.browser import Browser, Page
 from tests.apps.php import Site, needs, site
-from tests.servers import Server
+from tests.harness import Server
 
 ADMINER = Path("/usr/share/adminer")
 

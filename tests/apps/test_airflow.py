@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from tests.apps import programs
-from tests.servers import Server, free_port
+from tests.harness import Server, free_port
 
 pytestmark = pytest.mark.long
 SCHEDULING_S = 600

@@ -10,7 +10,7 @@ import pytest
 
 from tests.apps.browser import Browser, Page
 from tests.apps.php import Site, needs, site
-from tests.servers import Server
+from tests.harness import Server
 
 pytestmark = pytest.mark.long
 MEDIAWIKI = Path("/usr/share/mediawiki")

@@ -11,7 +11,7 @@ import pytest
 
 from tests.apps.browser import Browser, Page
 from tests.apps.php import Site, needs, site
-from tests.servers import Server
+from tests.harness import Server
 
 PHPMYADMIN = Path("/usr/share/phpmyadmin")
 PATHS = PHPMYADMIN / "libraries/vendor_config.php"  # where Debian says that settings and temporary files are

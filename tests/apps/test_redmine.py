@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from tests.apps import programs
-from tests.servers import Server
+from tests.harness import Server
 
 pytestmark = pytest.mark.long
 ROUNDS = 10

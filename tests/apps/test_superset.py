@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from tests.apps import programs
-from tests.servers import Server
+from tests.harness import Server
 
 pytestmark = pytest.mark.long
 # No port is opened, and no browser loads the pages, which have Superset's telemetry.  There are no examples, workers or mail.

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 pytestmark = pytest.mark.long
 # Beside the tests' own: Wagtail chooses Django's version.  It stays there from one run to the next.

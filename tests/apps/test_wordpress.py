@@ -15,7 +15,7 @@ import pytest
 
 from tests.apps.browser import Browser, Page
 from tests.apps.php import Site, needs, site
-from tests.servers import Server
+from tests.harness import Server
 
 pytestmark = pytest.mark.long
 WORDPRESS = Path("/usr/share/wordpress")

@@ -10,14 +10,14 @@ from pathlib import Path
 import pytest
 
 from fauna.backup import manifest as manifests
-from fauna.backup.problems import BackupError
-from fauna.backup.restoring import LATEST, AtBlock, AtTime, Until
+from fauna.backup.create import take
+from fauna.backup.errors import BackupError
+from fauna.backup.restore import LATEST, AtBlock, AtTime, Until
 from fauna.backup.secrets import Secret
-from fauna.backup.taking import take
-from fauna.backup.verifying import verify
+from fauna.backup.verify import verify
 from fauna.cli import main
 from fauna.execute.engine import configure
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.settings import Settings
 from tests.backup.workload import Workload, opened, restored
 

@@ -8,15 +8,15 @@ from pathlib import Path
 
 import pytest
 
-from fauna.access.shredded_keys import FILE
-from fauna.backup.problems import BackupError
-from fauna.backup.restoring import Restored, restore
-from fauna.backup.taking import take
-from fauna.backup.verifying import verify as verify_backup
+from fauna.access.secrets.shredded_keys import FILE
+from fauna.backup.create import take
+from fauna.backup.errors import BackupError
+from fauna.backup.restore import Restored, restore
+from fauna.backup.verify import verify as verify_backup
 from fauna.client import database
 from fauna.errors import FaunaError, StartError
 from fauna.execute.engine import configure
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.settings import Settings
 from fauna.verification.verify import verify
 

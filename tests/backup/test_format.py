@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
 from fauna.backup import secrets
 from fauna.backup.container import CHUNK_BYTES, FileReader, FileWriter
-from fauna.backup.problems import BackupError, Damaged
+from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.secrets import Encryption, Key, Secret, new_key, open_key
 
 HEADER = {"format": 1, "database": "d", "kind": "blocks", "shard": 0, "first": 1, "last": 2}

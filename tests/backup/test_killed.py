@@ -13,11 +13,11 @@ from pathlib import Path
 
 import pytest
 
-from fauna.backup.taking import take
-from fauna.backup.verifying import verify
+from fauna.backup.create import take
+from fauna.backup.verify import verify
 from fauna.execute.engine import configure
 from tests.backup.workload import Content, Workload, content, differences, opened, restored
-from tests.servers import faunadb
+from tests.harness import faunadb
 
 POINTS_MAX = 400
 

@@ -17,18 +17,18 @@ import pytest
 
 from fauna import database
 from fauna.backup import manifest as manifests
-from fauna.backup.problems import BackupError
-from fauna.backup.restoring import AtTime
-from fauna.backup.taking import take
-from fauna.backup.verifying import verify
+from fauna.backup.create import take
+from fauna.backup.errors import BackupError
+from fauna.backup.restore import AtTime
+from fauna.backup.verify import verify
 from fauna.client.database import Database
 from fauna.clock import HybridClock, ManualClock
 from fauna.execute.engine import configure
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.settings import Settings
 from fauna.txn.retention import Retention
 from tests.backup.workload import content, differences, opened, restored
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 DEADLINE_S = 60.0
 

@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 from fauna import database
-from fauna.backup.restoring import LATEST, Restored, Until, restore
+from fauna.backup.restore import LATEST, Restored, Until, restore
 from fauna.client.database import Database
 from fauna.link.exceptions import Error
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.settings import Settings
 
 ACCOUNTS = 40

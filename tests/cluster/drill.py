@@ -34,7 +34,6 @@ import pymysql
 
 from fauna.cluster.local import local_cluster as description
 from fauna.cluster.local.status import node_statuses
-from tests.cluster import bank
 from tests.cluster.drill_faults import (
     A_MOMENT_S,
     FAULTS,
@@ -47,13 +46,14 @@ from tests.cluster.drill_faults import (
     is_whole,
 )
 from tests.cluster.drill_machines import ENTER, INSIDE, Machines, missing
-from tests.cluster.worker import Worker
+from tests.harness.local_cluster import LocalCluster, until
 from tests.histories.checker import anomalies
 from tests.histories.clients import TextLists, Workload
 from tests.histories.history import save
-from tests.servers.local_cluster import LocalCluster, until
+from tests.server import bank
+from tests.server.worker import Worker
 
-LOG: Final = Path(__file__).with_suffix(".jsonl")
+LOG: Final = Path("drill.jsonl")
 SERVICES: Final = ("etcd", "zookeeper")
 BANK_CLIENTS: Final = 3
 TRANSACTIONS: Final = 600

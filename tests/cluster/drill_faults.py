@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from fauna.cluster.local.processes import Process, read_processes, server_below
 from tests.cluster.drill_machines import Machines
-from tests.servers.local_cluster import LocalCluster, until
+from tests.harness.local_cluster import LocalCluster, until
 
 
 class Struck:

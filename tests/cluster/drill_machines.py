@@ -15,7 +15,7 @@ from typing import Final
 from fauna.cluster.local import local_cluster as description
 from fauna.cluster.local.programs import Program
 from fauna.coordinator.addresses import CoordinatorAddress
-from tests.servers.local_cluster import LocalCluster
+from tests.harness.local_cluster import LocalCluster
 
 INSIDE: Final = "FAUNA_DRILL_MACHINES"
 ENTER: Final = ("unshare", "--net", "--mount", "--propagation", "private")

@@ -28,7 +28,7 @@ from fauna.coordinator.access import BadAddress
 from fauna.coordinator.addresses import coordinator_address, open_coordinator
 from fauna.coordinator.protocol import CoordinatorRefused, CoordinatorUnreachable
 from fauna.errors import FaunaError, StartError
-from tests.servers.server import free_port
+from tests.harness.server import free_port
 
 _NETTY = (
     "buffer",

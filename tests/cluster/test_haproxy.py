@@ -12,9 +12,9 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from tests.servers import faunadb
-from tests.servers.local_cluster import until
-from tests.servers.server import PASSWORD, free_port
+from tests.harness import faunadb
+from tests.harness.local_cluster import until
+from tests.harness.server import PASSWORD, free_port
 
 GUIDE = Path(__file__).parents[2] / "docs" / "guide" / "query-nodes.md"
 HAPROXY = shutil.which("haproxy", path="/usr/bin:/usr/sbin:/usr/local/sbin")

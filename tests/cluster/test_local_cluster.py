@@ -13,9 +13,9 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from tests.servers import faunadb
-from tests.servers.local_cluster import LocalCluster, until
-from tests.servers.server import free_port
+from tests.harness import faunadb
+from tests.harness.local_cluster import LocalCluster, until
+from tests.harness.server import free_port
 
 COORDINATOR = "etcd"
 

@@ -17,10 +17,10 @@ from typing import Any
 import pymysql
 import pytest
 
-from tests.servers import faunadb, other_releases
-from tests.servers.coordinators import CoordinatorServers
-from tests.servers.local_cluster import LocalCluster, until
-from tests.servers.server import PASSWORD, NotAvailable, free_port
+from tests.harness import faunadb, other_releases
+from tests.harness.coordinators import CoordinatorServers
+from tests.harness.local_cluster import LocalCluster, until
+from tests.harness.server import PASSWORD, NotAvailable, free_port
 
 pytestmark = pytest.mark.long
 

@@ -11,8 +11,8 @@ import pytest
 
 from fauna.client import database
 from fauna.demo.runner import SCENARIOS, run_all
-from tests.servers import Server
-from tests.servers.faunadb import environment
+from tests.harness import Server
+from tests.harness.faunadb import environment
 
 
 def run_demo(*arguments: str, cwd: Path) -> subprocess.CompletedProcess[str]:

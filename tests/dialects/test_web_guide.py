@@ -22,7 +22,7 @@ from typing import Any
 
 import pytest
 
-from tests.servers import free_port
+from tests.harness import free_port
 
 GUIDE = (Path(__file__).parents[2] / "docs" / "guide" / "web-application.md").read_text("utf-8")
 FILES = re.findall(r"```python\n# (\S+)\n(.*?)```", GUIDE, re.S)

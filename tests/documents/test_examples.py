@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from tests.documents.blocks import blocks
-from tests.servers.faunadb import environment
+from tests.harness.faunadb import environment
 
 ROOT = Path(__file__).resolve().parents[2]
 ELSEWHERE = ("web-application.md",)  # its programs are run by tests/dialects/test_web_guide.py

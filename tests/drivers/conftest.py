@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 DATABASE = "drivers"
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 NODE = Path(__file__).parent / "node"
 

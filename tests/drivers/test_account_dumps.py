@@ -11,7 +11,7 @@ from collections.abc import Iterator
 import pymysql
 import pytest
 
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 OBJECTS = ("CREATE TABLE drivers.t (a INT, b INT)", "CREATE PROCEDURE drivers.p() SELECT 1")
 ACCOUNTS = (

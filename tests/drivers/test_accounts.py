@@ -12,7 +12,7 @@ import pymysql
 import pytest
 
 from tests.drivers import node_driver
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 ACCOUNTS = {
     "plain": "", "locked": "ACCOUNT LOCK", "expired": "PASSWORD EXPIRE", "few": "WITH MAX_USER_CONNECTIONS 1",

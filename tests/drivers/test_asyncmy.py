@@ -6,7 +6,7 @@ import decimal
 import pytest
 
 from tests.drivers.story import COLUMNS, CREATE, ROW
-from tests.servers import Server
+from tests.harness import Server
 
 asyncmy = pytest.importorskip("asyncmy")
 

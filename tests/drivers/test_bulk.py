@@ -10,7 +10,7 @@ from collections.abc import Iterator
 import pytest
 
 from fauna.wire.protocol import COM_STMT_BULK_EXECUTE, LAST_PREPARED, MARIADB_CLIENT_STMT_BULK_OPERATIONS
-from tests.servers import Server
+from tests.harness import Server
 from tests.unit.wire.raw_client import RawClient, ServerError, fields
 
 INT, TEXT, DECIMAL = b"\x03\0", b"\xfd\0", b"\xf6\0"

@@ -16,7 +16,7 @@ from pymysql.constants import CLIENT
 
 import fauna
 from tests.drivers import node_driver
-from tests.servers import Server
+from tests.harness import Server
 
 # By set: Python's codec, a name, and a text.  The second byte of '乗' is a backslash in GBK; 'ÿ' is 0xFF, 'Ъ' a space's cousin.
 SETS = {

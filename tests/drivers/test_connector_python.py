@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.drivers import story
-from tests.servers import Server
+from tests.harness import Server
 
 connector = pytest.importorskip("mysql.connector")
 ROOT = Path(__file__).resolve().parents[2]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pymysql
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 
 def test_uuid_and_addresses(database: Server) -> None:

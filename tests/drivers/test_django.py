@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 PROJECT = Path(__file__).parent / "django_shop"
 

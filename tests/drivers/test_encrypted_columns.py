@@ -12,7 +12,7 @@ import pymysql
 import pytest
 
 from tests.drivers import node_driver, story, test_asyncmy
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 
 def secret(create: str) -> str:

@@ -7,7 +7,7 @@ import pytest
 from fauna.wire.framing import Reader
 from fauna.wire.protocol import MARIADB_CLIENT_EXTENDED_METADATA
 from tests.drivers import node_driver
-from tests.servers import Server
+from tests.harness import Server
 from tests.unit.wire.raw_client import RawClient
 
 JSON = b"\x01\x04json"

@@ -11,7 +11,7 @@ import pymysql
 import pytest
 
 import fauna
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 LOGIN = "SELECT * FROM users WHERE username = %s AND password = %s"
 TABLE = """CREATE TABLE IF NOT EXISTS users (

@@ -21,7 +21,7 @@ import pytest
 from fauna import database
 from tests.drivers import node_driver
 from tests.drivers.hostile_strings import hostile
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 Run = Callable[[str, Sequence[Any]], Sequence[Sequence[Any]]]
 """Runs a statement with `%s` for its parameters, commits, and gives its rows, if it has any."""

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 WORKERS = 8
 BATCH = 70

@@ -12,7 +12,7 @@ import mysql.connector
 import pymysql
 import pytest
 
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 SIZE = 30_000_000
 MEMORY_KIB_MAX = 512 * 1024

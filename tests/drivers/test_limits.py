@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from fauna.wire.protocol import CLIENT_INTERACTIVE, COM_RESET_CONNECTION
-from tests.servers import Server
+from tests.harness import Server
 from tests.unit.wire.raw_client import RawClient, ServerError, fields
 
 TIMEOUTS = "SELECT @@wait_timeout, @@interactive_timeout"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 
 from tests.drivers import node_driver
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 ALL = ("mysql", "mysql2", "mariadb")
 

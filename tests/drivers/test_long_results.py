@@ -7,8 +7,8 @@ from collections.abc import Iterator
 import pymysql
 import pytest
 
-from tests.servers import faunadb
-from tests.servers.server import Server
+from tests.harness import faunadb
+from tests.harness.server import Server
 
 ROWS = 3000
 

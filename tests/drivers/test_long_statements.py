@@ -10,7 +10,7 @@ import pytest
 from pymysql.cursors import Cursor
 
 from tests.drivers.conftest import DATABASE
-from tests.servers import Server
+from tests.harness import Server
 
 
 @pytest.fixture

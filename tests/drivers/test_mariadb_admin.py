@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 LOGS = ("binary", "engine", "error", "general", "relay", "slow")
 FLUSHES = ("hosts", "logs", "privileges", "status", "tables", "threads", "ssl", "user-resources", *[f"{log}-log" for log in LOGS])

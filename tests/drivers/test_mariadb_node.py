@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tests.drivers import node_driver
-from tests.servers import Server
+from tests.harness import Server
 
 
 def test_story(database: Server) -> None:

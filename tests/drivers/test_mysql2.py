@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 NODE = Path(__file__).parent / "node"
 

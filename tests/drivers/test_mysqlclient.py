@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 
 from tests.drivers import story
-from tests.servers import Server
+from tests.harness import Server
 
 MySQLdb = pytest.importorskip("MySQLdb")
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 PACKAGE = Path(__file__).resolve().parents[2] / "clients" / "node"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.drivers.test_mariadb_client import client
-from tests.servers import Server
+from tests.harness import Server
 
 SCHEMA = """
 CREATE TABLE orders (id INT, user_id INT, note VARCHAR(20), PRIMARY KEY (user_id, id)) COMMENT='o' PARTITION BY KEY (user_id);

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 from tests.unit.wire.raw_client import RawClient, ServerError, fields
 
 

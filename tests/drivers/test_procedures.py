@@ -10,7 +10,7 @@ import pymysql
 import pytest
 from pymysql.constants import CLIENT
 
-from tests.servers import Server
+from tests.harness import Server
 
 
 def results(cursor: Any, sql: str) -> list[tuple[tuple[Any, ...], ...]]:

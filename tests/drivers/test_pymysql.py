@@ -8,7 +8,7 @@ import pytest
 from pymysql.constants import CLIENT
 
 from tests.drivers import story
-from tests.servers import Server
+from tests.harness import Server
 
 
 def test_story(database: Server) -> None:

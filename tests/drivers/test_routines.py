@@ -11,8 +11,8 @@ import pytest
 
 from tests.drivers.test_mariadb_client import client
 from tests.drivers.test_procedures import results
-from tests.scripts import script
-from tests.servers import Server
+from tests.golden import script
+from tests.harness import Server
 
 ENDLESS = (
     "CREATE PROCEDURE endless() BEGIN DECLARE i INT DEFAULT 0; DECLARE CONTINUE HANDLER FOR SQLEXCEPTION SET i = 0; "

@@ -12,7 +12,7 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from tests.servers import Server, faunadb, mariadb
+from tests.harness import Server, faunadb, mariadb
 
 ANSWERS = ("n", "y", "new password", "new password", "y", "y", "y", "y")
 """No unix_socket; another password for root; no accounts without a name, no root from elsewhere, no database test; reload."""

@@ -12,7 +12,7 @@ from pymysql.constants import CLIENT
 
 from fauna.session.variables import INERT, SYNONYMS, VARIABLES
 from fauna.sql.sql_modes import SQL_MODES
-from tests.servers import faunadb
+from tests.harness import faunadb
 
 TESTS = Path(__file__).parents[1]
 SETUP = (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import mysql.connector
 
-from tests.servers import Server
+from tests.harness import Server
 
 BOX = "ST_GeomFromText('POLYGON((0 0,0 5,5 5,5 0,0 0))')"
 

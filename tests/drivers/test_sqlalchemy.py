@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 sa = pytest.importorskip("sqlalchemy")
 from sqlalchemy import orm  # noqa: E402

@@ -9,8 +9,8 @@ from typing import Any
 import pymysql
 import pytest
 
-from tests.servers import Server
-from tests.servers.local_cluster import until
+from tests.harness import Server
+from tests.harness.local_cluster import until
 
 # What phpMyAdmin, DBeaver, MySQL Workbench, Zabbix, Datadog and the exporter for Prometheus draw their first page from.
 READ_BY_TOOLS = {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 
-from tests.servers import Server
+from tests.harness import Server
 
 
 def test_a_temporary_table_outlives_rollback(database: Server) -> None:

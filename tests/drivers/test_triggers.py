@@ -9,7 +9,7 @@ from typing import Any
 import mysql.connector
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 SCHEMA = """
 CREATE TABLE film (

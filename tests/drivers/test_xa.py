@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 Connect = Callable[[Server], Any]
 

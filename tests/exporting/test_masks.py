@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from fauna.cli import main
-from tests.servers import faunadb
+from tests.harness import faunadb
 
 
 @pytest.mark.long

@@ -18,7 +18,7 @@ from collections.abc import Iterator, Sequence
 import pymysql
 
 from tests.generators.shrinking import shrink
-from tests.servers import Server, faunadb, mariadb
+from tests.harness import Server, faunadb, mariadb
 
 Step = tuple[str, str]
 """The client ("a" is the transaction) and its statement."""

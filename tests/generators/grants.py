@@ -24,8 +24,8 @@ from typing import Any, NamedTuple
 import pymysql
 
 from tests.generators.shrinking import shrink
-from tests.servers import faunadb, mariadb
-from tests.servers.server import PASSWORD
+from tests.harness import faunadb, mariadb
+from tests.harness.server import PASSWORD
 
 STATEMENTS_PER_SEED = 200
 USERS = ("granter0", "granter1", "granter2", "granter3")

@@ -29,9 +29,9 @@ import pymysql
 from tests.generators import noninterference_statements as statements
 from tests.generators.noninterference_statements import MARKER, OTHER, ROLES, USER, Step
 from tests.generators.shrinking import shrink
-from tests.relay.cluster import cluster
-from tests.servers import Server, faunadb, mariadb
-from tests.servers.server import PASSWORD
+from tests.harness import Server, faunadb, mariadb
+from tests.harness.server import PASSWORD
+from tests.router.cluster import cluster
 
 STATEMENTS_PER_SEED = 1000
 _TIME = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{6}")

@@ -21,18 +21,18 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from fauna.answer.result import Result
 from fauna.errors import SqlError
+from fauna.parser import lexer, parse
+from fauna.parser.normalize import lift
+from fauna.result import Result
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
-from fauna.session.lifted_plans import TogetherOnly, insert_plans, plan_of
-from fauna.session.node import Node
+from fauna.session.digest_plans import TogetherOnly, insert_plans, plan_of
+from fauna.session.instance.instance import Node
 from fauna.session.session import CACHED, Session
 from fauna.sql.bind.context import ListOutOfPlace
-from fauna.sql.parse import lexer, parse
-from fauna.sql.shape import lift
 from tests.generators.shrinking import shrink
-from tests.scripts import script
+from tests.golden import script
 
 SHRINK_ATTEMPTS_MAX = 20
 UNCACHED = "/*! */ "

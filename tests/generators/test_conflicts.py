@@ -8,7 +8,7 @@ import pymysql
 import pytest
 
 from tests.generators import conflicts
-from tests.servers import faunadb
+from tests.harness import faunadb
 
 
 @pytest.fixture(scope="module", params=["1", "4"])

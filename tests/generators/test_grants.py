@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.generators import grants
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 
 @pytest.mark.parametrize(("seed", "count"), [(1, 400), pytest.param(1001, 30_000, marks=pytest.mark.long)])

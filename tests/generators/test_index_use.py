@@ -26,7 +26,7 @@ from typing import Any, NamedTuple
 import mysql.connector
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 SEED = int(os.environ.get("FAUNA_SEED", "1"))
 DATABASE = "index_use"

@@ -3,8 +3,8 @@
 import itertools
 import re
 
-from fauna.shard.engines.sqlite.compile.arithmetic import ARITHMETIC
-from fauna.shard.engines.sqlite.compile.functions import NATIVE, OF_TIME
+from fauna.shard.sqlite.compile.arithmetic import ARITHMETIC
+from fauna.shard.sqlite.compile.functions import NATIVE, OF_TIME
 from tests.generators.queries import differences
 
 

@@ -15,8 +15,8 @@ import pytest
 from pymysql.constants import CLIENT
 
 from tests.conftest import running_mariadb
-from tests.scripts import run, script
-from tests.servers import Server, faunadb
+from tests.golden import run, script
+from tests.harness import Server, faunadb
 
 ZONE = "Europe/Berlin"
 _OWN_SCRIPTS = Path(__file__).parent / "time_zones"

@@ -8,7 +8,7 @@ import pytest
 
 from tests.generators import writes
 from tests.generators.shrinking import shrink
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 
 @pytest.fixture(scope="module")

@@ -37,8 +37,8 @@ import pymysql
 from tests.generators.shrinking import shrink
 from tests.generators.writes_schema import LOG, Table, for_mariadb, random_schema
 from tests.generators.writes_statements import Contents, Statements, Step
-from tests.servers import faunadb, mariadb
-from tests.servers.server import PASSWORD
+from tests.harness import faunadb, mariadb
+from tests.harness.server import PASSWORD
 
 SERVERS = ("MariaDB", "one shard", "four shards")
 DATABASE = "generated_writes"

@@ -11,9 +11,9 @@ from typing import Any, Final, Protocol
 
 import pymysql
 
+from tests.harness import Server
 from tests.histories.generator import Intent, Shape, transactions
 from tests.histories.history import Append, Op, Outcome, Read, Transaction
-from tests.servers import Server
 
 # Deadlock, lock wait, changed since it was read, a key that another has inserted meanwhile, no primary: rolled back, nothing else.
 _REFUSED: Final = (1213, 1205, 1020, 1062, 1429, 1290)

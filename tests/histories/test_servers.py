@@ -12,11 +12,11 @@ from pathlib import Path
 
 import pytest
 
+from tests.harness import Server, faunadb
 from tests.histories.checker import anomalies
 from tests.histories.clients import Layout, RowLists, TextLists, Workload
 from tests.histories.generator import Shape
 from tests.histories.history import Outcome, Transaction, save
-from tests.servers import Server, faunadb
 
 TEXTS, ROWS = (TextLists(), 800), (RowLists(), 300)
 SHORT = pytest.mark.parametrize(("layout", "count"), [TEXTS, ROWS], ids=["texts", "rows"])

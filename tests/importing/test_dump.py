@@ -11,8 +11,8 @@ import pytest
 
 from fauna import database
 from fauna.cli import main
+from tests.harness import Server
 from tests.importing import sample
-from tests.servers import Server
 
 
 @pytest.fixture(scope="module")

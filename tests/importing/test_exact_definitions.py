@@ -9,7 +9,7 @@ import pytest
 
 from fauna import database
 from fauna.cli import main
-from tests.servers import Server, other_releases
+from tests.harness import Server, other_releases
 
 SCHEMA = (
     "CREATE DATABASE exact COLLATE utf8mb4_unicode_ci",

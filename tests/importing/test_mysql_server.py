@@ -13,8 +13,8 @@ from fauna import database
 from fauna.cli import main
 from fauna.importing import mysql_server
 from fauna.link.exceptions import Error
+from tests.harness import Server
 from tests.importing import sample
-from tests.servers import Server
 
 
 def uri(server: Server, name: str = "") -> str:

@@ -12,9 +12,9 @@ import pytest
 
 from fauna import database
 from fauna.cli import main
+from tests.harness import faunadb, other_releases
+from tests.harness.server import PASSWORD, Server
 from tests.importing import sample
-from tests.servers import faunadb, other_releases
-from tests.servers.server import PASSWORD, Server
 
 pytestmark = pytest.mark.long
 

@@ -14,7 +14,7 @@ import pytest
 
 from fauna import database
 from fauna.cli import main
-from tests.servers import Server
+from tests.harness import Server
 
 PEOPLE = '''\
 id,name,born,price,active,note

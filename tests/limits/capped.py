@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 CAP_BYTES = 1 << 30
 _STACKS_BYTES = 12 * (64 << 20)  # the cap counts the whole stack of each thread, of which a few pages are used

@@ -17,8 +17,8 @@ import pymysql
 
 from fauna.sql.functions import load
 from fauna.sql.functions.registry import AGGREGATES, Arg, Function
+from tests.harness import Server
 from tests.limits.capped import CAP_BYTES, Neighbour, capped_server, cpu_clock, peak_bytes
-from tests.servers import Server
 
 NEIGHBOUR_MAX_S = 0.2
 _SECONDS_PER_CPU_SECOND = 5  # max_statement_time ends what the server's CPU time does not show, such as a helper process

@@ -15,9 +15,9 @@ import pytest
 from pymysql.constants import COMMAND
 
 from fauna import native
+from tests.harness import Server
 from tests.limits import sweep
 from tests.limits.capped import CAP_BYTES, capped_server, peak_bytes
-from tests.servers import Server
 
 MEMORY_MAX = 48 << 20
 DOUBLING = "SELECT " + "(SELECT " * 40 + "i" + " FROM n GROUP BY 1 ORDER BY 1 LIMIT 1)" * 40  # each level doubles the binding

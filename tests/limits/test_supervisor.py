@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from fauna.answer import MustMove
 from fauna.errors import SqlError
+from fauna.shard.interrupt import Watch
 from fauna.shard.supervisor import shielded, supervised, supervised_after
-from fauna.shard.watch import Watch
+from fauna.sqltypes import MustMove
 
 
 def idle(seconds: float = 30) -> None:

@@ -20,7 +20,7 @@ from fauna.wire.protocol import (
     SERVER_MORE_RESULTS_EXISTS,
     SERVER_STATUS_CURSOR_EXISTS,
 )
-from tests.servers import Server
+from tests.harness import Server
 from tests.unit.wire.raw_client import RawClient
 
 CLOSED: Final = b"closed"

@@ -10,10 +10,10 @@ import random
 import pytest
 
 from fauna.wire import protocol
+from tests.harness import Server
 from tests.native.conversation import Both
-from tests.native.questions import COLUMNS, KEY, Column, any_value, execution
-from tests.native.test_alike import servers  # noqa: F401 (a fixture)
-from tests.servers import Server
+from tests.native.random_statements import COLUMNS, KEY, Column, any_value, execution
+from tests.native.test_same_replies import servers  # noqa: F401 (a fixture)
 
 ROUNDS = 6
 

@@ -15,12 +15,12 @@ import pytest
 
 from fauna import native
 from fauna.execute.engine import configure
-from fauna.session.tally import ON_LOAN
+from fauna.session.status.session_counters import ON_LOAN
 from fauna.wire import protocol
-from fauna.wire.lending import STREAK_MAX, STREAK_MIN, WORTH_IT, next_streak
+from fauna.wire.offload import STREAK_MAX, STREAK_MIN, WORTH_IT, next_streak
+from tests.harness import faunadb
+from tests.harness.local_cluster import until
 from tests.native.conversation import CLOSED, Client
-from tests.servers import faunadb
-from tests.servers.local_cluster import until
 from tests.unit.wire.raw_client import ServerError
 
 pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")

@@ -13,12 +13,12 @@ from functools import partial
 import pytest
 
 from fauna import native
-from fauna.answer.loan import LentSocket
 from fauna.cluster.tls import door_context, guest_context
-from fauna.wire.relay.relay_threads import NOT_UNDER_WAY, Left, Relayed
-from fauna.wire.relay.reply_end import DONE, FIRST, ReplyEnd
-from tests.unit.cluster.test_tls_line import cluster as certificates_in
-from tests.unit.relay.test_reply_end import CASES, COLUMN, END, ok, packets
+from fauna.result.offload import LentSocket
+from fauna.router.backend.response_parser import DONE, FIRST, ReplyEnd
+from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
+from tests.unit.cluster.test_tls_connection import cluster as certificates_in
+from tests.unit.router.test_response_parser import CASES, COLUMN, END, ok, packets
 
 pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
 STATEMENTS = (Relayed(0, 0, b"", b"SELECT \x01, \x07", True), Relayed(5, 9, b"\x08\0", b"", False))

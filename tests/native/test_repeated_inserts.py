@@ -14,7 +14,7 @@ import pytest
 
 from fauna import Error, database, native
 from fauna.settings import Settings
-from tests.native.questions import COLUMNS
+from tests.native.random_statements import COLUMNS
 
 VALUES: tuple[Any, ...] = (
     0, 1, -1, 255, 2**31, 2**63, 2**64, True, 1.5, -0.0, 1e300, float("inf"), None, "", "1", "-1", "1.50", " 7", "7 ", "x", "a ", "é", "字",

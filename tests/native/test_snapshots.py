@@ -8,7 +8,7 @@ from threading import Event
 import mysql.connector
 import pytest
 
-from tests.servers import faunadb
+from tests.harness import faunadb
 
 
 @pytest.fixture(scope="module")

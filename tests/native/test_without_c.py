@@ -12,14 +12,14 @@ from tests.native.sources import copy_to, without_paths
 
 SHORT = ("-m", "not long")
 PARTS = {
-    "golden scripts": (*SHORT, "tests/scripts/test_scripts.py"),
+    "golden scripts": (*SHORT, "tests/golden/test_scripts.py"),
     "drivers": (*SHORT, "tests/drivers"),
     "sqlalchemy": ("tests/suites/test_suites.py::test_suite[sqlalchemy]",),
     "histories, crashes, tampering": (
         *SHORT,
         "tests/histories",
-        "tests/cluster/test_crash.py",
-        "tests/cluster/test_tampering.py",
+        "tests/server/test_crash_recovery.py",
+        "tests/server/test_tampering.py",
     ),
 }
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pymysql
 
-from tests.servers import Server, faunadb, mariadb
+from tests.harness import Server, faunadb, mariadb
 
 DATABASE = "loaded"
 # column type -> texts that it takes, and some that it does not

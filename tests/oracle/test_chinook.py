@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 from pymysql.constants import CLIENT
 
-from tests.servers import Server, faunadb
-from tests.servers.replay import differences
+from tests.harness import Server, faunadb
+from tests.harness.replay import differences
 
 DUMP = Path(__file__).resolve().parents[2].parent / "shared" / "data" / "chinook-mysql.sql"
 DATABASE = "Chinook_AutoIncrement"

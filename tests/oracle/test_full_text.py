@@ -8,7 +8,7 @@ import random
 import pymysql
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 WORDS = (
     "lamp lamps Lamp lantern wick WAX candle café cafe crème naïve the to with and oil 2024 x1 foo_bar harbour light lights "

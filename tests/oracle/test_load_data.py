@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.harness import Server
 from tests.oracle.load_data import differences
-from tests.servers import Server
 
 
 @pytest.mark.parametrize("first", [0, 50, *[pytest.param(first, marks=pytest.mark.long) for first in range(100, 2000, 50)]])

@@ -12,11 +12,11 @@ from enum import Enum
 from itertools import count
 from typing import Any
 
-from fauna.answer import MustWait, Ticket
 from fauna.errors import FaunaError, SqlError
+from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, MatchCheck, Params, Statements, TableAccess
-from fauna.shard.watch import Watch
-from fauna.txn.spread import SpreadTransaction
+from fauna.sqltypes import MustWait, Ticket
+from fauna.txn.distributed_transaction import SpreadTransaction
 
 ACCOUNTS = 3  # on each shard
 START_AMOUNT = 100

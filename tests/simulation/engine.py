@@ -27,14 +27,14 @@ from fauna.clock import HybridClock
 from fauna.coordinator.local import FILE_NAME, LocalCoordinator
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.deadlocks import WaitGraph
-from fauna.shard.engines.sqlite.connection import Handle
-from fauna.shard.engines.sqlite.settings import EngineSettings
-from fauna.shard.engines.sqlite.shard import Callbacks, NodeParts, SqliteShard
+from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, Terms
-from fauna.shard.watch import Watch
+from fauna.shard.sqlite.connection import Handle
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.shard import Callbacks, NodeParts, SqliteShard
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
-from fauna.txn.spread import SharedParts, SpreadTransaction
+from fauna.txn.distributed_transaction import SharedParts, SpreadTransaction
 from tests.simulation.clients import ACCOUNTS, ITEMS, START_AMOUNT, SUM, Client, Fate, Record, Torn, read
 from tests.simulation.disk import Crash, Disk
 

@@ -1,4 +1,4 @@
-"""The agents of a simulated replica group: `cluster.decide` says what they do, the steps are those of `cluster.agent`."""
+"""The agents of a simulated replica group: `cluster.failover.decide` says what they do, the steps are those of `cluster.agent`."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-from fauna.cluster.decide import Do, Server, View, after_resigning, decide, is_complete
-from fauna.cluster.mandate import LEASE_S, MARGIN_S
-from fauna.cluster.positions import first_of
+from fauna.cluster.failover.decide import Do, Server, View, after_resigning, decide, is_complete
+from fauna.cluster.failover.gtid import first_of
+from fauna.cluster.failover.leader_election import LEASE_S, MARGIN_S
 from fauna.cluster.topology import Group, Member, State
 from tests.simulation.replica_world import COORDINATOR, Host, Steps, World
 

@@ -1,4 +1,4 @@
-"""A replica group in virtual time: `cluster.decide` runs on a model of servers, network and coordinator that fail at random.
+"""A replica group in virtual time: `cluster.failover.decide` runs on a model of servers, network and coordinator that fail at random.
 
 `python -m tests.simulation.replica_group --seeds 0 10000` runs histories; a failure prints its seed and what happened.
 

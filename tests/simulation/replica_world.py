@@ -8,7 +8,7 @@ from collections.abc import Callable, Generator
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from fauna.cluster.mandate import LEASE_S
+from fauna.cluster.failover.leader_election import LEASE_S
 from fauna.cluster.topology import Group, State
 
 COORDINATOR: Final = "coordinator"

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.shard.engines.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.shard import SqliteShard
 from fauna.txn import two_phase
 from fauna.txn.committer import Committer
 from tests.simulation import engine

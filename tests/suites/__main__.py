@@ -6,7 +6,7 @@ import argparse
 import sys
 from pathlib import Path
 
-from tests.servers import faunadb, mariadb
+from tests.harness import faunadb, mariadb
 from tests.suites import compare, run
 
 DOCS = Path(__file__).resolve().parents[2] / "docs" / "reference" / "compliance.md"

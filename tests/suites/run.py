@@ -13,7 +13,7 @@ import xml.etree.ElementTree as ElementTree
 from pathlib import Path
 from typing import Final
 
-from tests.servers import NotAvailable, Server
+from tests.harness import NotAvailable, Server
 from tests.suites.embedded import Embedded
 
 HERE: Final = Path(__file__).parent

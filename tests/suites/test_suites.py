@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.servers import NotAvailable, Server, faunadb, mariadb
+from tests.harness import NotAvailable, Server, faunadb, mariadb
 from tests.suites import compare, run
 from tests.suites.embedded import Embedded
 

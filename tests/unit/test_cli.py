@@ -11,13 +11,13 @@ from pathlib import Path
 import pytest
 
 from fauna import __version__
-from fauna.cli import COMMANDS, earlier_name, main
+from fauna.cli import COMMANDS, legacy_package, main
 from fauna.client import embedded_link
 from fauna.errors import StartError
 from fauna.execute.engine import open_directory
 from fauna.settings import Settings
-from fauna.shard.engines.sqlite import library
-from tests.servers.faunadb import environment
+from fauna.shard.sqlite import library
+from tests.harness.faunadb import environment
 from tests.unit.chain.chains import ListChain
 
 
@@ -175,7 +175,7 @@ def test_proof_says_what_it_takes(arguments: list[str], capsys: pytest.CaptureFi
 
 def test_the_package_s_earlier_name_is_told(tmp_path: Path) -> None:
     for name, entry in (("faunadb-4.5.2", ""), ("faunadb-0.1.0", "faunadb = fauna.cli:main")):
-        assert not earlier_name.found_in(tmp_path)  # the other company's is none of ours
+        assert not legacy_package.found_in(tmp_path)  # the other company's is none of ours
         (tmp_path / f"{name}.dist-info").mkdir()
         (tmp_path / f"{name}.dist-info" / "entry_points.txt").write_text(f"[console_scripts]\n{entry}\n")
-    assert earlier_name.found_in(tmp_path)
+    assert legacy_package.found_in(tmp_path)

@@ -15,7 +15,7 @@ from fauna.execute.engine import configure
 from fauna.shard.sqlite_files import connect
 from fauna.verification.files import register
 from fauna.verification.names import read_catalog
-from tests.servers import faunadb
+from tests.harness import faunadb
 
 TABLES = """
 CREATE TABLE account (id INT PRIMARY KEY, mail VARCHAR(20) UNIQUE);

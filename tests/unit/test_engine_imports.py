@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.unit.test_floors import MODULES, imports
+from tests.unit.test_layers import MODULES, imports
 
 ENGINE = "shard.engines"
 MAY_IMPORT_IT = {

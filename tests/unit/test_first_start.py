@@ -12,7 +12,7 @@ import pytest
 from fauna.cli import main
 from fauna.directories.occupied import must_be_free
 from fauna.errors import StartError
-from tests.servers import faunadb
+from tests.harness import faunadb
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from fauna.chain.encoding import DELETE, INSERT, UPDATE, Header, block_hash, enc
 from fauna.chain.merkle import leaf_hash, root_of
 from fauna.chain.packing import Packer, unpacked
 from fauna.chain.unpacking import ZstdUnpacker
-from fauna.shard.engines.sqlite.block_sealer import Stamp
+from fauna.shard.sqlite.chain.block_sealer import Stamp
 
 READERS = {"t": 'SELECT id, a FROM "t" WHERE rowid = ?', "unseen": "", "odd": None}
 INSERTS, UPDATES, DELETES = "INSERT INTO t VALUES (?, ?)", "UPDATE t SET a = ? WHERE id = ?", "DELETE FROM t WHERE id = ?"

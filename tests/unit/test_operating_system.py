@@ -11,7 +11,7 @@ import pytest
 
 from fauna import operating_system
 from fauna.cli import main
-from tests.servers import faunadb
+from tests.harness import faunadb
 
 # F_FULLFSYNC is 51 on macOS.  The C module does not compile there.
 LIKE_MACOS = """

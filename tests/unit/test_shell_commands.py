@@ -15,7 +15,7 @@ from fauna.cli.option_files import take_options
 from fauna.cli.shell_commands import export_words, import_words
 from fauna.cli.sql import words
 from fauna.errors import StartError
-from tests.servers import Server
+from tests.harness import Server
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ import pytest
 import zstandard
 
 from fauna.backup.container import MAGIC, FileReader
-from fauna.backup.problems import Damaged
+from fauna.backup.errors import Damaged
 from fauna.chain.encoding import Malformed, split_payload, varint
 from fauna.chain.packing import ZSTD, Packer, unpacked
 from fauna.chain.unpacking import CannotUnpack, TooLarge, ZstdUnpacker, unpack_zlib

@@ -10,9 +10,9 @@ import apsw
 import pytest
 
 from fauna.cli import main
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.settings import Settings
-from tests.unit.session.test_shards import ask, connect, opened
+from tests.unit.session.shards.test_shards import ask, connect, opened
 
 
 @pytest.fixture

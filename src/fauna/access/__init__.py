@@ -1,7 +1,7 @@
 """Who may come in, and what they may do there.
 
 For      accounts, roles, their passwords and privileges: what is stored of them, and what follows from it.
-Not for  the packets of a login (`wire.auth`), the statements about accounts (`session.account_statements` and its like), what a
+Not for  the packets of a login (`wire.auth`), the statements about accounts (`session.accounts.users` and its like), what a
          statement needs.
 
     accounts.py, stored_documents.py    the store: all changes of one statement are one transaction

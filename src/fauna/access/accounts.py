@@ -10,10 +10,11 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.access import stored_documents
+from fauna.access.acl import ROOT_S, Document, Name, Roster, StoredAccount
 from fauna.access.blocked_accounts import BlockedAccounts
 from fauna.access.host_names import HostNames
-from fauna.access.known_passwords import KnownPasswords
 from fauna.access.login_delays import LoginDelays
+from fauna.access.password_cache import KnownPasswords
 from fauna.access.passwords import (
     CACHING_SHA2_PASSWORD,
     MYSQL_NATIVE_PASSWORD,
@@ -22,8 +23,7 @@ from fauna.access.passwords import (
     stored_password,
     verify_password,
 )
-from fauna.access.readers import Readers
-from fauna.access.roster import ROOT_S, Document, Name, Roster, StoredAccount
+from fauna.access.subjects import Readers
 from fauna.catalog.schema import ScriptLine
 from fauna.errors import error
 from fauna.shard.shard import Isolation, Shard, Terms, lock_now

@@ -10,9 +10,9 @@ from __future__ import annotations
 from time import monotonic
 from typing import Final
 
+from fauna.access.acl import Name, Roster, StoredAccount
 from fauna.access.hosts import LOCALHOST
 from fauna.access.privileges import Need
-from fauna.access.roster import Name, Roster, StoredAccount
 from fauna.errors import SqlError, error
 
 DAY_S: Final = 86_400

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fauna.access.privileges import GRANT_OPTION, Privileges
-from fauna.sql.parse.privilege_words import COLUMN_PRIVILEGES, PRIVILEGES
+from fauna.parser.privilege_words import COLUMN_PRIVILEGES, PRIVILEGES
 
 ON_SERVER: Final[Privileges] = frozenset(PRIVILEGES)
 ON_TABLE: Final[Privileges] = COLUMN_PRIVILEGES | {

@@ -18,7 +18,7 @@ from cryptography.x509.oid import NameOID
 
 from fauna.access.tls_files import TlsFiles, problem_of
 from fauna.directories import write_private
-from fauna.directories.encryption.private_keys import password_of, pem
+from fauna.encryption.private_keys import password_of, pem
 from fauna.errors import StartError
 
 CERTIFICATE_FILE: Final = "server-cert.pem"

@@ -11,11 +11,11 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from fauna.access.acl import ROOT_S, Document, Name, Roster
 from fauna.access.privilege_names import EVERYTHING
 from fauna.access.privileges import GRANT_OPTION, Grants, Privileges
-from fauna.access.roster import ROOT_S, Document, Name, Roster
 from fauna.catalog.schema import ScriptLine
-from fauna.catalog.store import ACCOUNT, ROLE
+from fauna.catalog.sqlite.store import ACCOUNT, ROLE
 from fauna.errors import StartError
 
 FORMAT: Final = 2

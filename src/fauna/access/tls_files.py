@@ -15,7 +15,7 @@ from typing import Final
 
 from cryptography import x509
 
-from fauna.directories.encryption.private_keys import password_of
+from fauna.encryption.private_keys import password_of
 
 log = logging.getLogger("fauna")
 _SOON_DAYS: Final = 14

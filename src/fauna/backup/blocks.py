@@ -12,11 +12,11 @@ from pathlib import Path
 from typing import IO, Final
 
 from fauna.backup.container import FileReader
+from fauna.backup.errors import Damaged
 from fauna.backup.manifest import BLOCKS, Element
-from fauna.backup.problems import Damaged
 from fauna.backup.secrets import Key
 from fauna.chain.encoding import Header, Malformed, decode_header, read_varint, varint
-from fauna.directories.encryption.sealed_files import temporary_file
+from fauna.encryption.sealed_files import temporary_file
 
 _MEMORY_BYTES: Final = 8 << 20
 _VARINT_BYTES: Final = 10

@@ -23,7 +23,7 @@ import zstandard
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from fauna.backup.problems import BackupError, Damaged
+from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.secrets import SALT_BYTES, Key
 from fauna.chain.unpacking import CannotUnpack, ZstdUnpacker
 from fauna.directories import open_private

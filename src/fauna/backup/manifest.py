@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Final, TypeVar
 
 from fauna.backup.container import TEMPORARY
-from fauna.backup.problems import BackupError, Damaged
+from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.secrets import Encryption, Key, Secret, new_key, open_key
 from fauna.clock import shown
 from fauna.directories import open_private, sync_directory

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Protocol
 
-from fauna.backup.problems import Stopped
+from fauna.backup.errors import Stopped
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,13 +20,13 @@ import apsw
 from cryptography.hazmat.primitives import serialization
 
 from fauna.directories import write_private
-from fauna.directories.encryption import directory_key, keyring, private_keys, rekeyed
-from fauna.directories.encryption.directory_key import DirectoryKey
-from fauna.directories.encryption.key_source import KeySource
+from fauna.encryption import directory_key, keyring, private_keys, rekeyed
+from fauna.encryption.directory_key import DirectoryKey
+from fauna.encryption.key_source import KeySource
 from fauna.errors import StartError
 from fauna.execute.engine import configure, open_directory
 from fauna.operating_system import sync_file
-from fauna.shard.engines.sqlite.copying import write_anew
+from fauna.shard.sqlite.copying import write_anew
 from fauna.shard.sqlite_files import connect
 from fauna.verification.files import register
 

@@ -1,6 +1,6 @@
 """The keys of ENCRYPTED values in a backup: wrapped, as the server has them, and the list of those that were destroyed.
 
-    row-keys-N.fbk      what was written since the backup before: see `access.key_lines`
+    row-keys-N.fbk      what was written since the backup before: see `access.secrets.key_lines`
     shredded-keys.json  the list, which is applied to whatever is restored
 
 Keys are in no block: they are those of the newest backup whatever time is restored, but for the destroyed ones.
@@ -13,14 +13,14 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from fauna.access import key_lines, shredded_keys
-from fauna.access.key_lines import DamagedKeys
-from fauna.access.row_keys import FILE, RowKeys
-from fauna.access.shredded_keys import DamagedList, ShreddedKeys
+from fauna.access.secrets import key_lines, shredded_keys
+from fauna.access.secrets.key_lines import DamagedKeys
+from fauna.access.secrets.row_keys import FILE, RowKeys
+from fauna.access.secrets.shredded_keys import DamagedList, ShreddedKeys
 from fauna.backup.blocks import check_whole, opened
 from fauna.backup.container import SUFFIX, FileWriter
+from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import KEYS, Element, Manifest
-from fauna.backup.problems import BackupError, Damaged
 from fauna.backup.secrets import Key
 
 PREFIX: Final = "row-keys-"

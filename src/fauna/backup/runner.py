@@ -13,11 +13,11 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
+from fauna.backup.create import OpenDatabase, take
+from fauna.backup.errors import BackupError, Stopped
 from fauna.backup.manifest import BLOCKS, Taken, shown_utc
-from fauna.backup.problems import BackupError, Stopped
 from fauna.backup.progress import Step, stopping
 from fauna.backup.secrets import Secret, passphrase, read_key, read_passphrase
-from fauna.backup.taking import OpenDatabase, take
 from fauna.errors import FaunaError
 
 _LOG = logging.getLogger(__name__)

@@ -19,7 +19,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
-from fauna.backup.problems import BackupError
+from fauna.backup.errors import BackupError
 
 SALT_BYTES: Final = 32
 _KEY_BYTES: Final = 32

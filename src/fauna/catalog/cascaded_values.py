@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from fauna.answer import BYTES, CHARS, INT64_MAX, INTEGERS, Kind, SqlType, Stored, integer_range
 from fauna.catalog.values import keeps_values
+from fauna.sqltypes import BYTES, CHARS, INT64_MAX, INTEGERS, Kind, SqlType, Stored, integer_range
 
 
 class Fit(NamedTuple):

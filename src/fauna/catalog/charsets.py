@@ -2,7 +2,7 @@
 
 Strings are stored as Unicode text whatever their column's character set; the set decides only which characters a column
 takes (`unfit_bytes`), how long a text is in bytes, and what the wire announces.  Which collations can be compared by is
-another question: see fauna.sql.collation.
+another question: see fauna.sql.runtime.collation.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from typing import Final
 
 from fauna.catalog.collation_revisions import REVISED
 from fauna.errors import error
-from fauna.sql.parse.encodings import codec_of
-from fauna.sql.parse.raw_text import raw
+from fauna.parser.encodings import codec_of
+from fauna.parser.raw_text import raw
 
 SHOWN_BYTES: Final = 6  # of an unfit string, in messages
 

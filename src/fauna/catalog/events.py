@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from fauna.sql.ast.events import Status
+from fauna.parser.ast.events import Status
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Final
 
 from fauna.errors import error
-from fauna.sql import ast
-from fauna.sql.parse.trees import rebuilt, walk
+from fauna.parser import ast
+from fauna.parser.trees import rebuilt, walk
 
 # Calls that the normalised text writes as operators, so that a default made of one needs parentheses.
 _OPERATOR_CALLS: Final = frozenset({"DATE_ADD", "DATE_SUB"})

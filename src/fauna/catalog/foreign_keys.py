@@ -23,13 +23,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final, Literal
 
-from fauna.answer import CHARS
 from fauna.catalog import difference
 from fauna.catalog.cascaded_values import fit_of
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Column, ForeignKey, ScriptLine, Table
-from fauna.catalog.sqlite_secrets import assignments, held, referred
+from fauna.catalog.sqlite.encrypted_columns import assignments, held, referred
 from fauna.errors import SqlError
+from fauna.sqltypes import CHARS
 
 _GUARD: Final = "fk_checks() AND NOT fauna_replaying()"
 _TRIGGER_KINDS: Final = ("ci", "cu", "pd", "pu")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fauna.answer import BYTES, FLOATS, INTEGERS, Kind, SqlType, Stored, from_unsigned
 from fauna.catalog.values import ESCAPES, text_of
+from fauna.sqltypes import BYTES, FLOATS, INTEGERS, Kind, SqlType, Stored, from_unsigned
 
 _UNQUOTED: Final = INTEGERS | FLOATS | {Kind.DECIMAL, Kind.YEAR}
 

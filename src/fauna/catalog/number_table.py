@@ -6,9 +6,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fauna.answer import UBIGINT_TYPE
 from fauna.catalog.schema import Column, Index, IndexPart, Table
 from fauna.errors import SqlError, error
+from fauna.sqltypes import UBIGINT_TYPE
 
 ENGINE: Final = "SEQUENCE"
 _NAME: Final = re.compile(r"seq_([0-9]+)_to_([0-9]+)(?:_step_([0-9]+))?", re.ASCII)

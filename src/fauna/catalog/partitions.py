@@ -1,7 +1,7 @@
 """The partitions of a table in words: conditions, and SHOW CREATE TABLE.
 
 All rows of a table on a shard are in one table of the engine.  A partition is a condition on the row: it picks, counts and drops
-them.  An index on what it is about serves that (`ddl.partitions_in_engine`), so a month is dropped at the cost of its rows.
+them.  An index on what it is about serves that (`ddl.sqlite.partitions`), so a month is dropped at the cost of its rows.
 
 Conditions are in the words of MySQL, over the table's columns.  Where the function of RANGE grows with its column (YEAR, TO_DAYS)
 they compare the column itself, which indexes serve.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from fauna.sql.ast.policies import Command
+from fauna.parser.ast.policies import Command
 
 
 @dataclass(frozen=True, slots=True)

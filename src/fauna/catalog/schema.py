@@ -16,12 +16,12 @@ from types import MappingProxyType
 from typing import Final
 from typing import Literal as OneOf
 
-from fauna.answer import CHARS, DEFAULT_COLLATION, INTEGERS, Kind, SqlType, Stored
 from fauna.catalog.events import Event
 from fauna.catalog.partitioning import Partitioning
 from fauna.catalog.policies import RowSecurity
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.catalog.triggers import Trigger, Triggers
+from fauna.sqltypes import CHARS, DEFAULT_COLLATION, INTEGERS, Kind, SqlType, Stored
 
 FUNCTIONAL_PREFIX: Final = "!hidden!"
 """How the names of the columns behind functional key parts begin."""

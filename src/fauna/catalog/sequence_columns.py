@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from fauna.answer import Kind, SqlType
 from fauna.catalog.schema import Column
+from fauna.sqltypes import Kind, SqlType
 
 SEQUENCE_COMMENTS: Final = {
     "start_value": "start value when sequences is created or value if RESTART is used",

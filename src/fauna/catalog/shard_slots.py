@@ -23,10 +23,10 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 from zlib import crc32
 
-from fauna.answer import BLOBS, EXACT, FLOATS, INTEGERS, TEXTS, Kind, SqlType, Stored, from_unsigned, scaled_of
 from fauna.catalog.schema import Column
 from fauna.catalog.slot_map import SLOT_BITS
 from fauna.catalog.values import set_text
+from fauna.sqltypes import BLOBS, EXACT, FLOATS, INTEGERS, TEXTS, Kind, SqlType, Stored, from_unsigned, scaled_of
 
 Fold = Callable[[str], str]
 Slot = Callable[[Sequence[Stored]], int]

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
-from fauna.sql.ast.triggers import RowEvent, Time
+from fauna.parser.ast.triggers import RowEvent, Time
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,7 +15,9 @@ from enum import Enum
 from typing import Any, Final
 from uuid import UUID
 
-from fauna.answer import (
+from fauna.catalog.schema import Column
+from fauna.errors import error
+from fauna.sqltypes import (
     BIGINT_TYPE,
     BLOBS,
     BYTES,
@@ -45,8 +47,6 @@ from fauna.answer import (
     varbinary,
     varchar,
 )
-from fauna.catalog.schema import Column
-from fauna.errors import error
 
 SCALE_NOT_FIXED: Final = 31
 DOUBLE_POINT_MAX: Final = 15  # an integer of more digits than this: exponent form

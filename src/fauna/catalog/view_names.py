@@ -10,8 +10,8 @@ from collections.abc import Mapping
 from dataclasses import fields, is_dataclass, replace
 
 from fauna.catalog.schema import Catalog, View
-from fauna.sql import ast
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast
+from fauna.parser.trees import walk
 
 
 def kept(query: ast.Query, schema: str, catalog: Catalog) -> ast.Query:

@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 
 from fauna.chain.checkpoint import CheckpointError
 from fauna.directories import sync_directory
-from fauna.directories.encryption.private_keys import password_of, pem
+from fauna.encryption.private_keys import password_of, pem
 from fauna.operating_system import sync_file
 
 KEY_FILE: Final = "checkpoint-key.pem"

@@ -25,8 +25,8 @@ from dataclasses import dataclass
 from hashlib import sha256
 from typing import Final, NamedTuple
 
-from fauna.answer import Stored
 from fauna.errors import FaunaError
+from fauna.sqltypes import Stored
 
 VERSION: Final = 1
 INSERT: Final = 1

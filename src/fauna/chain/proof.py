@@ -14,13 +14,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final
 
-from fauna.answer import Stored
 from fauna.chain.checkpoint import Checkpoint, PublicKey, ShardHead
 from fauna.chain.checkpoint import parse as parse_checkpoint
 from fauna.chain.document import Fields, Given, ProofError, read_document, write_document
 from fauna.chain.encoding import KINDS, PRUNED, Header, Malformed, block_hash, decode_change, decode_header, genesis
 from fauna.chain.merkle import in_memory, includes, inclusion_path, leaf_hash
 from fauna.chain.source import ChainSource, subtrees
+from fauna.sqltypes import Stored
 
 TYPE: Final = "fauna-proof"
 VERSION: Final = 1

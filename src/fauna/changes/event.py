@@ -15,7 +15,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import type_text
 from fauna.chain.encoding import Header
 from fauna.settings import VERSION
-from fauna.sql.show_create import show_create_table
+from fauna.sql.show.create import show_create_table
 
 CREATE: Final = "c"
 UPDATE: Final = "u"

@@ -16,8 +16,8 @@ import struct
 from collections.abc import Callable
 from typing import Any, Final
 
-from fauna.answer import BYTES, INTEGERS, Kind, SqlType, from_unsigned
 from fauna.catalog.values import text_of
+from fauna.sqltypes import BYTES, INTEGERS, Kind, SqlType, from_unsigned
 
 Convert = Callable[[Any], Any]
 _SINGLE: Final = struct.Struct("f")

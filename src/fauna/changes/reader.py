@@ -34,8 +34,8 @@ from fauna.shard.reading_blocks import Blocks, Chain
 from fauna.shard.row_versions import Past as RowVersions
 from fauna.sql import fauna_schema
 from fauna.ticket import TimedWait
-from fauna.txn.growth import Growth
-from fauna.txn.past import Past
+from fauna.txn.commit_notifier import Growth
+from fauna.txn.history import Past
 
 _DEFINITIONS_MAX: Final = 8
 _LOOKED_AT_MAX: Final = 10_000

@@ -12,18 +12,18 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from fauna.answer import BYTES, Kind, SqlType, Stored
-from fauna.catalog import store
 from fauna.catalog.lineage import continues
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
-from fauna.catalog.row_versions import CURRENT, ROW_START, Layout
 from fauna.catalog.schema import Column, Table
+from fauna.catalog.sqlite import store
+from fauna.catalog.sqlite.row_versions import CURRENT, ROW_START, Layout
 from fauna.catalog.values import keeps_values, text_of
 from fauna.chain.encoding import Header
 from fauna.errors import SqlError, error
 from fauna.shard.chained import ChainedShard
 from fauna.sql.convert import StoreLabel, store_conversion
-from fauna.txn.past import Past
+from fauna.sqltypes import BYTES, Kind, SqlType, Stored
+from fauna.txn.history import Past
 
 _TEXT: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation="utf8mb4_general_ci")
 _INSERT: Final = "INSERT"

@@ -13,9 +13,9 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final, Protocol
 
-from fauna.catalog import store
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Table
+from fauna.catalog.sqlite import store
 from fauna.chain.encoding import DELETE, INSERT, RESET, SCHEMA, UPDATE, Change, decode_change
 from fauna.shard.reading_blocks import Blocks
 

@@ -16,7 +16,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from fauna.answer import DEFAULT_COLLATION, Kind, SqlType, Stored
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import MASK, Column, Table
 from fauna.chain.encoding import (
@@ -38,6 +37,7 @@ from fauna.changes.event import TableChange, Values
 from fauna.changes.json_values import Convert, to_json
 from fauna.changes.netting import Netting
 from fauna.changes.table_definitions import TableDefinitions
+from fauna.sqltypes import DEFAULT_COLLATION, Kind, SqlType, Stored
 
 GONE: Final = "gone"
 """In the place of the op of an event that cannot be told any more: retention has removed the change."""

@@ -1,6 +1,6 @@
 """The `faunadb` command: one file per subcommand.
 
-What it is for: turning a command line into one call of something below (`fauna.node.serve`, `fauna.client`,
+What it is for: turning a command line into one call of something below (`fauna.server.standalone.serve`, `fauna.client`,
 `fauna.demo`), and its outcome into text and an exit code.
 What it is not for: deciding anything about data.  A command that needs SQL runs it through the SDK, like any client.
 
@@ -26,7 +26,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NoReturn
 
-from fauna.cli import earlier_name
+from fauna.cli import legacy_package
 from fauna.errors import FaunaError
 from fauna.printable import printable_lines
 
@@ -72,8 +72,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     arguments = list(sys.argv[1:] if argv is None else argv)
     if argv is None:
         atexit.register(gc.freeze)  # collecting the imported modules at exit would take a sixth of a short command's time
-    if sys.stderr.isatty() and earlier_name.installed_too():
-        print(f"faunadb: installed under its earlier name, too: {earlier_name.ADVICE}", file=sys.stderr)
+    if sys.stderr.isatty() and legacy_package.installed_too():
+        print(f"faunadb: installed under its earlier name, too: {legacy_package.ADVICE}", file=sys.stderr)
     command = next((c for c in COMMANDS if arguments[:1] == [c.name]), None)
     if command is None:
         return _without_command(arguments)

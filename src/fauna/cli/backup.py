@@ -28,8 +28,8 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
 
+from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
-from fauna.backup.problems import BackupError, Damaged
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.runner import DONE, RUNNING, secret_of
 from fauna.cli.backup_options import PASSPHRASE, add_secret, given_secret, told_by
@@ -78,8 +78,8 @@ def run(args: argparse.Namespace) -> int:
 
 
 def _of_directory(args: argparse.Namespace, target: Path) -> int:
-    from fauna.backup.taking import take
-    from fauna.session.node import Node
+    from fauna.backup.create import take
+    from fauna.session.instance.instance import Node
 
     if not (args.data / "shard-0.db").exists():
         raise BackupError(f"'{args.data}' is no data directory: it has no shard-0.db")
@@ -154,7 +154,7 @@ def _print(found: dict[str, Any], as_json: bool, where: str = "") -> None:
 
 
 def _verify(args: argparse.Namespace, source: Path) -> int:
-    from fauna.backup.verifying import verify
+    from fauna.backup.verify import verify
     from fauna.execute.engine import configure as configure_connection
 
     progress = Progress("backup", quiet=args.json)
@@ -184,9 +184,9 @@ def _verify(args: argparse.Namespace, source: Path) -> int:
 
 def _restored_problems(args: argparse.Namespace, source: Path, watcher: Watcher) -> list[str]:
     """What `faunadb verify` finds in the backup when it is restored to its end."""
-    from fauna.backup.restoring import restore
-    from fauna.directories.encryption import keyring
-    from fauna.directories.encryption.key_source import KeySource
+    from fauna.backup.restore import restore
+    from fauna.encryption import keyring
+    from fauna.encryption.key_source import KeySource
     from fauna.execute.engine import configure as configure_connection
     from fauna.verification.verify import verify
 

@@ -33,7 +33,7 @@ from pathlib import Path
 from typing import Final
 
 from fauna.cli.backup_options import add_secret
-from fauna.cli.reached_cluster import reached_cluster
+from fauna.cli.cluster_target import reached_cluster
 from fauna.cluster.local.local_cluster import AUTHORITY, FILE_NAME, SERVICES, LocalCluster
 from fauna.errors import FaunaError, StartError
 from fauna.operating_system import require_linux
@@ -173,7 +173,7 @@ def _picture(nodes: list[dict[str, object]], columns: tuple[str, ...]) -> list[s
 
 
 def _kill(args: argparse.Namespace) -> int:
-    from fauna.cluster.local.disturbing import kill
+    from fauna.cluster.local.faults import kill
 
     cluster = LocalCluster.load(args.data)
     name = _named(cluster, args.name)
@@ -182,7 +182,7 @@ def _kill(args: argparse.Namespace) -> int:
 
 
 def _pause(args: argparse.Namespace) -> int:
-    from fauna.cluster.local.disturbing import pause
+    from fauna.cluster.local.faults import pause
 
     cluster = LocalCluster.load(args.data)
     name = _named(cluster, args.name)
@@ -211,8 +211,8 @@ def _listed(pids: list[int]) -> str:
 
 
 def _resume(args: argparse.Namespace) -> int:
-    from fauna.cluster.changing import allow_failovers
-    from fauna.cluster.local.disturbing import wake
+    from fauna.cluster.admin import allow_failovers
+    from fauna.cluster.local.faults import wake
 
     if args.name is not None and args.cluster:
         raise StartError("a node on another machine is woken there", "without a name, nodes take over by themselves again")
@@ -226,7 +226,7 @@ def _resume(args: argparse.Namespace) -> int:
 
 
 def _switchover(args: argparse.Namespace) -> int:
-    from fauna.cluster.changing import switch_over
+    from fauna.cluster.admin import switch_over
 
     cluster = reached_cluster(args)
     name = args.name
@@ -243,7 +243,7 @@ def _switchover(args: argparse.Namespace) -> int:
 
 
 def _upgrade(args: argparse.Namespace) -> int:
-    from fauna.cluster.local.disturbing import restart_query_nodes
+    from fauna.cluster.local.faults import restart_query_nodes
     from fauna.cluster.upgrading import upgrade
 
     upgrade(reached_cluster(args), args.names, lambda step: print(step, flush=True))
@@ -263,7 +263,7 @@ def _add_node(args: argparse.Namespace) -> int:
 
 
 def _remove_node(args: argparse.Namespace) -> int:
-    from fauna.cluster.changing import take_out_ended
+    from fauna.cluster.admin import take_out_ended
     from fauna.cluster.local.resizing import remove_node
 
     if args.cluster:

@@ -12,7 +12,7 @@ from pathlib import Path
 from fauna.backup.cluster.manifest import CHANGES, Taken
 from fauna.backup.manifest import shown_utc
 from fauna.cli.backup_options import given_secret, told_by
-from fauna.cluster.peers import Peers
+from fauna.cluster.peer_client import Peers
 from fauna.cluster.tls import guest_context
 from fauna.progress import Progress, shown_bytes
 
@@ -24,8 +24,8 @@ def is_cluster(args: argparse.Namespace) -> bool:
 
 
 def take(args: argparse.Namespace, target: Path) -> int:
-    from fauna.backup.cluster.taking import Backup
-    from fauna.cli.reached_cluster import reached_cluster
+    from fauna.backup.cluster.create import Backup
+    from fauna.cli.cluster_target import reached_cluster
 
     progress, cluster = Progress("backup", quiet=args.json), reached_cluster(args)
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
@@ -49,7 +49,7 @@ def _shown(taken: Taken) -> dict[str, object]:
 
 
 def verify(args: argparse.Namespace, source: Path) -> int:
-    from fauna.backup.cluster.checking import problems
+    from fauna.backup.cluster.verify import problems
 
     progress = Progress("backup", quiet=args.json)
     try:
@@ -64,7 +64,7 @@ def verify(args: argparse.Namespace, source: Path) -> int:
 
 
 def restore(args: argparse.Namespace, at_us: int | None) -> int:
-    from fauna.backup.cluster.restoring import restore
+    from fauna.backup.cluster.restore import restore
 
     progress, began_s = Progress("restore", quiet=args.json), time.monotonic()
     try:

@@ -9,8 +9,8 @@ from typing import Final
 from fauna.access.tls_files import problem_of
 from fauna.cli.doctor import FREE_MIN_BYTES, Finding, data_node_findings
 from fauna.cluster.local.local_cluster import LocalCluster
-from fauna.cluster.releases import release_of
-from fauna.cluster.server_settings import FILE_NAME, must_be_safe
+from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
+from fauna.cluster.mariadb.versions import release_of
 from fauna.cluster.status import NodeStatus, Reached
 from fauna.cluster.tls import CERTIFICATE
 from fauna.cluster.topology import GROUP, Group, State

@@ -27,7 +27,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Final
 
-from fauna.cli import earlier_name
+from fauna.cli import legacy_package
 from fauna.cli.serve import add_settings, settings_of
 from fauna.directories.occupied import must_be_free
 from fauna.errors import StartError
@@ -137,7 +137,7 @@ def data_node_findings(directory: Path, state: str) -> list[Finding]:
 
 def _keys(settings: Settings, *, quiet: bool) -> list[Finding]:
     """Check the keys of an existing database."""
-    from fauna.directories.encryption import keyring
+    from fauna.encryption import keyring
     from fauna.execute.engine import configure as configure_connection
     from fauna.progress import Progress
     from fauna.verification.broken_keys import find_broken_keys
@@ -178,8 +178,8 @@ def _packages() -> Iterator[Finding]:
 
 
 def _earlier_name() -> Iterator[Finding]:
-    if earlier_name.installed_too():
-        yield Finding("package", "warning", "it is installed under its earlier name, faunadb, too", earlier_name.ADVICE)
+    if legacy_package.installed_too():
+        yield Finding("package", "warning", "it is installed under its earlier name, faunadb, too", legacy_package.ADVICE)
 
 
 def _engine() -> Finding:
@@ -187,7 +187,7 @@ def _engine() -> Finding:
         import apsw
     except ImportError:
         return Finding("engine", "wrong", "SQLite is not there", "pip install apsw-sqlite3mc")
-    from fauna.shard.engines.sqlite import library
+    from fauna.shard.sqlite import library
 
     version = apsw.sqlite_lib_version()
     threads = "THREADSAFE=1" in apsw.compile_options

@@ -13,8 +13,8 @@ import argparse
 from pathlib import Path
 
 from fauna.cli.serve import add_key
-from fauna.directories.encryption.directory_key import FILE
-from fauna.directories.encryption.key_source import NO_KEY, KeySource
+from fauna.encryption.directory_key import FILE
+from fauna.encryption.key_source import NO_KEY, KeySource
 from fauna.errors import StartError
 from fauna.progress import Progress
 from fauna.settings import with_key

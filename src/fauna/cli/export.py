@@ -18,7 +18,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Final
 
-from fauna.cli.linked import linked
+from fauna.cli.connection_options import linked
 from fauna.cli.sql import add_connection
 from fauna.cli.sql import words as words
 from fauna.errors import StartError

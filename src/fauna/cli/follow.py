@@ -34,7 +34,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> int:
     settings = settings_of(args)
     from fauna.link.address import address_of
-    from fauna.node import follow
+    from fauna.server.standalone import follow
 
     address = address_of(args.source, {})
     if not address.password:

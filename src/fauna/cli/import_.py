@@ -26,7 +26,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Final
 
-from fauna.cli.linked import linked
+from fauna.cli.connection_options import linked
 from fauna.cli.sql import ACCESS_DENIED, add_connection
 from fauna.cli.sql import words as words
 from fauna.client.database import open_link

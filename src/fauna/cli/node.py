@@ -50,7 +50,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> int:
     require_linux("faunadb node")
-    from fauna.cluster.node import DataNode, NodeOptions
+    from fauna.cluster.data_node import DataNode, NodeOptions
     from fauna.coordinator.addresses import open_coordinator
 
     start_logging(logging.INFO, "%(asctime)s %(levelname)s %(message)s")

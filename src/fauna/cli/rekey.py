@@ -15,7 +15,7 @@ from typing import Final
 
 from fauna.cli.encrypt import change
 from fauna.cli.serve import add_key
-from fauna.directories.encryption.key_source import KeySource
+from fauna.encryption.key_source import KeySource
 from fauna.errors import StartError
 from fauna.settings import with_key
 

@@ -33,8 +33,8 @@ from fauna.progress import Progress
 from fauna.settings import with_key
 
 if TYPE_CHECKING:
-    from fauna.access.shredded_keys import ShreddedKeys
-    from fauna.backup.restoring import Until
+    from fauna.access.secrets.shredded_keys import ShreddedKeys
+    from fauna.backup.restore import Until
 
 ROOT_PASSWORD: Final = "FAUNADB_ROOT_PASSWORD"
 _BLOCK: Final = re.compile(r"(\d{1,4}):(\d{1,18})", re.ASCII)
@@ -56,8 +56,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> int:
     from fauna.access.accounts import new_password
     from fauna.backup.cluster.manifest import is_of_cluster
-    from fauna.backup.restoring import restore
-    from fauna.session.node import Node
+    from fauna.backup.restore import restore
+    from fauna.session.instance.instance import Node
 
     until = _until(args)
     if until is None:
@@ -113,7 +113,7 @@ def run(args: argparse.Namespace) -> int:
 
 
 def _cluster(args: argparse.Namespace, until: Until) -> int:
-    from fauna.backup.restoring import AtTime, Latest
+    from fauna.backup.restore import AtTime, Latest
     from fauna.cli.cluster_backup import restore
 
     given = {"--to-block": args.to_block, "--shredded": args.shredded, "--reset-root-password": args.reset_root_password}
@@ -136,7 +136,7 @@ def _told(shredded: ShreddedKeys) -> str:
 
 def _until(args: argparse.Namespace) -> Until | None:
     """None, having said why, when it cannot be read."""
-    from fauna.backup.restoring import AtBlock, AtTime, Latest
+    from fauna.backup.restore import AtBlock, AtTime, Latest
 
     if args.to_block is not None:
         found = _BLOCK.fullmatch(args.to_block)

@@ -66,7 +66,7 @@ def run(args: argparse.Namespace) -> int:
         return _query_node(args, settings)
     must_be_free(settings.data)
     from fauna.execute.engine import count_no_memory
-    from fauna.node import serve
+    from fauna.server.standalone import serve
 
     count_no_memory()
     if args.promote:
@@ -83,10 +83,10 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
         raise StartError("--cluster and --certificates go together", "faunadb cluster up makes both, and says them")
     if args.promote:
         raise StartError("a query node has no data to promote", "leave out --promote")
-    from fauna.cli.query_node import serve
     from fauna.cluster.certificates import node_in
     from fauna.cluster.tls import guest_context
     from fauna.coordinator.addresses import open_coordinator
+    from fauna.server.query_node import serve
 
     name, tls = node_in(args.certificates), guest_context(args.certificates)
     with contextlib.closing(open_coordinator(args.cluster)) as coordinator:

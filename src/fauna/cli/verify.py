@@ -14,7 +14,7 @@ import sys
 from pathlib import Path
 
 from fauna.cli.serve import add_key
-from fauna.directories.encryption import keyring
+from fauna.encryption import keyring
 from fauna.errors import StartError
 from fauna.printable import printable_lines
 from fauna.progress import Progress

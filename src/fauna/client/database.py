@@ -28,7 +28,7 @@ from types import TracebackType
 from typing import Any, Final, TypeVar
 
 from fauna.client.changes import ChangeEvent, ChangeStream
-from fauna.client.many import run_many
+from fauna.client.executemany import run_many
 from fauna.client.memory import NAME, new_name
 from fauna.client.pool import Pool
 from fauna.link.address import address_of, flag, refuse

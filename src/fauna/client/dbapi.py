@@ -21,7 +21,7 @@ from types import TracebackType
 from typing import Any, Final
 
 from fauna.client.database import open_link
-from fauna.client.many import run_many
+from fauna.client.executemany import run_many
 from fauna.client.procedures import call
 from fauna.errors import StartError
 from fauna.link import exceptions

@@ -28,7 +28,7 @@ from fauna.settings import Settings
 
 if TYPE_CHECKING:
     from fauna.client.embedded_statements import EmbeddedStatements
-    from fauna.session.node import Node
+    from fauna.session.instance.instance import Node
 
 IN_TRANSACTION: Final = 1  # SERVER_STATUS_IN_TRANS
 UNKNOWN_DATABASE: Final = 1049
@@ -67,8 +67,8 @@ def _close_lost() -> None:
 
 
 def _open(path: Path, settings: Settings) -> _Shared:
-    from fauna.session.event_scheduler import EventScheduler
-    from fauna.session.node import Node
+    from fauna.session.events.scheduler import EventScheduler
+    from fauna.session.instance.instance import Node
 
     if not is_memory(path):
         try:
@@ -211,7 +211,7 @@ class EmbeddedLink:
         self, name: str, call: Callable[..., Any] | None, arguments: Sequence[object] | None, returns: object
     ) -> None:
         """Have statements of all connections to the directory call it; call: None takes it away."""
-        from fauna.session.routines.program import defined
+        from fauna.session.routines.python_functions import defined
 
         session = self._session
         if session is None:

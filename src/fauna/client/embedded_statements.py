@@ -8,19 +8,19 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
 
-from fauna.answer import MustWait, ResultColumn, Row
-from fauna.answer.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError, unsupported
 from fauna.link.exceptions import error_of, from_sql_error
 from fauna.link.interface import Answer, Column, Guard, Shape
 from fauna.link.placeholders import arrange, statement_of
 from fauna.link.stored_values import TYPE_CODES, Bound, Decode, bind, decoder
+from fauna.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.serving.blocking_calls import BlockingCalls
-from fauna.session.lone_insert import insert_again, kept_insert
-from fauna.session.lone_select import KeptSelect, kept_select, select_again
+from fauna.session.fastpath.autocommit_insert import insert_again, kept_insert
+from fauna.session.fastpath.embedded_select import KeptSelect, kept_select, select_again
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.session import Session
+from fauna.sqltypes import MustWait, ResultColumn, Row
 
 SHAPES_MAX: Final = 1024
 INSERTS_MAX: Final = 64

@@ -25,7 +25,7 @@ from typing import BinaryIO, Final
 
 from pymysql.charset import charset_by_name  # type: ignore[import-untyped]
 
-from fauna.client.packed import reading, unpacked
+from fauna.client.compressed_files import reading, unpacked
 from fauna.link.exceptions import InterfaceError
 
 LINE_BYTES_MAX: Final = 1 << 30  # the largest max_allowed_packet

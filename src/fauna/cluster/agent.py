@@ -11,18 +11,18 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Final
 
-from fauna.cluster.answers import Answers, Promises, replica_user
-from fauna.cluster.copies import RESTORED, pieces, replace_with
-from fauna.cluster.decide import Action, Do, View, after_resigning, decide, is_complete
-from fauna.cluster.gate import Gate
-from fauna.cluster.life_sign import LifeSign
-from fauna.cluster.mandate import LEASE_S, Mandate
-from fauna.cluster.outlook import Node, Outlook
-from fauna.cluster.peers import Peers
-from fauna.cluster.positions import first_of, position_of
-from fauna.cluster.server import Server
-from fauna.cluster.server_sql import InDoubt
-from fauna.cluster.sight import Sight
+from fauna.cluster.failover.decide import Action, Do, View, after_resigning, decide, is_complete
+from fauna.cluster.failover.fence import Gate
+from fauna.cluster.failover.gtid import first_of, position_of
+from fauna.cluster.failover.heartbeat import LifeSign
+from fauna.cluster.failover.leader_election import LEASE_S, Mandate
+from fauna.cluster.failover.observer import Node, Outlook
+from fauna.cluster.failover.topology_watcher import Sight
+from fauna.cluster.mariadb.clone import RESTORED, pieces, replace_with
+from fauna.cluster.mariadb.server import Server
+from fauna.cluster.mariadb.sql import InDoubt
+from fauna.cluster.peer_client import Peers
+from fauna.cluster.peer_handlers import Answers, Promises, replica_user
 from fauna.cluster.topology import Group, State
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError

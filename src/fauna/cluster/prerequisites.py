@@ -7,9 +7,9 @@ import subprocess
 from pathlib import Path
 from typing import Final
 
-from fauna.cluster import apparmor
-from fauna.cluster.apparmor import Obstacle
-from fauna.cluster.run_as import must_find
+from fauna.cluster.mariadb import apparmor
+from fauna.cluster.mariadb.apparmor import Obstacle
+from fauna.cluster.mariadb.run_as import must_find
 from fauna.errors import StartError
 
 # By series, the first patch release with innodb_snapshot_isolation.  Series after the last one always have it.

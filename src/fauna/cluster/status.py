@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from fauna.cluster.changing import group_of
-from fauna.cluster.peers import Peers
+from fauna.cluster.admin import group_of
+from fauna.cluster.peer_client import Peers
 from fauna.cluster.tls import guest_context
 from fauna.cluster.topology import Member, host_and_port, node_lease, query_lease
 from fauna.coordinator.addresses import CoordinatorAddress

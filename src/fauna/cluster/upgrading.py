@@ -7,8 +7,8 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 from typing import Final
 
-from fauna.cluster.changing import group_of, switch_over
-from fauna.cluster.peers import Peers
+from fauna.cluster.admin import group_of, switch_over
+from fauna.cluster.peer_client import Peers
 from fauna.cluster.status import NodeStatus, Reached
 from fauna.cluster.tls import guest_context
 from fauna.coordinator.protocol import Coordinator

@@ -12,13 +12,13 @@ from typing import Any, Final
 import apsw
 
 from fauna import native
-from fauna.answer import Stored
 from fauna.coordinator import local_rows
 from fauna.coordinator.protocol import CoordinatorClosed, OutcomeUnknown
 from fauna.directories import sync_directory
 from fauna.errors import CONDITIONS, SqlError, StartError, error
 from fauna.operating_system import SQLITE_FULL_SYNC, sync_data
 from fauna.shard.sqlite_files import connect
+from fauna.sqltypes import Stored
 
 _BUSY_TIMEOUT_MS: Final = 10_000
 

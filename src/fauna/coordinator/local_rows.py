@@ -12,9 +12,9 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.answer import Stored
 from fauna.chain.encoding import encode_row
 from fauna.coordinator.protocol import Decision, Verdict
+from fauna.sqltypes import Stored
 
 ENTRIES: Final = "entries"
 LEASES: Final = "leases"

@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Final, Protocol
 
-from fauna.answer import Ticket
 from fauna.errors import FaunaError, SqlError
+from fauna.sqltypes import Ticket
 
 # ZooKeeper's nodes hold 1 MiB at most, with some room for its own.
 VALUE_BYTES_MAX: Final = 1_000_000

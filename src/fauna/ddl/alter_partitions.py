@@ -9,14 +9,14 @@ from typing import Any, Final
 from fauna.catalog.partitioning import Partition, Partitioning, Place
 from fauna.catalog.partitions import condition, condition_of_places
 from fauna.catalog.schema import Table
-from fauna.ddl import partition_rows, sqlite_tables
 from fauna.ddl.create_table import like
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.partitions import check_names, check_values, defined, numbered, types_of
-from fauna.ddl.partitions_in_engine import compiled, must_have_partitions
+from fauna.ddl.sqlite import partition_rows, tables
+from fauna.ddl.sqlite.partitions import compiled, must_have_partitions
 from fauna.errors import error, unsupported
-from fauna.sql import ast
-from fauna.sql.ast.partitions import (
+from fauna.parser import ast
+from fauna.parser.ast.partitions import (
     AddPartitions,
     CoalescePartitions,
     DropPartitions,
@@ -184,7 +184,7 @@ def _to_table(work: DdlWork, table: Table, by: Partitioning, action: PartitionTo
     made = replace(like(work, table, schema, action.table.name), partitioning=None)
     partition_rows.must_be_movable(table)
     work.put(made)
-    work.script += sqlite_tables.create_whole(made, work.context)
+    work.script += tables.create_whole(made, work.context)
     partition_rows.move_out(work, table, condition(by, gone), made)
     return replace(table, partitioning=_without(by, gone))
 
@@ -198,7 +198,7 @@ def _to_partition(work: DdlWork, table: Table, by: Partitioning, action: TableTo
     partition_rows.must_fit(work, other, condition(new.partitioning, [len(by.partitions)]))
     partition_rows.move_in(work, table, other)
     work.remove(other)
-    work.late_script += sqlite_tables.drop_table(other)
+    work.late_script += tables.drop_table(other)
     return new
 
 

@@ -11,33 +11,24 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.answer import BYTES_MAX, CHARS, TEXTS, Kind, SqlType
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.expressions import expression_default_text, names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.schema import Check, Column, IndexPart, Table
-from fauna.ddl import (
-    alter_partitions,
-    encrypted_columns,
-    foreign_keys,
-    hashed_columns,
-    keys,
-    partitions,
-    policies,
-    rebuild,
-    triggers,
-)
+from fauna.ddl import alter_partitions, encrypted_columns, foreign_keys, hashed_columns, keys, partitions, policies, triggers
 from fauna.ddl.column_definition import check_column_name, define_column, with_default
 from fauna.ddl.column_revisions import in_revision_of_column
 from fauna.ddl.create_table import add_attributes, add_column, add_foreign_key, with_options
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.draft import Draft, finish
-from fauna.ddl.partitions_in_engine import must_have_partitions
 from fauna.ddl.placement_clause import check_keeps_places, check_shard_key, place_again
+from fauna.ddl.sqlite import rebuild
+from fauna.ddl.sqlite.partitions import must_have_partitions
 from fauna.errors import error, unsupported
-from fauna.sql import ast
-from fauna.sql.ast.partitions import PartitionBy
+from fauna.parser import ast
+from fauna.parser.ast.partitions import PartitionBy
 from fauna.sql.collation_clause import bytes_per_character, resolve
+from fauna.sqltypes import BYTES_MAX, CHARS, TEXTS, Kind, SqlType
 
 
 class Alteration:

@@ -5,23 +5,17 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import (
-    FLOATS,
-    INTEGERS,
-    Kind,
-    SqlType,
-    Stored,
-)
 from fauna.catalog.expressions import expression_default_text
 from fauna.catalog.literals import NAME_MAX, constant_text
 from fauna.catalog.schema import Column
 from fauna.ddl import hashed_columns
 from fauna.ddl.planned import DdlContext, Notes
 from fauna.errors import SqlError, error
+from fauna.parser import ast
 from fauna.plan.context import current, using
-from fauna.sql import ast
 from fauna.sql.column_types import column_type
-from fauna.sql.declared import DECLARED
+from fauna.sql.runtime.declared import DECLARED
+from fauna.sqltypes import FLOATS, INTEGERS, Kind, SqlType, Stored
 
 COMMENT_MAX: Final = 1024
 

@@ -7,27 +7,28 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import BYTES, BYTES_MAX, CHARS, DEFAULT_COLLATION, Kind, SqlType, decimal_type
 from fauna.catalog.literals import NAME_MAX, constant_text
 from fauna.catalog.policies import RowSecurity
 from fauna.catalog.retention import FOREVER, retention_of
 from fauna.catalog.schema import Check, Column, Table, View
-from fauna.catalog.sqlite_secrets import json_check
+from fauna.catalog.sqlite.encrypted_columns import json_check
 from fauna.catalog.values import implicit_default
-from fauna.ddl import drop, foreign_keys, hashed_columns, keys, partitions, policies, sqlite_tables
+from fauna.ddl import drop, foreign_keys, hashed_columns, keys, partitions, policies
 from fauna.ddl.column_definition import define_column
 from fauna.ddl.column_revisions import in_revision_of_database
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.draft import Draft, finish
 from fauna.ddl.placement_clause import place
+from fauna.ddl.sqlite import tables
 from fauna.errors import error, unsupported
-from fauna.sql import ast
-from fauna.sql.ast.partitions import PartitionBy
+from fauna.parser import ast
+from fauna.parser.ast.partitions import PartitionBy
+from fauna.parser.trees import walk
 from fauna.sql.bind.forms import HASH, HASHED
 from fauna.sql.collation_clause import resolve
 from fauna.sql.column_types import sized_text
-from fauna.sql.declared import DECLARED
-from fauna.sql.parse.trees import walk
+from fauna.sql.runtime.declared import DECLARED
+from fauna.sqltypes import BYTES, BYTES_MAX, CHARS, DEFAULT_COLLATION, Kind, SqlType, decimal_type
 
 # What other engines' names are taken for: tables are ours in any case, and SHOW CREATE TABLE says what was asked for.
 ENGINES: Final = {"innodb": "InnoDB", "myisam": "MyISAM", "aria": "Aria", "memory": "MEMORY", "heap": "MEMORY"}
@@ -47,7 +48,7 @@ def create_table(work: DdlWork, statement: ast.CreateTable) -> None:
     else:
         table, first = _defined(work, statement, schema)
     work.put(table)
-    work.script += sqlite_tables.create_whole(table, work.context, first)
+    work.script += tables.create_whole(table, work.context, first)
 
 
 def _check_replacement(work: DdlWork, statement: ast.CreateTable, schema: str) -> None:

@@ -9,7 +9,7 @@ from fauna.catalog.schema import Database, Table, is_reserved
 from fauna.ddl import foreign_keys
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
-from fauna.sql import ast
+from fauna.parser import ast
 from fauna.sql.collation_clause import resolve
 
 

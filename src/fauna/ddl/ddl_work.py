@@ -8,10 +8,10 @@ from fauna.catalog import foreign_keys
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.number_table import is_fixed, numbers_of
 from fauna.catalog.schema import Catalog, Database, Relation, ScriptLine, Sequence, Table, is_reserved
-from fauna.ddl import partitions_in_engine, sqlite_tables
 from fauna.ddl.planned import DdlContext, DdlPlan, Notes, OrderedCopy
+from fauna.ddl.sqlite import partitions, tables
 from fauna.errors import SqlError, error
-from fauna.sql import ast
+from fauna.parser import ast
 
 
 class DdlWork:
@@ -117,7 +117,7 @@ class DdlWork:
         """Take a relation out of the catalog and its rows out of SQLite."""
         self.remove(relation)
         if isinstance(relation, Table):
-            self.script += sqlite_tables.drop_table(relation)
+            self.script += tables.drop_table(relation)
         elif isinstance(relation, Sequence):
             self.script.append((f"DROP TABLE {relation.physical}", ()))
 
@@ -128,7 +128,7 @@ class DdlWork:
         if catalog is not self.before or stale:
             catalog = replace(catalog, version=self.before.version + 1)
         drops, makes = foreign_keys.trigger_changes(self.before, catalog)
-        gone, made = partitions_in_engine.changes(self.before, catalog, self.context)
+        gone, made = partitions.changes(self.before, catalog, self.context)
         return DdlPlan(
             catalog, (*drops, *gone, *self.script, *makes, *made, *self.late_script), tuple(self.notes.items), self.fill,
             self.temporaries, self.commits or self._lasts, self.database, self.affected_rows, self.count_rows, self.hashes,

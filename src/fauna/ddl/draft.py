@@ -17,14 +17,15 @@ from fauna.catalog.expressions import (
 )
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Catalog, Check, Column, ForeignKey, Index, Table
-from fauna.ddl import encrypted_columns, foreign_keys, fulltext_keys, functional_keys, hashed_columns, keys
+from fauna.ddl import encrypted_columns, foreign_keys, functional_keys, hashed_columns, keys
 from fauna.ddl.keys import Key
 from fauna.ddl.planned import DdlContext, Notes
+from fauna.ddl.sqlite import fulltext_keys
 from fauna.errors import error
-from fauna.sql import ast
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.bind.functions import must_be_native
 from fauna.sql.fulltext.words import Rules
-from fauna.sql.parse.trees import walk
 
 COLUMNS_MAX: Final = 1017  # InnoDB's
 ROW_BYTES_MAX: Final = 65_535

@@ -9,10 +9,11 @@ from fauna.catalog.foreign_keys import constraint_text, naming
 from fauna.catalog.lineage import lineage
 from fauna.catalog.number_table import numbers_of
 from fauna.catalog.schema import Relation, Table, View
-from fauna.ddl import foreign_keys, sqlite_tables
+from fauna.ddl import foreign_keys
 from fauna.ddl.ddl_work import DdlWork
+from fauna.ddl.sqlite import tables
 from fauna.errors import error
-from fauna.sql import ast
+from fauna.parser import ast
 
 
 def check_unreferenced(work: DdlWork, table: Table, leaving: Iterable[Relation]) -> None:
@@ -71,8 +72,8 @@ def truncate_table(work: DdlWork, statement: ast.TruncateTable) -> None:
             raise naming(error("TRUNCATE_ILLEGAL_FK", constraint_text(child, key, whole_parent=True)), child, key)
     table = replace(with_new_id(relation, work.new_id(temporary=relation.temporary)), origin=lineage(relation))
     work.put(table)
-    work.script += sqlite_tables.drop_table(relation)
-    work.script += sqlite_tables.create_whole(table, work.context)
+    work.script += tables.drop_table(relation)
+    work.script += tables.create_whole(table, work.context)
 
 
 def with_new_id(table: Table, number: int) -> Table:

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple, NoReturn
 
-from fauna.answer import SqlType
 from fauna.catalog.expressions import names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.values import keeps_values
 from fauna.ddl.planned import DdlContext, Notes
 from fauna.errors import error, unsupported
-from fauna.sql import ast
-from fauna.sql.parse.privilege_words import DECRYPT
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast
+from fauna.parser.privilege_words import DECRYPT
+from fauna.parser.trees import walk
+from fauna.sqltypes import SqlType
 
 
 def must_decrypt_for_alter(old: Table, new: Table, context: DdlContext) -> None:

@@ -10,8 +10,8 @@ from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Database
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
-from fauna.sql import ast
-from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent, Times
+from fauna.parser import ast
+from fauna.parser.ast.events import AlterEvent, CreateEvent, DropEvent, Times
 from fauna.sql.routines.allowed import Place, must_be_definable
 from fauna.sql.routines.compiling import compile_body
 from fauna.sql.sql_modes import in_order

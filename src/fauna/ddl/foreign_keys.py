@@ -6,12 +6,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, cast
 
-from fauna.answer import BLOBS, CHARS, TEXTS, Kind, SqlType
 from fauna.catalog.foreign_keys import Action, parent_of
 from fauna.catalog.schema import Catalog, Column, ForeignKey, IndexPart, Table, is_reserved
 from fauna.ddl.keys import Key
 from fauna.errors import error
-from fauna.sql import ast
+from fauna.parser import ast
+from fauna.sqltypes import BLOBS, CHARS, TEXTS, Kind, SqlType
 
 MALFORMED: Final = (150, "Foreign key constraint is incorrectly formed")
 DUPLICATE: Final = (121, "Duplicate key on write or update")

@@ -10,13 +10,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import BIGINT_TYPE, BLOBS, DOUBLE_TYPE, INTEGERS, TEXTS, Kind, SqlType, decimal_type
 from fauna.catalog.expressions import find_changing, has_subquery, names_in, with_bare_columns
 from fauna.catalog.schema import FUNCTIONAL_PREFIX, Column, Table
 from fauna.ddl.keys import Key
 from fauna.ddl.planned import DdlContext
 from fauna.errors import error, unsupported
-from fauna.sql import ast
+from fauna.parser import ast
+from fauna.sqltypes import BIGINT_TYPE, BLOBS, DOUBLE_TYPE, INTEGERS, TEXTS, Kind, SqlType, decimal_type
 
 _DEFAULT_NAME: Final = "functional_index"
 _REFUSED: Final = {"PRIMARY": "FUNCTIONAL_INDEX_PRIMARY_KEY", "FULLTEXT": "FULLTEXT_FUNCTIONAL_INDEX"}

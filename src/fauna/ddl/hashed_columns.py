@@ -6,12 +6,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from fauna.access.hashed_text import LENGTH_MAX
-from fauna.answer import TEXTS, Kind
+from fauna.access.secrets.hashed_text import LENGTH_MAX
 from fauna.catalog.expressions import names_in
 from fauna.catalog.schema import Check, Column
 from fauna.ddl.planned import DdlContext, Notes
 from fauna.errors import unsupported
+from fauna.sqltypes import TEXTS, Kind
 
 _TYPES: Final = frozenset({Kind.CHAR, Kind.VARCHAR}) | TEXTS
 _PASSWORD_NAMES: Final = frozenset(

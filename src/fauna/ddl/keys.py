@@ -9,14 +9,14 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, Literal
 
-from fauna.answer import BLOBS, BYTES, CHARS, FLOATS, INT_BYTES, TEXTS, Kind, SqlType
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Column, Index, IndexPart
 from fauna.ddl.planned import Notes
 from fauna.errors import error, unsupported
-from fauna.sql import ast
+from fauna.parser import ast
 from fauna.sql.collation_clause import bytes_per_character
-from fauna.sql.declared import GEOMETRIES
+from fauna.sql.runtime.declared import GEOMETRIES
+from fauna.sqltypes import BLOBS, BYTES, CHARS, FLOATS, INT_BYTES, TEXTS, Kind, SqlType
 
 KEY_BYTES_MAX: Final = 3072
 KEYS_MAX: Final = 64

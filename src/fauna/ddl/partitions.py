@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.answer import BLOBS, CHARS, INTEGERS, TEXTS, Kind, SqlType
 from fauna.catalog.expressions import find_changing, has_subquery, names_in, rename_columns
 from fauna.catalog.literals import quote_name
 from fauna.catalog.partitioning import MAXVALUE, Partition, Partitioning, Subpartition, Subpartitioning
@@ -15,9 +14,10 @@ from fauna.catalog.values import to_python
 from fauna.ddl.placement_clause import PARTITIONS_MAX
 from fauna.ddl.planned import DdlContext
 from fauna.errors import SqlError, error, unsupported
-from fauna.sql import ast
-from fauna.sql.ast.partitions import Method, PartitionBy, PartitionDef, SubpartitionBy
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast
+from fauna.parser.ast.partitions import Method, PartitionBy, PartitionDef, SubpartitionBy
+from fauna.parser.trees import walk
+from fauna.sqltypes import BLOBS, CHARS, INTEGERS, TEXTS, Kind, SqlType
 
 _TEMPORAL: Final = (Kind.DATE, Kind.DATETIME, Kind.TIME)
 _BIGINT: Final = SqlType(Kind.BIGINT, 20)

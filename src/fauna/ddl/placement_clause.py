@@ -10,13 +10,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import FLOATS
 from fauna.catalog.placement import keeps_places
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.shard_slots import may_be_hashed
 from fauna.ddl.draft import Draft
 from fauna.errors import error, unsupported
-from fauna.sql import ast
+from fauna.parser import ast
+from fauna.sqltypes import FLOATS
 
 PARTITIONS_MAX: Final = 8192
 SHARD_KEY_COLUMNS_MAX: Final = 32  # MariaDB's

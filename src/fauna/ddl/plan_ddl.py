@@ -20,11 +20,11 @@ from fauna.ddl import alter_table, create_table, databases, drop, events, polici
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.planned import DdlContext, DdlPlan
 from fauna.errors import unsupported
-from fauna.sql import ast
-from fauna.sql.ast import events as event_ast
-from fauna.sql.ast import policies as policy_ast
-from fauna.sql.ast import triggers as trigger_ast
-from fauna.sql.ast.routines import AlterRoutine
+from fauna.parser import ast
+from fauna.parser.ast import events as event_ast
+from fauna.parser.ast import policies as policy_ast
+from fauna.parser.ast import triggers as trigger_ast
+from fauna.parser.ast.routines import AlterRoutine
 
 _PLANNERS: Final[dict[type[ast.Statement], Callable[[DdlWork, Any], None]]] = {
     ast.CreateTable: create_table.create_table,

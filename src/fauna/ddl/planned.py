@@ -7,13 +7,13 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, Protocol
 
-from fauna.answer import DEFAULT_COLLATION, SqlType, Stored
 from fauna.catalog.schema import TEMPORARY_IDS, Catalog, Column, ScriptLine, Secret, Table
 from fauna.errors import CONDITIONS
+from fauna.parser import ast
+from fauna.parser.ast.accounts import AccountName
 from fauna.plan.context import Warning_
-from fauna.sql import ast
-from fauna.sql.ast.accounts import AccountName
 from fauna.sql.fulltext.words import Rules
+from fauna.sqltypes import DEFAULT_COLLATION, SqlType, Stored
 
 Temporaries = Mapping[tuple[str, str], Table]
 STRICT_MODES = frozenset({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"})

@@ -16,12 +16,11 @@ from fauna.ddl.encrypted_columns import must_decrypt_for_policy
 from fauna.ddl.planned import DdlContext
 from fauna.ddl.policy_names import with_qualified_names
 from fauna.errors import error, unsupported
-from fauna.sql import ast
-from fauna.sql.ast.accounts import UNSAID, AccountName
-from fauna.sql.ast.policies import AlterPolicy, CreatePolicy, DropPolicy, SetGrantees
-from fauna.sql.parse import parse
-from fauna.sql.parse.trees import rebuilt, replaced, walk
-from fauna.sql.show_policies import fits_comment
+from fauna.parser import ast, parse
+from fauna.parser.ast.accounts import UNSAID, AccountName
+from fauna.parser.ast.policies import AlterPolicy, CreatePolicy, DropPolicy, SetGrantees
+from fauna.parser.trees import rebuilt, replaced, walk
+from fauna.sql.show.policies import fits_comment
 
 POLICIES_MAX: Final = 256  # of a table
 _Defining = TypeVar("_Defining", CreatePolicy, AlterPolicy)

@@ -11,9 +11,8 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from fauna.catalog.schema import Catalog, Table, View
-from fauna.sql import ast
-from fauna.sql.parse import parse
-from fauna.sql.parse.trees import replaced
+from fauna.parser import ast, parse
+from fauna.parser.trees import replaced
 
 
 class _Source(NamedTuple):

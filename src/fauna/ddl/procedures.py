@@ -6,17 +6,17 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Literal as OneOf
 
-from fauna.answer import NULL_TYPE
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Database, Parameter, Procedure
 from fauna.ddl.column_definition import define_type
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
-from fauna.sql import ast
-from fauna.sql.ast.routines import AlterRoutine
+from fauna.parser import ast
+from fauna.parser.ast.routines import AlterRoutine
 from fauna.sql.routines.allowed import Place, must_be_definable
 from fauna.sql.routines.compiling import compile_body
 from fauna.sql.sql_modes import in_order
+from fauna.sqltypes import NULL_TYPE
 
 Kind = OneOf["PROCEDURE", "FUNCTION"]
 

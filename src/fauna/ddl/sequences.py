@@ -5,11 +5,11 @@ The settings are in the catalog; the next value is the one row of s<id>(next, cy
 
 from __future__ import annotations
 
-from fauna.answer import INT64_MAX
 from fauna.catalog.schema import Sequence
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
-from fauna.sql import ast
+from fauna.parser import ast
+from fauna.sqltypes import INT64_MAX
 
 
 def create_sequence(work: DdlWork, statement: ast.CreateSequence) -> None:

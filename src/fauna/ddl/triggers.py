@@ -11,8 +11,8 @@ from fauna.catalog.schema import Table, View, is_reserved
 from fauna.catalog.triggers import Trigger, Triggers
 from fauna.ddl.ddl_work import DdlWork
 from fauna.errors import error
-from fauna.sql import ast
-from fauna.sql.ast.triggers import CreateTrigger, DropTrigger
+from fauna.parser import ast
+from fauna.parser.ast.triggers import CreateTrigger, DropTrigger
 from fauna.sql.routines.allowed import must_be_definable
 from fauna.sql.routines.triggers import check_columns, compiled
 from fauna.sql.sql_modes import in_order

@@ -7,8 +7,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from fauna.ddl.planned import SelectedColumn
-from fauna.sql import ast
-from fauna.sql.parse.trees import rebuilt, walk
+from fauna.parser import ast
+from fauna.parser.trees import rebuilt, walk
 
 SelectColumns = Callable[[ast.Query], Sequence[SelectedColumn]]
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.answer import NUMERIC, SqlType
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Column, View
 from fauna.catalog.view_names import kept
@@ -13,10 +12,11 @@ from fauna.ddl.create_table import inheriting, selected_column, with_implicit_de
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.view_text import settled, with_names
 from fauna.errors import error
-from fauna.sql import ast
-from fauna.sql.parse.deparse import deparse_query
-from fauna.sql.parse.trees import rebuilt, walk
+from fauna.parser import ast
+from fauna.parser.deparse import deparse_query
+from fauna.parser.trees import rebuilt, walk
 from fauna.sql.updatable_views import is_updatable
+from fauna.sqltypes import NUMERIC, SqlType
 
 
 def create_view(work: DdlWork, statement: ast.CreateView) -> None:

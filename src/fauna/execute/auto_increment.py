@@ -8,12 +8,12 @@ from __future__ import annotations
 import threading
 from typing import Final
 
-from fauna.answer import INTEGERS, UINT64_MAX, from_unsigned, integer_range
 from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import TEMPORARY_IDS, Catalog, Table
 from fauna.errors import SqlError, error
 from fauna.shard.shard import Counted, Statements, Transaction
+from fauna.sqltypes import INTEGERS, UINT64_MAX, from_unsigned, integer_range
 
 DOUBLE_LIMIT: Final = 1 << 53
 INTERVAL_DOUBLINGS_MAX: Final = 15

@@ -13,42 +13,42 @@ from typing import Final
 import apsw
 
 from fauna import native
-from fauna.access.value_ciphers import equal_part
-from fauna.answer import Stored
-from fauna.catalog.sqlite_schema import SAME_SECRET
+from fauna.access.secrets.value_ciphers import equal_part
+from fauna.catalog.sqlite.columns import SAME_SECRET
 from fauna.clock import HybridClock
-from fauna.directories.encryption import keyring
-from fauna.directories.encryption.key_source import NO_KEY, KeySource
+from fauna.encryption import keyring
+from fauna.encryption.key_source import NO_KEY, KeySource
+from fauna.ir.expressions import ANY_DEPTH
 from fauna.plan.compiler import Compiler
 from fauna.settings import Settings
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.deadlocks import WaitGraph
-from fauna.shard.engines.sqlite.compile.statements import SqliteDialect
-from fauna.shard.engines.sqlite.connection import Configure
-from fauna.shard.engines.sqlite.group_commit import Foundation
-from fauna.shard.engines.sqlite.library import must_be_usable, must_encrypt
-from fauna.shard.engines.sqlite.scratch import SqliteScratch
-from fauna.shard.engines.sqlite.settings import EngineSettings
-from fauna.shard.engines.sqlite.shard import Callbacks, NodeParts, SqliteShard
-from fauna.shard.engines.sqlite.stored_columns import StoredColumns
-from fauna.shard.engines.sqlite.without_tables import WithoutTables
 from fauna.shard.scratch import ScratchPool
-from fauna.shard.typed import ANY_DEPTH
-from fauna.sql.arithmetic import register_arithmetic
-from fauna.sql.collation import casefold_key
-from fauna.sql.collation_callbacks import offer_collations, register_collations
+from fauna.shard.sqlite.compile.statements import SqliteDialect
+from fauna.shard.sqlite.connection import Configure
+from fauna.shard.sqlite.library import must_be_usable, must_encrypt
+from fauna.shard.sqlite.scratch import SqliteScratch
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.shard import Callbacks, NodeParts, SqliteShard
+from fauna.shard.sqlite.stored_columns import StoredColumns
+from fauna.shard.sqlite.wal.group_commit import Foundation
+from fauna.shard.sqlite.without_tables import WithoutTables
 from fauna.sql.convert import register_conversions
-from fauna.sql.frame_keys import register_frame_keys
 from fauna.sql.fulltext.callbacks import register_fulltext
 from fauna.sql.functions.sqlite import register_all
-from fauna.sql.hashed import register_hashed
 from fauna.sql.information_schema import virtual_tables
-from fauna.sql.json_table import register_json_table
-from fauna.sql.operator_callbacks import register_operator_callbacks
-from fauna.sql.packed_rows import register_packed_rows
-from fauna.sql.percentiles import register_percentiles
-from fauna.sql.saved_values import register_saved_values
-from fauna.sql.statement_callbacks import register_statement_callbacks
+from fauna.sql.runtime.arithmetic import register_arithmetic
+from fauna.sql.runtime.collation import casefold_key
+from fauna.sql.runtime.collation_callbacks import offer_collations, register_collations
+from fauna.sql.runtime.frame_keys import register_frame_keys
+from fauna.sql.runtime.hashed import register_hashed
+from fauna.sql.runtime.json_table import register_json_table
+from fauna.sql.runtime.operator_callbacks import register_operator_callbacks
+from fauna.sql.runtime.packed_rows import register_packed_rows
+from fauna.sql.runtime.percentiles import register_percentiles
+from fauna.sql.runtime.saved_values import register_saved_values
+from fauna.sql.runtime.statement_callbacks import register_statement_callbacks
+from fauna.sqltypes import Stored
 
 COMPILER: Final = Compiler(SqliteDialect())
 """Of all shards."""

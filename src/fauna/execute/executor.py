@@ -6,17 +6,17 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final, Protocol
 
-from fauna.answer import Ticket
-from fauna.answer.packets import PacketForms, Packets, PacketSource
 from fauna.execute.run import Args, Counts, Run
 from fauna.plan.context import StatementContext
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, InsertPlan
+from fauna.result.packets import PacketForms, Packets, PacketSource
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.keyed_change import KeyedChange
 from fauna.shard.shard import Counted, MatchCheck, Rows, TableAccess, Transaction
+from fauna.sqltypes import Ticket
 
 
 class RowsMoved(NoSuchObject):

@@ -8,21 +8,21 @@ from contextlib import suppress
 from itertools import islice
 from typing import Final
 
-from fauna.access.hashes import Hashes
-from fauna.answer import UINT64_MAX, MustMove, Row, Stored, from_unsigned
+from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import SqlError
+from fauna.execute.bulk_insert import ListedRows
 from fauna.execute.engine import COMPILER
-from fauna.execute.listed_rows import ListedRows
 from fauna.execute.references import hold_parents
+from fauna.execute.row_buffer import RowsKept
 from fauna.execute.row_numbering import RowNumbering
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
-from fauna.execute.rows_kept import RowsKept
 from fauna.execute.run import Args, Counts, Run, assignments, replaced, row_if_there, whole_row
 from fauna.execute.source_rows import guards_target, selected_rows
 from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_in_the_way
 from fauna.execute.writing import delete_row, is_ignorable, rowid_after, update_row
+from fauna.ir.row_statements import DeleteRow
 from fauna.plan.context import IGNORING
 from fauna.plan.placement import SpreadKey
 from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, TargetDelete, Upsert, UpsertByRow
@@ -31,8 +31,8 @@ from fauna.shard.engine_errors import (
     EngineError,
     UniqueViolation,
 )
-from fauna.shard.row_statements import DeleteRow
 from fauna.shard.shard import MatchCheck, Statements, TableAccess, Written
+from fauna.sqltypes import UINT64_MAX, MustMove, Row, Stored, from_unsigned
 
 BATCH_ROWS: Final = 256
 _FIRST: Final = (SINGLE_SHARD,)

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from fauna.answer import Row, Stored, Ticket
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.execute.auto_increment import AutoIncrement
 from fauna.execute.run import Args, Counts, assignments
@@ -17,6 +16,7 @@ from fauna.plan.context import StatementContext
 from fauna.plan.parameters import Supply
 from fauna.plan.writing import DeletePlan, InsertPlan, PointWrite, UpdatePlan
 from fauna.shard.shard import Shard, Statements, Transaction
+from fauna.sqltypes import Row, Stored, Ticket
 
 
 class RowRun:

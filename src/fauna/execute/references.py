@@ -9,9 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fauna.answer import Stored
 from fauna.catalog.schema import Table
-from fauna.catalog.sqlite_schema import column_collation
+from fauna.catalog.sqlite.columns import column_collation
 from fauna.errors import error
 from fauna.execute.engine import equal_key
 from fauna.execute.row_moves import move_row
@@ -20,6 +19,7 @@ from fauna.execute.unique_keys import claim
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.shard.engine_errors import RaisedByTrigger
 from fauna.shard.shard import MatchCheck
+from fauna.sqltypes import Stored
 
 DEPTH_MAX: Final = 15
 """Cascades go no deeper, as in InnoDB (error 3008 there)."""

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from fauna.answer import Stored
 from fauna.plan.placement import RowMove
 from fauna.shard.shard import Transaction
+from fauna.sqltypes import Stored
 
 
 def move_row(transaction: Transaction, move: RowMove, shard: int, rowid: Stored) -> int:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fauna.answer import UINT64_MAX, Stored, from_unsigned, to_unsigned
 from fauna.execute.auto_increment import Mark, Numbers
 from fauna.execute.run import Counts, Run
 from fauna.plan.writing import InsertPlan
 from fauna.shard.engine_errors import CheckViolation, EngineError, NotNullViolation, TypeViolation
 from fauna.shard.shard import Statements
+from fauna.sqltypes import UINT64_MAX, Stored, from_unsigned, to_unsigned
 
 
 class RowNumbering:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fauna.answer import Row, Stored
 from fauna.errors import SqlError, error
 from fauna.execute.run import Args, Run
 from fauna.plan.writing import RowQuery, ViewCheck
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import LATEST
+from fauna.sqltypes import Row, Stored
 
 
 class OutsideView(EngineError):

@@ -6,19 +6,19 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from fauna.answer import Row, Stored
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError
 from fauna.execute.auto_increment import AutoIncrement
 from fauna.execute.engine import COMPILER
 from fauna.execute.row_ids import RowIds
 from fauna.execute.triggers import Fire, no_triggers
+from fauna.ir.row_statements import ReadRow
 from fauna.plan.context import StatementContext
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ConstantRefused, Parameters, ShardStatement, Supply
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.row_statements import ReadRow
 from fauna.shard.shard import MatchCheck, Rows, Statements, TableAccess, Transaction, Written
+from fauna.sqltypes import Row, Stored
 
 Args = Sequence[Stored]
 

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from operator import itemgetter
 from typing import Any
 
-from fauna.answer import Row
 from fauna.plan.query import ShortSort, SortKey
+from fauna.sqltypes import Row
 
 _KEY = itemgetter(0)
 

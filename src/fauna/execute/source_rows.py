@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from hashlib import blake2b
 
-from fauna.answer import Row
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.execute.rows_kept import RowsKept
+from fauna.execute.row_buffer import RowsKept
 from fauna.execute.run import Args, Run
 from fauna.plan.writing import InsertPlan, SelectedRows
 from fauna.shard.shard import Rows, TableAccess
+from fauna.sqltypes import Row
 
 
 def guards_target(run: Run, plan: InsertPlan, reads: Sequence[TableAccess]) -> bool:

@@ -6,8 +6,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from fauna.answer import Stored
 from fauna.catalog.schema import Table
+from fauna.sqltypes import Stored
 
 Read = Callable[[str, Sequence[Stored]], Sequence[Sequence[Any]]]
 

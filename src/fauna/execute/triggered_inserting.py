@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from fauna.answer import Stored
 from fauna.execute import inserting
 from fauna.execute.inserting import Inserter
 from fauna.execute.row_queries import query_row
 from fauna.execute.run import Args, Counts, Run, whole_row
 from fauna.execute.triggers import has_after, settle_nulls
 from fauna.plan.writing import InsertPlan
+from fauna.sqltypes import Stored
 
 
 def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:

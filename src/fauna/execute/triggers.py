@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Collection, MutableMapping
 from typing import Protocol
 
-from fauna.answer import Kind, Stored
 from fauna.catalog.schema import Table
 from fauna.catalog.values import implicit_default
 from fauna.errors import error
+from fauna.parser.ast.triggers import RowEvent, Time
 from fauna.plan.context import StatementContext
 from fauna.plan.parameters import Supply
-from fauna.sql.ast.triggers import RowEvent, Time
 from fauna.sql.bind.assignment import cut_to
+from fauna.sqltypes import Kind, Stored
 
 RowValues = MutableMapping[str, Stored]
 """Of a row, by lower-case column name."""

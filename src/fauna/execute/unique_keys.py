@@ -7,13 +7,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from fauna.answer import Stored
 from fauna.catalog.schema import Table
 from fauna.execute.engine import equal_key
 from fauna.execute.run import Run
 from fauna.plan.placement import SpreadKey
 from fauna.shard.engine_errors import UniqueViolation
 from fauna.shard.shard import MatchCheck
+from fauna.sqltypes import Stored
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,18 +6,18 @@ from collections.abc import Callable, Mapping, Sequence
 from itertools import islice
 from typing import Final
 
-from fauna.answer import MustMove, Row, Stored
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Index, Table
 from fauna.errors import SqlError
 from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents, parents_changed, parents_went
+from fauna.execute.row_buffer import RowsKept
 from fauna.execute.row_moves import move_row
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
-from fauna.execute.rows_kept import RowsKept
 from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, whole_row
 from fauna.execute.triggers import has_after, settle_nulls
 from fauna.execute.unique_keys import claim
+from fauna.ir.row_statements import ReadOther, ReadRow
 from fauna.plan.context import IGNORING
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.placement import RowPlace
@@ -39,8 +39,8 @@ from fauna.shard.engine_errors import (
     RaisedByTrigger,
     UniqueViolation,
 )
-from fauna.shard.row_statements import ReadOther, ReadRow
 from fauna.shard.shard import LATEST, MatchCheck, Statements
+from fauna.sqltypes import MustMove, Row, Stored
 
 BATCH_ROWS: Final = 256
 _LOCKED_AHEAD_MAX: Final = 1_000

@@ -1,6 +1,7 @@
 """Followers: a second server that has the blocks of another, its source, and so all that the source has.
 
-For      both sides of it.  The source tells what is settled (`cut`), wakes who waits for more (`fauna.txn.growth`), hands blocks
+For      both sides of it.  The source tells what is settled (`cut`), wakes who waits for more (`fauna.txn.commit_notifier`),
+hands blocks
          out (`fauna.session.call.blocks`) and its files (`file_copies`).  The follower fetches those first (`first_copy`),
          then asks for blocks (`source`), keeps them until they are applied (`inbox`), applies them (`applier`) and goes on with
          that as long as it runs (`follower`); `start` makes its directory, `following` ties it to the open database.

@@ -17,8 +17,8 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Final
 
-from fauna.catalog import store
 from fauna.catalog.schema import Catalog
+from fauna.catalog.sqlite import store
 from fauna.errors import FaunaError
 from fauna.follow.blocks import Block
 from fauna.follow.inbox import Inbox

@@ -18,8 +18,8 @@ import zstandard
 
 from fauna.errors import FaunaError
 from fauna.execute.engine import configure
-from fauna.shard.engines.sqlite.copying import copy_file, must_have_room
 from fauna.shard.sealed_images import read_image, remove_image
+from fauna.shard.sqlite.copying import copy_file, must_have_room
 
 PART_BYTES: Final = 1 << 20
 _PREFIX: Final = "follower-copy-"

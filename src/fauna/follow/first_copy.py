@@ -18,13 +18,13 @@ from fauna.clock import SystemClock
 from fauna.directories import remove_database, sync_directory
 from fauna.errors import StartError
 from fauna.execute.engine import configure
-from fauna.follow.cut import Cut
+from fauna.follow.consistent_cut import Cut
 from fauna.follow.file_copies import PART_BYTES
 from fauna.follow.source import Source, shown, unexpected
 from fauna.link.address import Address
 from fauna.progress import Progress, shown_bytes
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.engines.sqlite import copying
+from fauna.shard.sqlite import copying
 from fauna.verification.findings import CannotVerify
 from fauna.verification.verify import Request, verify
 

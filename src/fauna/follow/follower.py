@@ -16,12 +16,12 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from fauna.access.column_secrets import ColumnSecrets
+from fauna.access.secrets.column_secrets import ColumnSecrets
 from fauna.chain.encoding import Malformed, block_hash
 from fauna.errors import FaunaError
 from fauna.follow.applier import Applied, Applier, batches
 from fauna.follow.blocks import Block
-from fauna.follow.cut import Cut
+from fauna.follow.consistent_cut import Cut
 from fauna.follow.inbox import Inbox
 from fauna.follow.source import Heads, Source, WrongSource, must_continue, shown
 from fauna.follow.status import CONNECTING, FOLLOWING, STOPPED, ShardStatus, Status

@@ -13,9 +13,9 @@ from fauna.link.address import Address
 
 if TYPE_CHECKING:
     from fauna.access.accounts import Accounts
-    from fauna.access.column_secrets import ColumnSecrets
+    from fauna.access.secrets.column_secrets import ColumnSecrets
     from fauna.execute.auto_increment import AutoIncrement
-    from fauna.txn.past import Past
+    from fauna.txn.history import Past
     from fauna.txn.storage import Storage
 
 

@@ -13,7 +13,7 @@ from fauna.chain.encoding import block_hash
 from fauna.chain.packing import IN_PARTS
 from fauna.errors import FaunaError
 from fauna.follow.blocks import Block
-from fauna.follow.cut import Cut, Head
+from fauna.follow.consistent_cut import Cut, Head
 from fauna.follow.inbox import Inbox
 from fauna.link.address import Address
 from fauna.link.exceptions import Error, OperationalError

@@ -18,7 +18,7 @@ from fauna.directories import remove_database
 from fauna.errors import StartError
 from fauna.execute.engine import open_directory, shard_opener
 from fauna.follow.applier import Applier, batches
-from fauna.follow.cut import Cut
+from fauna.follow.consistent_cut import Cut
 from fauna.follow.first_copy import fetch_files, must_be_sealed
 from fauna.follow.follower import known_heads, streams
 from fauna.follow.inbox import FILE, Inbox, is_follower

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from fauna.answer import Row, Stored
 from fauna.clock import shown
 from fauna.link.address import Address
+from fauna.sqltypes import Row, Stored
 
 CONNECTING: Final = "connecting"
 FOLLOWING: Final = "following"

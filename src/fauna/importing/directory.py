@@ -10,7 +10,7 @@ from urllib.parse import unquote
 
 from fauna.importing import dump
 from fauna.importing.columns import Conventions
-from fauna.importing.fresh import Databases
+from fauna.importing.empty_database import Databases
 from fauna.importing.report import Report, Table
 from fauna.importing.table import TableOptions, import_table
 from fauna.link.exceptions import InterfaceError

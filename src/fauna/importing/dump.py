@@ -14,8 +14,8 @@ from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import is_mariadb
 from fauna.exporting.sql_text import masked
 from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, default_collation_notes, from_mysql, make
+from fauna.importing.empty_database import Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
-from fauna.importing.fresh import Databases
 from fauna.importing.report import Report, Table
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
 from fauna.importing.target import value_of

@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 from typing import Final
 
-from fauna.client.packed import reading, unpacked
+from fauna.client.compressed_files import reading, unpacked
 from fauna.importing.workbook import is_workbook
 
 HEAD_BYTES: Final = 4096

@@ -16,7 +16,7 @@ from fauna.exporting.sql_text import masked
 from fauna.exporting.visibility import hidden_objects
 from fauna.importing.checksums import Checksums
 from fauna.importing.definitions import FLAT_GEOMETRY, default_collation_notes, from_mysql, in_any_order, make
-from fauna.importing.fresh import Databases
+from fauna.importing.empty_database import Databases
 from fauna.importing.report import Report, Table
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
 from fauna.importing.target import RefusedRow, Row, insert, set_modes, value_of

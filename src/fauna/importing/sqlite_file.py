@@ -10,7 +10,7 @@ import apsw
 
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.importing import dates, numbers, sqlite_expressions, sqlite_schema, sqlite_views
-from fauna.importing.fresh import Databases
+from fauna.importing.empty_database import Databases
 from fauna.importing.literals import family
 from fauna.importing.report import Report, Table
 from fauna.importing.sqlite_reader import SqliteFile, quoted

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from fauna.client.packed import reading, unpacked
+from fauna.client.compressed_files import reading, unpacked
 from fauna.client.sql_lines import WIDE_MARKS
 from fauna.importing.encodings import SAMPLE_BYTES, readings
 from fauna.link.exceptions import InterfaceError

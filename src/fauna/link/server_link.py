@@ -25,12 +25,12 @@ from pymysql.protocol import FieldDescriptorPacket, MysqlPacket  # type: ignore[
 
 from fauna.link import hosts
 from fauna.link.address import Address
-from fauna.link.any_bytes import ANY_BYTES
 from fauna.link.binary_protocol import Read, execute_payload, read_row, reader
 from fauna.link.exceptions import InterfaceError, OperationalError, ProgrammingError, error_of
 from fauna.link.interface import Answer, Column, Guard, Shape
-from fauna.link.meanings import keeps_meanings
+from fauna.link.invalidation import keeps_meanings
 from fauna.link.placeholders import arrange, statement_of
+from fauna.link.surrogate_utf8 import ANY_BYTES
 
 STATEMENTS_MAX: Final = 256  # prepared statements kept open per connection; the least used is closed first
 _SECURE_TRANSPORT_REQUIRED: Final = 3159

@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterable
 from datetime import datetime
 from typing import Any, Final
 
-from fauna.answer import BIGINT_TYPE, INT64_MAX, INT64_MIN, INT_TYPE, Kind, ResultColumn, SqlType, Stored, varbinary, varchar
 from fauna.catalog.values import from_python, to_python
 from fauna.link.exceptions import ProgrammingError
+from fauna.sqltypes import BIGINT_TYPE, INT64_MAX, INT64_MIN, INT_TYPE, Kind, ResultColumn, SqlType, Stored, varbinary, varchar
 
 Bound = tuple[SqlType, Stored]
 Decode = Callable[[Iterable[tuple[Stored, ...]]], Iterable[tuple[Any, ...]]]

@@ -1,4 +1,4 @@
-/* Texts in the order of one collation, as `fauna.sql.collation` has it: to compare two, and to make keys that sort as they do. */
+/* Texts in the order of one collation, as `fauna.sql.runtime.collation` has it: to compare two, and to make keys that sort as they do. */
 #ifndef FAUNA_COLLATION_H
 #define FAUNA_COLLATION_H
 
@@ -18,7 +18,7 @@ typedef struct {
 
 enum { CONTRACTION_POINTS = 3, CONTRACTION_WEIGHTS = 3, HEAD_FILTER = 2048 };
 
-/* Characters that are weighed together; see `fauna.sql.contractions`.  Unused places are 0. */
+/* Characters that are weighed together; see `fauna.sql.runtime.contractions`.  Unused places are 0. */
 typedef struct {
   uint32_t points[CONTRACTION_POINTS];
   uint32_t weights[CONTRACTION_WEIGHTS + 1];
@@ -90,7 +90,7 @@ const Collation *collation_named(const TextFunction *function, sqlite3_value *na
 void like(sqlite3_context *context, int count, sqlite3_value **arguments);
 
 /* register_collation(connection, name, collation): SQLite compares by it what has this name.
-   register_function(connection, name, python, collation_of): "sk" or "lk", see `fauna.sql.collation_callbacks`. */
+   register_function(connection, name, python, collation_of): "sk" or "lk", see `fauna.sql.runtime.collation_callbacks`. */
 PyObject *register_collation(PyObject *module, PyObject *arguments);
 PyObject *register_function(PyObject *module, PyObject *arguments);
 

@@ -11,7 +11,7 @@ def is_loaded() -> bool: ...
 class Collation:
     """weights_of_page: the weights of 256 characters, by the number of their page; None: each weighs itself.  pads: PAD SPACE.
 
-    contractions: (sequence, weights) in ascending order; see `fauna.sql.contractions`."""
+    contractions: (sequence, weights) in ascending order; see `fauna.sql.runtime.contractions`."""
 
     def __init__(
         self, weights_of_page: Callable[[int], list[str]] | None, pads: bool, contractions: list[tuple[str, str]] = ...
@@ -81,7 +81,7 @@ class Generation:
     def number(self) -> int: ...
 
 class ReadLoan:
-    """See `fauna.answer.loan`."""
+    """See `fauna.result.offload`."""
 
     def is_over(self) -> bool: ...
     def take_count(self) -> tuple[int, int, int]: ...
@@ -109,7 +109,7 @@ class TlsRecords:
 def with_records(wrap: Callable[[], ssl.SSLObject], /) -> tuple[ssl.SSLObject, TlsRecords | None]: ...
 
 class RelayLoan:
-    """See `fauna.wire.relay.relay_threads`."""
+    """See `fauna.router.relay_threads`."""
 
     def is_over(self) -> bool: ...
     def take_counts(self) -> list[int]: ...
@@ -182,7 +182,7 @@ class Bell:
     def hush(self) -> bool: ...
 
 class Outlet:
-    """See `fauna.serving.outlets`."""
+    """See `fauna.serving.writer`."""
 
     def write(self, data: bytes, /) -> None: ...
     def flush(self) -> None: ...
@@ -199,7 +199,7 @@ class Sender:
     def close(self) -> None: ...
 
 class Syncs:
-    """See `fauna.shard.engines.sqlite.syncs_in_python`."""
+    """See `fauna.shard.sqlite.wal.syncs_in_python`."""
 
     synced: int
     times: int

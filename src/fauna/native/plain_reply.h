@@ -1,4 +1,4 @@
-/* Where a plain reply of a server's ends: an OK packet, or one result without an error.  `fauna.wire.relay.reply_end` follows all. */
+/* Where a plain reply of a server's ends: an OK packet, or one result without an error.  `fauna.router.backend.response_parser` follows all. */
 #ifndef FAUNA_PLAIN_REPLY_H
 #define FAUNA_PLAIN_REPLY_H
 

@@ -2,9 +2,9 @@
 
    What it cannot answer in a moment is left to the event loop: nothing is done twice but a read.
    SQLite may ask Python for a collation while the thread has the connection: who waits for the thread gives up Python's lock. */
-#include "borrower.h"
+#include "offload_worker.h"
 #include "callback.h"
-#include "lent_read.h"
+#include "offloaded_read.h"
 
 enum {
   LOOKS = 2,  /* that stop a statement, as on the event loop */

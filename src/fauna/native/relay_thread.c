@@ -2,7 +2,7 @@
 
    The client gets nothing of a reply until it is whole and plain.  So whenever a loan ends, the event loop can go on as if it had
    sent the command itself, and read what has come of the reply only now. */
-#include "borrower.h"
+#include "offload_worker.h"
 #include "plain_reply.h"
 #include "text_arguments.h"
 

@@ -1,4 +1,4 @@
-/* The literals in a text that is known but for them; `fauna.sql.text_template` makes what it is compared with.
+/* The literals in a text that is known but for them; `fauna.parser.text_template` makes what it is compared with.
 
    Only what plainly is a literal of the same class is taken: digits that are at most 2^31 - 1, and a string in single quotes without a
    quote, a backslash, a control character or the beginning of a comment. */

@@ -1,6 +1,6 @@
 """Plans: what to run on a shard for one statement shape, ready to run again with other arguments.
 
-For      plain values that `execute` and the session carry out, made of typed statements (`shard.typed`) that an engine has
+For      plain values that `execute` and the session carry out, made of typed statements (`ir.expressions`) that an engine has
          written in its own words (`compiler`).
 Not for  deciding types (`sql.bind`) or touching a shard.
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from fauna.ir.dialect import Dialect
+from fauna.ir.statements import Statement
 from fauna.plan.parameters import ShardStatement, parameters
-from fauna.shard.dialect import Dialect
-from fauna.shard.statements import Statement
 
 
 class Compiler:

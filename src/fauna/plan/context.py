@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, Final, Protocol
 
-from fauna.access.hashes import Hashes
+from fauna.access.secrets.hashes import Hashes
 from fauna.errors import CONDITIONS, SqlError
 
 
@@ -92,7 +92,7 @@ IGNORING: Final = "ignoring"
 
 READ: Final = "rows_read"
 LEFT: Final = "rows_left"
-"""What `StatementContext.scratch` has of an ANALYZE, by this and a table's SQL alias: see `sql.bind.measured`."""
+"""What `StatementContext.scratch` has of an ANALYZE, by this and a table's SQL alias: see `sql.bind.analyze`."""
 
 
 @dataclass(slots=True)

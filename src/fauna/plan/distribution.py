@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from fauna.answer import Stored
 from fauna.plan.parameters import ShardStatement, Supply
+from fauna.sqltypes import Stored
 
 Route = Callable[[Sequence[Stored], Supply], "frozenset[int] | None"]
 """The shards that can have what is asked for, from a run's arguments; None: any may."""

@@ -10,10 +10,10 @@ from typing import Any
 
 import apsw
 
-from fauna.answer import Stored
 from fauna.errors import SqlError, error
+from fauna.ir.expressions import DIRECT_MAX, Const, ParamSource, SessionValue, Slot, Unchanged, ValueList
 from fauna.plan.context import current
-from fauna.shard.typed import DIRECT_MAX, Const, ParamSource, SessionValue, Slot, Unchanged, ValueList
+from fauna.sqltypes import Stored
 
 # Any: a stored value, or an object that only our SQL functions understand.
 Supply = Callable[[str], Any]

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from fauna.answer import Stored
+from fauna.sqltypes import Stored
 
 # Of a table that is written: "" on the first shard alone, HASH any shard may have rows of it, BROADCAST each has all.
 Spread = Literal["", "HASH", "BROADCAST"]

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
-from fauna.answer import SqlType
+from fauna.sqltypes import SqlType
 
 
 class ProgramFunction(NamedTuple):

@@ -6,12 +6,12 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from fauna.answer import ResultColumn, Stored
+from fauna.ir.expressions import ParamSource
 from fauna.plan.distribution import Distribution
-from fauna.plan.needs import NO_NEEDS, Needs
 from fauna.plan.parameters import ShardStatement, Supply, value_of
+from fauna.plan.required_privileges import NO_NEEDS, Needs
 from fauna.shard.shard import TableAccess
-from fauna.shard.typed import ParamSource
+from fauna.sqltypes import ResultColumn, Stored
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +98,7 @@ class QueryPlan:
     past     it reads past states alone, which are the same in every transaction
     notes    warnings of each run
     offset   gives the value of its OFFSET, if it has one
-    in_c     it may be run in C, where there is any: see `sql.bind.in_c`
+    in_c     it may be run in C, where there is any: see `sql.bind.fastpath_eligibility`
     """
 
     statement: ShardStatement

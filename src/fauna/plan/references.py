@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from fauna.answer import Stored
 from fauna.catalog.cascaded_values import Fit
 from fauna.catalog.schema import Table
 from fauna.plan.placement import RowMove, Spread, SpreadKey
+from fauna.sqltypes import Stored
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,12 +14,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from fauna.answer import Stored
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.context import current
 from fauna.plan.distribution import Distribution, Gather, Route
 from fauna.plan.parameters import ShardStatement, Supply
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
+from fauna.sqltypes import Stored
 
 
 @dataclass(frozen=True, slots=True)

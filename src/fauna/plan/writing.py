@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from fauna.answer import ResultColumn, Stored
 from fauna.catalog.schema import Column, Table
-from fauna.catalog.sqlite_schema import ROWID
+from fauna.catalog.sqlite.columns import ROWID
+from fauna.ir.expressions import ParamSource, Slot
 from fauna.plan.distribution import Distribution, Route
-from fauna.plan.needs import NO_NEEDS, Needs
 from fauna.plan.parameters import BuildOne, Parameters, ShardStatement, Supply
 from fauna.plan.placement import RowMove, RowPlace, Spread, SpreadKey
 from fauna.plan.query import InnerLock
 from fauna.plan.references import ChildAction, ParentCheck
+from fauna.plan.required_privileges import NO_NEEDS, Needs
 from fauna.shard.shard import Into, TableAccess
-from fauna.shard.typed import ParamSource, Slot
+from fauna.sqltypes import ResultColumn, Stored
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,6 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import islice
 from typing import Final
 
-from fauna.answer import Row
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.slot_map import SLOTS
 from fauna.execute.engine import COMPILER
@@ -20,7 +19,8 @@ from fauna.plan.placement import RowsMove
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import Rows, Shard
 from fauna.shard.sqlite_files import connect_to_scratch
-from fauna.sql.bind.place import rows_move, spread_tables
+from fauna.sql.distribute.place import rows_move, spread_tables
+from fauna.sqltypes import Row
 
 _ROWS: Final = 500
 _SMALL_ROWS: Final = 2_000

@@ -20,24 +20,24 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final, NamedTuple
 
-from fauna.answer import MustWait
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.slot_map import SLOTS, SlotMap
-from fauna.catalog.store import save_statements
+from fauna.catalog.sqlite.store import save_statements
 from fauna.errors import FaunaError, SqlError, error
 from fauna.execute.engine import COMPILER
 from fauna.execute.unique_keys import lock_key
+from fauna.ir.row_statements import ReadRows
 from fauna.plan.placement import RowsMove, SpreadKey
 from fauna.resharding import goal as goals
 from fauna.resharding.candidates import Candidates
 from fauna.resharding.goal import Goal
 from fauna.resharding.new_shards import add_shards, begin_move, may_have_shards
 from fauna.shard.engine_errors import NoSuchObject
-from fauna.shard.row_statements import ReadRows
 from fauna.shard.shard import MatchCheck, lock_now
-from fauna.sql.bind.place import rows_move, spread_keys, spread_tables
-from fauna.txn.spread import SpreadTransaction
+from fauna.sql.distribute.place import rows_move, spread_keys, spread_tables
+from fauna.sqltypes import MustWait
+from fauna.txn.distributed_transaction import SpreadTransaction
 from fauna.txn.storage import Storage
 
 _LOG = logging.getLogger(__name__)

@@ -9,18 +9,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from fauna.answer import MustWait
 from fauna.catalog.foreign_keys import triggers
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Catalog, ScriptLine, Table
-from fauna.catalog.store import save_statements
+from fauna.catalog.sqlite.store import save_statements
 from fauna.errors import error, unsupported
 from fauna.execute.engine import COMPILER
 from fauna.shard import atomic_ddl
 from fauna.shard.chained import ChainedShard
 from fauna.shard.shard import Isolation, Shard, lock_now, locked
-from fauna.sql.bind.place import rows_move
-from fauna.txn.spread import SpreadTransaction
+from fauna.sql.distribute.place import rows_move
+from fauna.sqltypes import MustWait
+from fauna.txn.distributed_transaction import SpreadTransaction
 from fauna.txn.storage import Storage
 
 _ROWS: Final = 500

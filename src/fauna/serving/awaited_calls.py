@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import Callable
 from typing import Any
 
-from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError
+from fauna.result import LocalInfile, Result
 from fauna.serving.loop_driver import LoopDriver, Workers
 
 

@@ -7,10 +7,10 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from fauna.answer import MustWait, Ticket
-from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError
+from fauna.result import LocalInfile, Result
 from fauna.serving.driver import Driver
+from fauna.sqltypes import MustWait, Ticket
 
 
 class BlockingCalls(Driver):

@@ -17,7 +17,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from fauna.answer import MustMove, MustWait, Ticket
+from fauna.sqltypes import MustMove, MustWait, Ticket
 
 
 class Driver:

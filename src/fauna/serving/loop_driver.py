@@ -7,9 +7,9 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Protocol
 
-from fauna.answer import MustWait, Ticket
-from fauna.answer.result import Result
+from fauna.result import Result
 from fauna.serving.driver import Driver
+from fauna.sqltypes import MustWait, Ticket
 
 
 class Workers(Protocol):

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 
 from fauna import native
-from fauna.answer import Ticket
+from fauna.sqltypes import Ticket
 
 log = logging.getLogger("fauna")
 

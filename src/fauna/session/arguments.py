@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from enum import Enum
 
-from fauna.answer import SqlType, Stored
+from fauna.sqltypes import SqlType, Stored
 
 
 class Absent(Enum):

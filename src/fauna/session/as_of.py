@@ -37,8 +37,8 @@ def as_of_value(name: str, value: Any, zone: str) -> str:
 
 
 def _time_text(value: Any) -> str | None:
-    from fauna.answer import datetime_type, varchar
     from fauna.sql.convert import Mode, conversion
+    from fauna.sqltypes import datetime_type, varchar
 
     if isinstance(value, datetime.datetime):
         return value.strftime("%Y-%m-%d %H:%M:%S.%f")

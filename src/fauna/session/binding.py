@@ -7,24 +7,23 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from fauna.answer import SqlType, Stored
 from fauna.errors import SqlError
 from fauna.execute.engine import COMPILER
-from fauna.plan.needs import Needs
+from fauna.parser import ast, parse
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
+from fauna.plan.required_privileges import Needs
 from fauna.session import long_planning, reading, system_time
-from fauna.session.rights import must_hold_all, refusal_of_failed
+from fauna.session.privileges.check import must_hold_all, refusal_of_failed
 from fauna.session.system_tables import SYSTEM_TABLES
 from fauna.session.table_readers import estimated_rows
 from fauna.shard.supervisor import shielded
-from fauna.sql import ast
 from fauna.sql.bind.context import BindContext, BoundAnew, RowPolicies, SlotTypes
 from fauna.sql.bind.statement import bind_statement
 from fauna.sql.bind.times import Times
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
-from fauna.sql.parse import parse
 from fauna.sql.user_variables import UNDEFINED, type_in_variable
+from fauna.sqltypes import SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from fauna.catalog import charsets as catalog
-from fauna.sql.parse.raw_text import of_statement
+from fauna.parser.raw_text import of_statement
 
 
 @dataclass(frozen=True, slots=True)

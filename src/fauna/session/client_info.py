@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from fauna.access.roster import Name
+from fauna.access.acl import Name
 
 
 class Certificate(NamedTuple):

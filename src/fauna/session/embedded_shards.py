@@ -6,10 +6,8 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from fauna.answer import MustMove, Stored, Ticket
-from fauna.answer.packets import PacketForms, Packets, PacketSource
 from fauna.catalog.slot_map import SlotMap
-from fauna.execute import inserting, over_shards, point_writes, triggered_inserting, writing
+from fauna.execute import inserting, point_writes, scatter_gather, triggered_inserting, writing
 from fauna.execute.executor import Locking, RowsMoved
 from fauna.execute.run import Counts, Run
 from fauna.plan.context import StatementContext
@@ -17,9 +15,11 @@ from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
+from fauna.result.packets import PacketForms, Packets, PacketSource
 from fauna.session import system_time
 from fauna.shard.keyed_change import KeyedChange
 from fauna.shard.shard import Counted, Isolation, Params, Rows, Statements, TableAccess, Transaction
+from fauna.sqltypes import MustMove, Stored, Ticket
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -199,7 +199,7 @@ class EmbeddedShards:
         return writing.delete_rowwise(run, plan, args)
 
 
-def _reads_past(session: State) -> over_shards.Read:
+def _reads_past(session: State) -> scatter_gather.Read:
     """Outside of any transaction, whose connections may see an older state of the history than there is."""
     shards, watch = session.storage.shards, session.watch
     return lambda n, sql, params: shards[n].autocommit_query(sql, params, inline=False, watch=watch)
@@ -217,7 +217,7 @@ def _kept(session: State, states: Sequence[tuple[int, int]], rows: Rows) -> Rows
     return rows
 
 
-def _keeping(session: State, states: Sequence[tuple[int, int]], read: over_shards.Read) -> over_shards.Read:
+def _keeping(session: State, states: Sequence[tuple[int, int]], read: scatter_gather.Read) -> scatter_gather.Read:
     return lambda shard, sql, params: _kept(session, states, read(shard, sql, params))
 
 
@@ -263,7 +263,7 @@ def _query(
 
 
 def _rows(
-    session: State, step: GatherAndFinish, args: Args, read: over_shards.Read, done: Callable[[], None] = lambda: None,
+    session: State, step: GatherAndFinish, args: Args, read: scatter_gather.Read, done: Callable[[], None] = lambda: None,
     *, locking: bool = False,
 ) -> Rows:  # fmt: skip
     read_past = _reads_past(session)
@@ -271,5 +271,5 @@ def _rows(
     if states:  # each shard's rows are opened when it is their turn
         read, read_past = _keeping(session, states, read), _keeping(session, states, read_past)
     context = session.diagnostics.context
-    run = over_shards.Run(read, args, session.supply, context, session.watch, locking, session.statement.noted, read_past)
-    return over_shards.rows_of(session.node.means, step, run, done)
+    run = scatter_gather.Run(read, args, session.supply, context, session.watch, locking, session.statement.noted, read_past)
+    return scatter_gather.rows_of(session.node.means, step, run, done)

@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from fauna.answer import Kind, Row, SqlType, Stored
 from fauna.catalog.charsets import string_codec
 from fauna.errors import error
 from fauna.execute.executor import RowsMoved
+from fauna.parser import ast
+from fauna.parser.raw_text import of_statement
 from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading, table_access
 from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls
-from fauna.session.rights import must_hold
+from fauna.session.privileges.check import must_hold
 from fauna.shard.postponed import Postponed
-from fauna.sql import ast
-from fauna.sql.parse.raw_text import of_statement
+from fauna.sqltypes import Kind, Row, SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State

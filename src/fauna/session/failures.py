@@ -7,17 +7,17 @@ import traceback
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.secret_text import secrets_in, without
-from fauna.access.sight import sees_table
-from fauna.answer import SqlType, Stored
+from fauna.access.redaction import secrets_in, without
+from fauna.access.visibility import sees_table
 from fauna.catalog.secret_names import secret_names
-from fauna.catalog.violations import explain_violation
+from fauna.catalog.sqlite.violations import explain_violation
 from fauna.errors import STOPPED, SqlError, error, without_names
-from fauna.session.audit import noted
+from fauna.parser.raw_text import with_shown_bytes
+from fauna.session.audit import hooks
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.full_disk import means_full
 from fauna.sql.bind.expression_text import with_arguments
-from fauna.sql.parse.raw_text import with_shown_bytes
+from fauna.sqltypes import SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -77,7 +77,7 @@ def failed(
         if not context.warnings or context.warnings[-1].message != problem.message:
             context.warn_error(problem, "Error")
     if session.node.audit.rules.on:
-        noted.failed(session, problem)
+        hooks.failed(session, problem)
     return problem
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.privileges import Need
-from fauna.answer import MustMove
 from fauna.errors import error
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
+from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
     from fauna.session.state import State

@@ -9,7 +9,6 @@ from dataclasses import replace
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from fauna.answer import MustMove, Row, Stored
 from fauna.execute.executor import Locking
 from fauna.execute.run import Run
 from fauna.plan.distribution import Distribution
@@ -18,6 +17,7 @@ from fauna.plan.query import INSIDE, SKIP_LOCKED, TAKEN, InnerLock, QueryPlan
 from fauna.session import reading
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow
 from fauna.shard.shard import LATEST, MatchCheck, Rows, TableAccess, Transaction
+from fauna.sqltypes import MustMove, Row, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State

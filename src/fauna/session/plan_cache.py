@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 from typing import Final
 
+from fauna.parser import ast
+from fauna.parser.normalize import Lifted, Spelling
 from fauna.plan.plan import CachedPlan, Plan
-from fauna.session.parsed_texts import ParsedTexts
-from fauna.sql import ast
+from fauna.session.parse_cache import ParsedTexts
 from fauna.sql.bind.used_variables import VariableRead
-from fauna.sql.shape import Lifted, Spelling
 
 VARIANTS_MAX: Final = 16  # plans of one shape that differ in the literals that they depend on
 SCOPES_MAX: Final = 4096

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
-from fauna.answer import ResultColumn, SqlType, Stored
 from fauna.catalog.schema import Table
-from fauna.plan.needs import Needs
+from fauna.parser import ast
 from fauna.plan.plan import CachedPlan, Plan
+from fauna.plan.required_privileges import Needs
 from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
 from fauna.session.arguments import Absent
 from fauna.session.plan_cache import LONG_CHARACTERS
 from fauna.shard.keyed_change import KeyedChange
-from fauna.sql import ast
 from fauna.sql.parameter_substitution import deciding, filled
+from fauna.sqltypes import ResultColumn, SqlType, Stored
 
 PLANS_MAX: Final = 32  # combinations of parameter types kept for one statement
 PAST_PLANS_MAX: Final = 16  # for one of these, of those that differ in the catalogs of the times that it names

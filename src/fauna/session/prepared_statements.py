@@ -7,19 +7,18 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
-from fauna.answer import NULL_TYPE, ResultColumn
 from fauna.errors import SqlError, error
+from fauna.parser import Parsed, ast, parse_full
 from fauna.plan.query import QueryPlan
 from fauna.plan.writing import InsertPlan
 from fauna.session.binding import bind_context, planned
 from fauna.session.long_planning import scanned
 from fauna.session.prepared_statement import Home, PreparedStatement
 from fauna.session.state import State
-from fauna.sql import ast
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.target_table import SystemTableWritten
 from fauna.sql.parameter_substitution import deciding, filled
-from fauna.sql.parse import Parsed, parse_full
+from fauna.sqltypes import NULL_TYPE, ResultColumn
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -74,7 +73,7 @@ class PreparedStatements:
         if isinstance(parsed.statement, (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)):
             statement.columns = self._columns(parsed.statement)
         else:
-            from fauna.session.show_statement import columns_of
+            from fauna.session.statements.show import columns_of
 
             statement.columns = columns_of(session, parsed.statement)
         return statement

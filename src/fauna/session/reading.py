@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from fauna.answer import Stored
 from fauna.execute.executor import LOCKED, Locking
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.steps import to_read
 from fauna.shard.shard import LATEST, Isolation, MatchCheck, Rows, TableAccess, Transaction
+from fauna.sqltypes import Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State

@@ -9,37 +9,37 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.answer import MustMove, ResultColumn, Row, Stored
-from fauna.answer.effort import SORTED
-from fauna.answer.packets import PacketForms, Packets
-from fauna.answer.result import Result
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Column, Table
-from fauna.catalog.violations import explain_violation
+from fauna.catalog.sqlite.violations import explain_violation
 from fauna.errors import SqlError, error
 from fauna.execute import short_sort
 from fauna.execute.run import Counts, Run
+from fauna.metrics.engine_counters import SORTED
 from fauna.plan.context import StatementContext, this_thread
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan, ShortSort
 from fauna.plan.steps import ON_FIRST, OnOneShard, ReadStep, WriteOnShards, to_read, to_write
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseDeletePlan, RowwisePlan, RowwiseUpdatePlan, UpdatePlan
+from fauna.result import Result
+from fauna.result.packets import PacketForms, Packets
 from fauna.session import locking_reads, reading, system_time, table_access
-from fauna.session.audit import noted
+from fauna.session.audit import hooks
 from fauna.session.ddl.table_expressions import compile_generated
+from fauna.session.fastpath.autocommit_insert import insert_alone
+from fauna.session.fastpath.row_stream import PacketRows
 from fauna.session.function_calls import begin_calls, must_not_be_used
-from fauna.session.lone_insert import insert_alone
-from fauna.session.masked_values import check_query
-from fauna.session.packet_rows import PacketRows
-from fauna.session.rights import must_hold_all
-from fauna.session.tally import change_of
+from fauna.session.privileges.check import must_hold_all
+from fauna.session.privileges.masked_values import check_query
+from fauna.session.status.session_counters import change_of
 from fauna.session.triggers import Firing, done_once
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
 from fauna.shard.shard import Isolation, Rows, Transaction
 from fauna.sql.bind.expression_text import with_arguments
-from fauna.sql.narrow import NarrowOverflow
+from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sql.user_variables import kept
+from fauna.sqltypes import MustMove, ResultColumn, Row, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -65,7 +65,7 @@ def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None
 
 def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None = None) -> Result:
     if session.security.audited:
-        noted.planned(session, plan)
+        hooks.planned(session, plan)
     if plan.needs.held_by is not session.security.rights:
         must_hold_all(session, plan.needs)
     if plan.needs.outputs or plan.needs.assigns:
@@ -324,7 +324,7 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     """Insert the rows of plans that differ in the shape of their rows alone."""
     plan, first = plans[0]
     if session.security.audited:
-        noted.planned(session, plan)
+        hooks.planned(session, plan)
     for each, _ in plans:
         if each.needs.held_by is not session.security.rights:
             must_hold_all(session, each.needs)
@@ -394,7 +394,7 @@ def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]
 def change(session: State, plan: ChangePlan, args: Args) -> Result:
     """UPDATE or DELETE."""
     if session.security.audited:
-        noted.planned(session, plan)
+        hooks.planned(session, plan)
     if plan.needs.held_by is not session.security.rights:
         must_hold_all(session, plan.needs)
     if table_access.is_restricted(session):
@@ -476,7 +476,7 @@ def finished(session: State, counts: Counts, info: str, returning: tuple[ResultC
     if session.sequences.moved:
         session.sequences_moved()
     if session.statement.note is not None:
-        noted.sealed(session)
+        hooks.sealed(session)
     durable = session.transactions.end_statement()
     if returning is not None:
         result = Result(returning, iter(counts.rows), warnings, session.status, durable, ready=True)

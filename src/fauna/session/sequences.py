@@ -11,11 +11,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
-from fauna.answer import INT64_MAX
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Sequence
 from fauna.errors import error
 from fauna.shard.shard import Shard, Statements, Transaction, locked
+from fauna.sqltypes import INT64_MAX
 
 RESERVED_MIN: Final = 1000  # values reserved at a time; CACHE of the sequence when that is more
 READY_MIN: Final = 100  # fewer than this in memory: reserve before a statement starts

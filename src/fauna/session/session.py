@@ -7,65 +7,67 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
-from fauna.access.hashes import HashesWanted
 from fauna.access.privileges import Need
-from fauna.answer import MustMove, MustWait, ResultColumn, SqlType, Stored
-from fauna.answer.effort import Effort
-from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
-from fauna.answer.packets import PacketForms, PacketQuery, Packets
-from fauna.answer.result import LocalInfile, Result
+from fauna.access.secrets.hashes import HashesWanted
 from fauna.errors import SqlError, error
+from fauna.execute.bulk_insert import ListedRows
 from fauna.execute.executor import RowsMoved
-from fauna.execute.listed_rows import ListedRows
 from fauna.execute.run import Counts
+from fauna.metrics.engine_counters import Effort
+from fauna.parser import Parsed, ast, parse
+from fauna.parser.long_literals import Charset, LongText, take_out
+from fauna.parser.multi_statements import split_statements
+from fauna.parser.normalize import Lifted, lift
 from fauna.plan.parameters import ConstantRefused
 from fauna.plan.plan import CachedPlan, Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.writing import InsertPlan
-from fauna.session import bulk, dumped_system_tables, run_plans, set_statement, statement_settings, statements, system_time
+from fauna.result import LocalInfile, Result
+from fauna.result.offload import Answered, LentRead, LentSocket, ReadLoan
+from fauna.result.packets import PacketForms, PacketQuery, Packets
+from fauna.session import run_plans, system_time
+from fauna.session.accounts import dumped_system_tables
 from fauna.session.arguments import BulkRow
-from fauna.session.audit import noted
+from fauna.session.audit import hooks
 from fauna.session.audit.record import DONE, PREPARED, ROLLED_BACK
-from fauna.session.awaited_hashes import awaited
 from fauna.session.binding import bind, bind_context, planned
 from fauna.session.call import change_streams
 from fauna.session.client_info import ClientInfo
 from fauna.session.ddl import lost_temporary_tables, run_ddl
+from fauna.session.digest_plans import TogetherOnly, insert_plans, literals_at, plan_key, plan_of
 from fauna.session.embedded_shards import EmbeddedShards
 from fauna.session.failures import discreet, failed
-from fauna.session.held_back import must_be_free, must_go_on
-from fauna.session.lent_session import answered_on_loan, lend, text_read
-from fauna.session.lifted_plans import TogetherOnly, insert_plans, literals_at, plan_key, plan_of
-from fauna.session.listed_rows import CHARACTERS_MIN, plain_rows
+from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, plain_rows
+from fauna.session.fastpath.offload import answered_on_loan, lend, text_read
+from fauna.session.fastpath.point_write import packet_write, write
+from fauna.session.fastpath.select import ArgumentsOf, PacketRead, answer, packet_read
+from fauna.session.fastpath.transaction_control import WORDS_CHARACTERS_MAX, of_words
 from fauna.session.long_planning import LONG_CHARACTERS, preparing, scanned
-from fauna.session.packet_read import ArgumentsOf, PacketRead, answer, packet_read
-from fauna.session.packet_write import packet_write, write
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
-from fauna.session.rights import must_hold
+from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.decrypt import may_decrypt
+from fauna.session.privileges.restrictions import must_be_free, must_go_on
 from fauna.session.routines import functions
-from fauna.session.secrets import may_decrypt
 from fauna.session.sequences import NoValuesLeft
+from fauna.session.session_values import supplied
 from fauna.session.state import Found, State
 from fauna.session.state_changes import StateChanges, state_changes
 from fauna.session.statement import Params, Statement
-from fauna.session.supplies import supplied
-from fauna.session.transaction_words import WORDS_CHARACTERS_MAX, of_words
+from fauna.session.statements import bulk, dispatch, set_statement_for
+from fauna.session.statements import set as set_statement
+from fauna.session.statements.hash_wait import awaited
 from fauna.session.variables import UserDefined
 from fauna.shard.engine_errors import NoSuchObject, Overflow
 from fauna.shard.postponed import Postponed
-from fauna.sql import ast
 from fauna.sql.bind.context import ListOutOfPlace, SlotTypes
 from fauna.sql.bind.target_table import SystemTableWritten
 from fauna.sql.functions import user_locks
-from fauna.sql.multi_statements import split_statements
-from fauna.sql.narrow import NarrowOverflow
-from fauna.sql.parse import Parsed, parse
-from fauna.sql.parse.long_literals import Charset, LongText, take_out
-from fauna.sql.shape import Lifted, lift
+from fauna.sql.runtime.narrow import NarrowOverflow
+from fauna.sqltypes import MustMove, MustWait, ResultColumn, SqlType, Stored
 
 if TYPE_CHECKING:
-    from fauna.session.node import Node
+    from fauna.session.instance.instance import Node
 
 INLINE_ROWS_MAX = 16
 REPLANS_MAX = 8
@@ -121,7 +123,7 @@ class Session(State):
             if len(text) <= WORDS_CHARACTERS_MAX:
                 words = of_words(text)
                 if words is not None:
-                    return statements.run(self, words)
+                    return dispatch.run(self, words)
             if not inline and type(text) is LongText:
                 text = self.statement.text = text.for_definitions(scope.flags)
             if len(text) >= CHARACTERS_MIN and text.lstrip()[:1] in "iIrR" and type(text) is str:
@@ -146,7 +148,7 @@ class Session(State):
             raise failed(self, problem, partial(literals_at, lifted, self.diagnostics.context.row)) from None
         finally:
             if self.statement.note is not None:
-                noted.ended(self)
+                hooks.ended(self)
             if not inline:
                 self.statement.text = text[:SHOWN_CHARACTERS_MAX]
             self.statement.runs = False
@@ -161,7 +163,7 @@ class Session(State):
 
     def besides_left(self, *, committed: bool) -> None:
         done = PREPARED if self.transactions.is_xa else DONE
-        noted.left(self, done if committed else ROLLED_BACK)
+        hooks.left(self, done if committed else ROLLED_BACK)
 
     def _begin(self, text: str, params: Params, inline: bool) -> None:
         held = self.storage.starts.ticket
@@ -242,11 +244,11 @@ class Session(State):
             if isinstance(parsed.statement, CACHED):
                 return self._run_lifted(lifted, parsed)
         if lifted is not None and lifted.text[:3].lower() == "set":
-            settings = statement_settings.settings_of(self, lifted)
+            settings = set_statement_for.settings_of(self, lifted)
             if settings is not None:
                 self.new_context(storing=False)
                 with set_statement.holding(self, settings):
-                    return self._run_lifted(statement_settings.shape_for(lifted))
+                    return self._run_lifted(set_statement_for.shape_for(lifted))
         return self.run_statement(scanned(self, texts.parse, text, flags).statement, (), inline)
 
     # ── running ──
@@ -256,7 +258,7 @@ class Session(State):
         self.statement.params = params
         self.statement.inline = inline
         if not isinstance(statement, CACHED):
-            return statements.run(self, statement)
+            return dispatch.run(self, statement)
         args = tuple([value for _, value in params])
         types = tuple([sql_type for sql_type, _ in params])
         return self.guarded(lambda: run_plans.run(self, bind(self, statement, types, args), args))
@@ -380,7 +382,7 @@ class Session(State):
             raise failed(self, problem) from None
         finally:
             if self.statement.note is not None:
-                noted.ended(self)
+                hooks.ended(self)
             self.statement.runs = False
             self.transactions.pause(retried=self.statement.retried)
 
@@ -416,7 +418,7 @@ class Session(State):
             raise failed(self, problem, partial(_values_of, params), [sql_type for sql_type, _ in params]) from None
         finally:
             if self.statement.note is not None:
-                noted.ended(self)
+                hooks.ended(self)
             self.statement.runs = False
             self.transactions.pause(retried=self.statement.retried)
 
@@ -504,7 +506,7 @@ class Session(State):
         assert isinstance(plan, QueryPlan)
         if not wild:
             return plan.columns
-        from fauna.sql.collation import like
+        from fauna.sql.runtime.collation import like
 
         matches = like("utf8mb4_general_ci", wild)
         return tuple(c for c in plan.columns if matches(c.name))

@@ -12,46 +12,45 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from fauna import native
-from fauna.access.hashes import Hashes
-from fauna.answer import MustMove, SqlType, Stored
-from fauna.answer.result import LocalInfile, Result
+from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Catalog
 from fauna.errors import error
 from fauna.execute.executor import Executor
+from fauna.parser import ast, parse_flags_of
+from fauna.parser.lexer import AS_SENT
 from fauna.plan.context import DateModes, SessionCalls, SizeLimits, StatementContext, this_thread
 from fauna.plan.plan import Plan
+from fauna.result import LocalInfile, Result
+from fauna.session.accounts.loaded_dump import LoadedDump
 from fauna.session.as_of import DEFAULT
 from fauna.session.call.unfinished_calls import UnfinishedCalls
 from fauna.session.client_info import ClientInfo
 from fauna.session.diagnostics import Diagnostics
-from fauna.session.loaded_dump import LoadedDump
+from fauna.session.instance.table_locks import TableLocks
 from fauna.session.plan_scope import PlanScope
 from fauna.session.prepared_statement import Home, PreparedStatement
-from fauna.session.routines.kept import KeptBodies
-from fauna.session.security_context import SecurityContext
+from fauna.session.privileges.security_context import SecurityContext
+from fauna.session.privileges.visibility import must_see
+from fauna.session.routines.cache import KeptBodies
 from fauna.session.sequences import SessionSequences
-from fauna.session.sight import must_see
 from fauna.session.statement import Params, Statement
+from fauna.session.status.session_counters import Tally
 from fauna.session.system_tables import SYSTEM_SCHEMAS
-from fauna.session.table_locks import TableLocks
-from fauna.session.tally import Tally
 from fauna.session.temporary_tables import TemporaryTables
 from fauna.session.transactions import Transactions
 from fauna.session.variables import SessionVariables
 from fauna.shard.engine_errors import NoSuchObject
-from fauna.shard.watch import Watch
-from fauna.sql import ast
+from fauna.shard.interrupt import Watch
 from fauna.sql.bind.context import SessionScope
 from fauna.sql.convert.timestamp import zone
 from fauna.sql.functions.information import leave_the_event_loop
 from fauna.sql.functions.settings import FunctionSettings
-from fauna.sql.parse import parse_flags_of
-from fauna.sql.parse.lexer import AS_SENT
+from fauna.sqltypes import MustMove, SqlType, Stored
 
 if TYPE_CHECKING:
-    from fauna.session.node import Node
+    from fauna.session.instance.instance import Node
 
 STATUS_IN_TRANSACTION = 0x0001
 STATUS_AUTOCOMMIT = 0x0002

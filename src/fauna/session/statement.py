@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fauna.answer import SqlType, Stored
 from fauna.errors import SqlError
-from fauna.execute.over_shards import Fetched
+from fauna.execute.scatter_gather import Fetched
+from fauna.sqltypes import SqlType, Stored
 
 Params = Sequence[tuple[SqlType, Stored]]
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fauna.answer import ResultColumn
 from fauna.sql import fauna_schema
 from fauna.sql.information_schema import TABLES, mysql_tables
+from fauna.sqltypes import ResultColumn
 
 SYSTEM_SCHEMAS: Final = frozenset({"information_schema", "performance_schema", fauna_schema.SCHEMA, mysql_tables.SCHEMA})
 SYSTEM_TABLES: Final[dict[tuple[str, str], Sequence[ResultColumn]]] = {

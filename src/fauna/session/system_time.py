@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from fauna.answer import MustMove, Stored
 from fauna.catalog.lineage import Fate, present_table
-from fauna.catalog.row_versions import Layout
 from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.sqlite.row_versions import Layout
 from fauna.errors import error
 from fauna.plan.plan import CachedPlan, Moment, Plan
 from fauna.session.as_of import microseconds
 from fauna.shard.supervisor import shielded
-from fauna.txn.past import Past
+from fauna.sqltypes import MustMove, Stored
+from fauna.txn.history import Past
 
 if TYPE_CHECKING:
     from fauna.session.state import State

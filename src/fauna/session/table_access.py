@@ -7,13 +7,13 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from fauna.access.privileges import Need
-from fauna.answer import MustWait
 from fauna.errors import error
-from fauna.plan.needs import Needs
-from fauna.session.accounts_named import lacks
-from fauna.session.table_locks import EVERYTHING, NO_TABLE, Accesses, TableKey
+from fauna.parser import ast
+from fauna.plan.required_privileges import Needs
+from fauna.session.accounts.names import lacks
+from fauna.session.instance.table_locks import EVERYTHING, NO_TABLE, Accesses, TableKey
 from fauna.shard.postponed import Postponed
-from fauna.sql import ast
+from fauna.sqltypes import MustWait
 from fauna.ticket import TimedWait
 
 if TYPE_CHECKING:

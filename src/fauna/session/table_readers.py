@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
-from fauna.answer import Row, Stored
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table
 from fauna.execute.table_sizes import Read, size_of
 from fauna.shard.shard import Shard
+from fauna.sqltypes import Row, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State

@@ -7,13 +7,13 @@ import time
 from collections.abc import Callable, Collection
 from typing import Final, NamedTuple
 
-from fauna.answer import Stored, Ticket
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import error
 from fauna.session.next_transaction import NextTransaction
 from fauna.session.variables import SessionVariables
+from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, Transaction
-from fauna.shard.watch import Watch
+from fauna.sqltypes import Stored, Ticket
 from fauna.txn.storage import Storage
 
 Placed = Callable[[tuple[Stored, ...], Collection[int]], tuple[int, tuple[Stored, ...]] | None]

@@ -6,26 +6,26 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
-from fauna.access import refusals
+from fauna.access import denied_errors
+from fauna.access.acl import Name
+from fauna.access.denied_errors import Who
 from fauna.access.privileges import Need
-from fauna.access.refusals import Who
-from fauna.access.roster import Name
-from fauna.answer import BYTES_MAX, NULL_TYPE, Kind, SqlType, Stored
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.triggers import Trigger, of
 from fauna.errors import SqlError
 from fauna.execute.triggers import RowValues
+from fauna.parser.ast.triggers import RowEvent, Time
 from fauna.session.ddl.table_expressions import compile_generated
-from fauna.session.definers import must_exist
+from fauna.session.privileges.definers import must_exist
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked, Surroundings
-from fauna.session.routines.within import run_within
-from fauna.sql.ast.triggers import RowEvent, Time
+from fauna.session.routines.nested_calls import run_within
 from fauna.sql.bind.forms import column_form
 from fauna.sql.bind.stored_functions import variable_type
-from fauna.sql.declared import TEXTUAL
 from fauna.sql.routines.triggers import Body, body_of, check_columns, columns_set
+from fauna.sql.runtime.declared import TEXTUAL
+from fauna.sqltypes import BYTES_MAX, NULL_TYPE, Kind, SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -110,7 +110,7 @@ def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Bod
     needs += [Need("UPDATE", table.schema, table.name, set_)] if set_ else []
     needs += [Need("SELECT", table.schema, table.name, read)] if read else []
     user, _, host = trigger.definer.rpartition("@")
-    refusals.must_hold(rights, needs, Who(Name(user, host), host))
+    denied_errors.must_hold(rights, needs, Who(Name(user, host), host))
 
 
 @contextmanager

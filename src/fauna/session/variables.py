@@ -11,18 +11,18 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from fauna.answer import SqlType, Stored
 from fauna.catalog.charsets import COLLATIONS_BY_ID, MYSQL_COLLATIONS, find_charset, must_charset, must_collation
 from fauna.ddl.create_table import engine_name
 from fauna.errors import error
 from fauna.plan.context import current
 from fauna.session.as_of import as_of_shown
 from fauna.session.audit import rules as audit_rules
-from fauna.sql.collation import is_supported
 from fauna.sql.convert.timestamp import system_zone_name, zone
 from fauna.sql.functions.locales import locale_name
 from fauna.sql.functions.regex import regex_flags
+from fauna.sql.runtime.collation import is_supported
 from fauna.sql.sql_modes import SQL_MODES, in_order
+from fauna.sqltypes import SqlType, Stored
 
 SERVER_VERSION: Final = "10.11.14-MariaDB-FaunaDB"
 SQL_MODE_DEFAULT: Final = "STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_AUTO_CREATE_USER,NO_ENGINE_SUBSTITUTION"

@@ -14,11 +14,11 @@ import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from fauna.answer import Stored
 from fauna.catalog.schema import TEMPORARY_IDS, ScriptLine
 from fauna.chain.digest import with_digest, without_digest
 from fauna.errors import StartError
 from fauna.shard.shard import Shard, locked
+from fauna.sqltypes import Stored
 
 NO_SCRIPT: Final = with_digest("{}")
 """What `definition_script` has at first."""

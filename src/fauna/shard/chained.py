@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Protocol
 
 from fauna import native
-from fauna.answer.effort import Paging
-from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
+from fauna.metrics.engine_counters import Paging
+from fauna.result.offload import Answered, LentRead, LentSocket, ReadLoan
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
 from fauna.shard.shard import Homes, Shard

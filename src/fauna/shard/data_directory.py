@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Final
 
 from fauna.directories import remove_database, sync_directory
-from fauna.directories.encryption import keyring
 from fauna.directories.occupied import must_hold_no_other_database
+from fauna.encryption import keyring
 from fauna.errors import InUse, StartError
 
 LOCK_FILE: Final = "LOCK"

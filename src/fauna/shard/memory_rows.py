@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
-from fauna.answer import Row
+from fauna.sqltypes import Row
 
 _NO_ROWS: Final[list[Row]] = []
 

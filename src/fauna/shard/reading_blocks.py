@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, Protocol
 
-from fauna.answer import Ticket
 from fauna.chain.encoding import Change, Header
 from fauna.chain.source import ChainSource
 from fauna.errors import FaunaError
+from fauna.sqltypes import Ticket
 
 Changes = Callable[[], Iterable[bytes]]
 """Gives the encoded changes of a block, in order, each time it is called."""

@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Protocol
 
-from fauna.answer import Stored
-from fauna.catalog.row_versions import Layout
-from fauna.shard.watch import Watch
+from fauna.catalog.sqlite.row_versions import Layout
+from fauna.shard.interrupt import Watch
+from fauna.sqltypes import Stored
 
 
 class CatalogVersions(Protocol):
     """What the catalog was, from the versions of its rows; on the first shard, as far as blocks are taken in.  Definitions are
-    JSON, as `fauna.catalog.store` reads them."""
+    JSON, as `fauna.catalog.sqlite.store` reads them."""
 
     @property
     def count(self) -> int:
@@ -27,7 +27,7 @@ class CatalogVersions(Protocol):
         ...
 
     def rows_at(self, time_us: int) -> tuple[tuple[Any, ...], Sequence[tuple[Any, ...]]]:
-        """What `fauna.catalog.store.load` makes the catalog of that time from."""
+        """What `fauna.catalog.sqlite.store.load` makes the catalog of that time from."""
         ...
 
     def tables_named(self, schema: str, name: str) -> Sequence[tuple[str, int, int]]:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
-from fauna.answer import Row
+from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Params, Rows
-from fauna.shard.watch import Watch
+from fauna.sqltypes import Row
 
 
 class Scratch(Protocol):

@@ -15,8 +15,8 @@ from typing import IO, Final, cast
 import apsw
 
 from fauna.directories import open_private
-from fauna.directories.encryption import keyring
-from fauna.directories.encryption.sealed_files import Chunks, SealedFile
+from fauna.encryption import keyring
+from fauna.encryption.sealed_files import Chunks, SealedFile
 
 _NAME: Final = "faunadb-sealed"
 _BUFFER: Final = 1 << 20

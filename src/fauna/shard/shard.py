@@ -14,13 +14,13 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import Any, Final, NamedTuple, NoReturn, Protocol, TypeVar
 
-from fauna.answer import MustWait, Row, Stored, Ticket
-from fauna.answer.packets import PacketForm, PacketQuery, Packets, PacketSource
 from fauna.catalog.slot_map import SlotMap
+from fauna.result.packets import PacketForm, PacketQuery, Packets, PacketSource
 from fauna.shard.deadlocks import Owner
+from fauna.shard.interrupt import Watch
 from fauna.shard.keyed_change import KeyedChange
 from fauna.shard.lock_report import LockWait
-from fauna.shard.watch import Watch
+from fauna.sqltypes import MustWait, Row, Stored, Ticket
 
 Params = Sequence[Any]
 """Stored values, and objects that only the functions understand which the engine was opened with."""

@@ -7,7 +7,7 @@ from os import SEEK_CUR
 from typing import Final
 
 from fauna.chain.encoding import varint
-from fauna.directories.encryption.sealed_files import temporary_file
+from fauna.encryption.sealed_files import temporary_file
 
 _PIECE_BYTES: Final = 1 << 18
 

@@ -11,7 +11,7 @@ from urllib.parse import quote
 
 import apsw
 
-from fauna.directories.encryption import keyring
+from fauna.encryption import keyring
 from fauna.shard import sealed_images
 
 NO_SPACE: Final = frozenset({

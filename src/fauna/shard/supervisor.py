@@ -19,11 +19,11 @@ from functools import wraps
 from operator import length_hint
 from typing import Any, Final, ParamSpec, TypeVar
 
-from fauna.answer import MustMove
 from fauna.errors import SqlError
-from fauna.shard.pace import SLICE_BYTES, SMALL_BYTES, pace_of
+from fauna.shard.interrupt import Watch
 from fauna.shard.process_memory import give_back, used_bytes
-from fauna.shard.watch import Watch
+from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, pace_of
+from fauna.sqltypes import MustMove
 
 Arguments = ParamSpec("Arguments")
 Result = TypeVar("Result")

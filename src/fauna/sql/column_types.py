@@ -5,25 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fauna.answer import (
-    BLOBS,
-    BYTES_MAX,
-    CHARS,
-    FLOATS,
-    INT_WIDTHS,
-    INTEGERS,
-    TEXTS,
-    Kind,
-    SqlType,
-    decimal_type,
-)
 from fauna.catalog.charsets import Charset, charset_of, unfit_bytes
 from fauna.catalog.collation_revisions import current_revision
 from fauna.errors import error, unsupported
-from fauna.sql import ast
+from fauna.parser import ast
+from fauna.parser.raw_text import is_text, raw
 from fauna.sql.collation_clause import bytes_per_character, resolve
-from fauna.sql.declared import DECLARED
-from fauna.sql.parse.raw_text import is_text, raw
+from fauna.sql.runtime.declared import DECLARED
+from fauna.sqltypes import BLOBS, BYTES_MAX, CHARS, FLOATS, INT_WIDTHS, INTEGERS, TEXTS, Kind, SqlType, decimal_type
 
 Note = Callable[..., None]
 """Receives a key of `errors.CONDITIONS` and the arguments of its message."""

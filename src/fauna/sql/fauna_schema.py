@@ -21,8 +21,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from fauna.answer import BIGINT_TYPE, BOOL_TYPE, DEFAULT_COLLATION, Kind, ResultColumn, Row, SqlType, datetime_type, varchar
 from fauna.catalog.slot_map import SlotMap
+from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, DEFAULT_COLLATION, Kind, ResultColumn, Row, SqlType, datetime_type, varchar
 
 if TYPE_CHECKING:
     from fauna.chain.checkpoint import Checkpoint

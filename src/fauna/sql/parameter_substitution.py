@@ -6,11 +6,11 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final, TypeVar, cast
 
-from fauna.answer import BYTES, FLOATS, INTEGERS, Kind, SqlType, Stored
 from fauna.catalog.values import text_of
-from fauna.sql import ast
+from fauna.parser import ast
+from fauna.parser.trees import replaced, walk
 from fauna.sql.convert.timestamp import as_local_time
-from fauna.sql.parse.trees import replaced, walk
+from fauna.sqltypes import BYTES, FLOATS, INTEGERS, Kind, SqlType, Stored
 
 _Tree = TypeVar("_Tree")
 _ROUNDING: Final = ("ROUND", "TRUNCATE")

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from fauna.catalog.schema import View
-from fauna.sql import ast
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast
+from fauna.parser.trees import walk
 
 
 def is_updatable(query: ast.Query, algorithm: str) -> bool:

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from fauna.answer import BYTES, DEFAULT_COLLATION, FLOATS, INTEGERS, TEMPORAL, TEXTS, Kind, SqlType, Stored
 from fauna.sql.convert import Mode, conversion
 from fauna.sql.functions.results import width
+from fauna.sqltypes import BYTES, DEFAULT_COLLATION, FLOATS, INTEGERS, TEMPORAL, TEXTS, Kind, SqlType, Stored
 
 INT_DIGITS: Final = 10  # shorter integers surely fit an INT
 UNDEFINED: Final = SqlType(Kind.LONGBLOB, (1 << 32) - 1)

@@ -11,7 +11,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 
-from fauna.answer import MustMove
+from fauna.sqltypes import MustMove
 
 
 class CommitGate:

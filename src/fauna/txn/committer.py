@@ -23,11 +23,11 @@ from functools import partial
 from queue import Empty, SimpleQueue
 from typing import Final, assert_never
 
-from fauna.answer import MustWait, Ticket
 from fauna.clock import HybridClock
 from fauna.coordinator.protocol import Coordinator, Decision, DecisionTicket, OutcomeUnknown, Verdict
 from fauna.errors import FaunaError, SqlError, error
 from fauna.shard.shard import Branch, PreparedBranch, Shard
+from fauna.sqltypes import MustWait, Ticket
 from fauna.ticket import OneShot, done_ticket
 from fauna.txn import two_phase
 from fauna.txn.commit_gate import CommitGate

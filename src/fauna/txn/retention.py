@@ -17,7 +17,7 @@ from fauna.catalog.schema import Catalog
 from fauna.chain.encoding import Change, decode_change, text
 from fauna.clock import HybridClock
 from fauna.shard.chained import ChainedShard
-from fauna.shard.watch import Watch
+from fauna.shard.interrupt import Watch
 
 _LOG = logging.getLogger(__name__)
 # Between two transactions of the background: so that those of clients come first.

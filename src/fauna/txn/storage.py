@@ -8,9 +8,9 @@ from typing import Final
 
 from fauna import native
 from fauna.access.accounts import CREATE as CREATE_ACCOUNTS
-from fauna.catalog import store
 from fauna.catalog.schema import Catalog
 from fauna.catalog.slot_map import SlotMap
+from fauna.catalog.sqlite import store
 from fauna.clock import HybridClock
 from fauna.coordinator.local import LocalCoordinator
 from fauna.errors import StartError
@@ -18,13 +18,13 @@ from fauna.shard import atomic_ddl
 from fauna.shard.chained import ChainedShard
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.identity import decide_chain, identify, name_database
+from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, Terms, Transaction, locked
-from fauna.shard.watch import Watch
 from fauna.txn.commit_gate import CommitGate
+from fauna.txn.commit_notifier import Growth
 from fauna.txn.committer import Committer
-from fauna.txn.growth import Growth
-from fauna.txn.homes import CatalogHomes
-from fauna.txn.spread import SharedParts, SpreadTransaction
+from fauna.txn.distributed_transaction import SharedParts, SpreadTransaction
+from fauna.txn.row_ownership import CatalogHomes
 
 
 class Storage:

@@ -16,7 +16,7 @@ from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Collection, Mapping
 from typing import Final
 
-from fauna.sql.ast import Xid
+from fauna.parser.ast import Xid
 
 _NAME: Final = re.compile(
     r"xa:[0-9a-f]+:(?P<shards>[0-9a-f]+):(?P<format>[0-9]+):(?P<gtrid>[0-9A-Za-z_-]+):(?P<bqual>[0-9A-Za-z_-]*)"

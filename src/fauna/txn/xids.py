@@ -9,11 +9,11 @@ import threading
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from fauna.answer import Ticket
 from fauna.clock import HybridClock
 from fauna.errors import FaunaError, error
+from fauna.parser.ast import Xid
 from fauna.shard.shard import Branch, Shard
-from fauna.sql.ast import Xid
+from fauna.sqltypes import Ticket
 from fauna.ticket import OneShot
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer, HeldTransaction

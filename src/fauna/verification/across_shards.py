@@ -15,12 +15,12 @@ from fauna.coordinator.local import FILE_NAME as COORDINATOR_FILE
 from fauna.errors import FaunaError
 from fauna.shard.atomic_ddl import NO_SCRIPT
 from fauna.shard.data_directory import FOLLOWER_FILE
-from fauna.shard.engines.sqlite.blocks import HEADERS_OF, BlockReader
-from fauna.shard.engines.sqlite.prepared_records import is_part
+from fauna.shard.sqlite.chain.blocks import HEADERS_OF, BlockReader
+from fauna.shard.sqlite.two_phase.prepared_records import is_part
 from fauna.verification.decisions import CoordinatorFile, Shards, contradictions
 from fauna.verification.fold import BUCKETS
 from fauna.verification.scope import Scope
-from fauna.verification.shard_found import ShardFound
+from fauna.verification.shard_findings import ShardFound
 from fauna.verification.work import Engine
 
 

@@ -13,16 +13,16 @@ from typing import Any, Final, Literal
 
 import apsw
 
-from fauna.answer import Stored
 from fauna.catalog import foreign_keys
 from fauna.catalog.collation_revisions import is_outdated
 from fauna.catalog.literals import constant_text, quote_name
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Index, Table
-from fauna.catalog.sqlite_schema import column_class, column_collation
-from fauna.directories.encryption import keyring
-from fauna.shard.engines.sqlite.connection import Configure
+from fauna.catalog.sqlite.columns import column_class, column_collation
+from fauna.encryption import keyring
+from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite_files import connect
+from fauna.sqltypes import Stored
 from fauna.verification.files import kept_at_rest, open_to_read, register, shard_files
 from fauna.verification.findings import CannotVerify
 from fauna.verification.names import read_catalog

@@ -23,10 +23,10 @@ from fauna.chain.encoding import Header, decode_header
 from fauna.coordinator import local_rows
 from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import FaunaError
-from fauna.shard.engines.sqlite.blocks import HEADERS_OF
-from fauna.shard.engines.sqlite.connection import Configure
-from fauna.shard.engines.sqlite.prepared_records import SELECT as SELECT_PREPARED
-from fauna.shard.engines.sqlite.prepared_records import PreparedRecord
+from fauna.shard.sqlite.chain.blocks import HEADERS_OF
+from fauna.shard.sqlite.connection import Configure
+from fauna.shard.sqlite.two_phase.prepared_records import SELECT as SELECT_PREPARED
+from fauna.shard.sqlite.two_phase.prepared_records import PreparedRecord
 from fauna.verification import log
 from fauna.verification.files import log_of, open_to_read
 

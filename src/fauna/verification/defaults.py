@@ -9,9 +9,9 @@ from contextlib import closing
 import apsw
 
 from fauna.chain.encoding import encode_row
-from fauna.shard.engines.sqlite.columns import Execute, read_columns, value_before
-from fauna.shard.engines.sqlite.connection import Configure
-from fauna.shard.engines.sqlite.version_tables import TABLE_DEFINITION
+from fauna.shard.sqlite.columns import Execute, read_columns, value_before
+from fauna.shard.sqlite.connection import Configure
+from fauna.shard.sqlite.history.version_tables import TABLE_DEFINITION
 
 
 def defaults_of(

@@ -6,13 +6,13 @@ from contextlib import closing
 from typing import Final
 
 from fauna.chain.encoding import decode_header
-from fauna.shard.engines.sqlite.blocks import BlockReader
-from fauna.shard.engines.sqlite.file_format import FORMAT_VERSION
-from fauna.shard.engines.sqlite.prepared_records import PreparedRecord
+from fauna.shard.sqlite.chain.blocks import BlockReader
+from fauna.shard.sqlite.file_format import FORMAT_VERSION
+from fauna.shard.sqlite.two_phase.prepared_records import PreparedRecord
 from fauna.verification import schema_objects
 from fauna.verification.findings import CannotVerify, Stopped
 from fauna.verification.scope import Scope
-from fauna.verification.shard_found import ShardFound
+from fauna.verification.shard_findings import ShardFound
 
 _META: Final = frozenset({"format", "database", "shard", "chain"})
 """What a file says of itself."""

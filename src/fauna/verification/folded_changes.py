@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from hashlib import sha256
 from typing import Final
 
-from fauna.answer import Stored
 from fauna.chain.encoding import (
     DELETE,
     INSERT,
@@ -22,6 +21,7 @@ from fauna.chain.encoding import (
     skip_row,
 )
 from fauna.chain.merkle import Frontier
+from fauna.sqltypes import Stored
 from fauna.verification.sums import Hashes, Sums, row_hash
 
 CATALOG: Final = b"catalog_entries"

@@ -16,8 +16,8 @@ from typing import Any, Final
 import apsw
 
 from fauna.errors import SqlError
-from fauna.shard.engines.sqlite.columns import read_columns
-from fauna.sql.collation import Compare, compare
+from fauna.shard.sqlite.columns import read_columns
+from fauna.sql.runtime.collation import Compare, compare
 from fauna.verification.sums import Hashes, P, add_entries, row_hash_of
 
 _BINARY: Final = "BINARY"

@@ -7,10 +7,10 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.answer import Stored
-from fauna.catalog import store
 from fauna.catalog.schema import Catalog, Table
-from fauna.shard.engines.sqlite.columns import read_columns
+from fauna.catalog.sqlite import store
+from fauna.shard.sqlite.columns import read_columns
+from fauna.sqltypes import Stored
 from fauna.verification.findings import Stopped
 
 _SHOWN_MAX: Final = 60

@@ -8,7 +8,7 @@ from typing import Any
 from fauna.clock import SystemClock
 from fauna.verification import pruned
 from fauna.verification.scope import Scope
-from fauna.verification.shard_found import NOTHING, ShardFound
+from fauna.verification.shard_findings import NOTHING, ShardFound
 from fauna.verification.sums import TableSums
 
 

@@ -7,15 +7,15 @@ from typing import Any
 
 import apsw
 
-from fauna.catalog.row_versions import CURRENT
+from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.errors import FaunaError
 from fauna.verification import schema_objects
 from fauna.verification.findings import Stopped
+from fauna.verification.locate import Narrowing
 from fauna.verification.names import keys_of
-from fauna.verification.narrow import Narrowing
 from fauna.verification.rows import tell_row
 from fauna.verification.scope import Scope
-from fauna.verification.shard_found import NOTHING, ShardFound
+from fauna.verification.shard_findings import NOTHING, ShardFound
 from fauna.verification.sums import P, TableSums
 from fauna.verification.work import rows_as_stored, version_tables
 

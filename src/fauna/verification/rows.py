@@ -5,10 +5,10 @@ from __future__ import annotations
 import apsw
 
 from fauna.errors import FaunaError
+from fauna.verification.locate import Difference, Narrowing
 from fauna.verification.names import keys_of
-from fauna.verification.narrow import Difference, Narrowing
 from fauna.verification.scope import Scope
-from fauna.verification.shard_found import NOTHING, ShardFound
+from fauna.verification.shard_findings import NOTHING, ShardFound
 from fauna.verification.work import rows_as_stored
 
 

@@ -9,11 +9,11 @@ from typing import Any, Final
 import apsw
 
 from fauna.catalog.schema import TEMPORARY_IDS
-from fauna.directories.encryption import keyring
+from fauna.encryption import keyring
 from fauna.errors import FaunaError
-from fauna.shard.engines.sqlite.connection import Configure
-from fauna.shard.engines.sqlite.file_format import ENGINE_TABLES
-from fauna.shard.engines.sqlite.versions import Versions
+from fauna.shard.sqlite.connection import Configure
+from fauna.shard.sqlite.file_format import ENGINE_TABLES
+from fauna.shard.sqlite.history.versions import Versions
 from fauna.verification.files import register
 
 OBJECTS: Final = "SELECT type, name, tbl_name, sql FROM sqlite_schema"

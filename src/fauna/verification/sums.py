@@ -22,9 +22,9 @@ from collections.abc import Callable, Iterable, Sequence
 from hashlib import blake2b
 from typing import Any, Final, NamedTuple
 
-from fauna.answer import Stored
-from fauna.catalog.row_versions import CURRENT
+from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.chain.encoding import decode_row, encode_row, read_varint, text, value_end, varint
+from fauna.sqltypes import Stored
 
 P: Final = (1 << 127) - 1
 """The prime that sums are taken by."""

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from fauna.shard.engines.sqlite.full_text import is_index
-from fauna.shard.engines.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.full_text import is_index
+from fauna.shard.sqlite.settings import EngineSettings
 from fauna.verification import schema_objects
-from fauna.verification.benches import Task
-from fauna.verification.shard_found import ShardFound
+from fauna.verification.shard_findings import ShardFound
 from fauna.verification.work import version_tables
+from fauna.verification.worker_pool import Task
 
 _RANGE_MAX: Final = 4096
 _RANGE_MIN: Final = 64

@@ -13,11 +13,10 @@ from typing import Final
 
 from fauna.catalog.slot_map import ONE_SHARD
 from fauna.chain.merkle import EMPTY_ROOT
-from fauna.shard.engines.sqlite.connection import Configure
-from fauna.shard.engines.sqlite.versions_file import versions_file
+from fauna.shard.sqlite.connection import Configure
+from fauna.shard.sqlite.history.versions_file import versions_file
 from fauna.verification import log
 from fauna.verification.across_shards import check_across, check_decisions
-from fauna.verification.benches import Benches, Here, Processes
 from fauna.verification.engine_tables import check_engine, check_objects
 from fauna.verification.files import kept_at_rest, log_of, shard_files
 from fauna.verification.findings import CannotVerify, Finding, Report, Stop, Stopped, Told, never
@@ -26,9 +25,10 @@ from fauna.verification.retention import check_retention
 from fauna.verification.row_versions import check_row_versions
 from fauna.verification.rows import check_rows
 from fauna.verification.scope import Scope
-from fauna.verification.shard_found import ShardFound, take
+from fauna.verification.shard_findings import ShardFound, take
 from fauna.verification.tasks import tasks, weight
 from fauna.verification.work import Bench, Opened, Setup
+from fauna.verification.worker_pool import Benches, Here, Processes
 
 _BYTES_HERE_MAX: Final = 8 << 20
 

@@ -20,11 +20,11 @@ from fauna.chain.encoding import block_hash, decode_header, genesis
 from fauna.chain.merkle import Frontier
 from fauna.chain.packing import IN_PARTS, RAW
 from fauna.errors import FaunaError
-from fauna.shard.engines.sqlite.blocks import BlockReader
-from fauna.shard.engines.sqlite.columns import read_columns
-from fauna.shard.engines.sqlite.connection import Configure
-from fauna.shard.engines.sqlite.pruning import READ as READ_PRUNED
-from fauna.shard.engines.sqlite.versions_file import versions_file
+from fauna.shard.sqlite.chain.blocks import BlockReader
+from fauna.shard.sqlite.chain.pruning import READ as READ_PRUNED
+from fauna.shard.sqlite.columns import read_columns
+from fauna.shard.sqlite.connection import Configure
+from fauna.shard.sqlite.history.versions_file import versions_file
 from fauna.verification import indexes, schema_objects
 from fauna.verification.defaults import defaults_of
 from fauna.verification.files import open_to_read

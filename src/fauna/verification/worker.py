@@ -10,7 +10,7 @@ import pickle
 import signal
 import sys
 
-from fauna.directories.encryption import keyring
+from fauna.encryption import keyring
 from fauna.verification.work import Bench
 
 

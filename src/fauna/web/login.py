@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any, Final, Protocol
 
-from fauna.access.roster import USER_CHARACTERS_MAX
+from fauna.access.acl import USER_CHARACTERS_MAX
 from fauna.errors import SqlError, error
 from fauna.session.client_info import ClientInfo
 from fauna.web.messages import HttpError, Request

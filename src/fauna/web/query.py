@@ -17,15 +17,15 @@ from functools import partial
 from itertools import islice
 from typing import Any, Final, Protocol
 
-from fauna.answer import OWN_FORMS, ResultColumn, SqlType, Stored
-from fauna.answer.result import LocalInfile, Result
 from fauna.changes.json_values import to_json
 from fauna.errors import SqlError, error, unsupported
 from fauna.link.stored_values import bind
+from fauna.result import LocalInfile, Result
 from fauna.serving.awaited_calls import AwaitedCalls
 from fauna.serving.loop_driver import Workers
 from fauna.session.client_info import ClientInfo
 from fauna.session.statement import Params
+from fauna.sqltypes import OWN_FORMS, ResultColumn, SqlType, Stored
 from fauna.web.change_stream import Channel
 from fauna.web.messages import Request, Response, bad_request, error_object
 from fauna.wire.backend import Prepared

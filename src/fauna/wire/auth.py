@@ -23,8 +23,8 @@ from typing import Any, Final
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
-from fauna.access.known_passwords import Digests, KnownPasswords
 from fauna.access.login_delays import LoginDelays
+from fauna.access.password_cache import Digests, KnownPasswords
 from fauna.access.passwords import (
     CACHING_SHA2_PASSWORD,
     MYSQL_NATIVE_PASSWORD,

@@ -1,6 +1,6 @@
 """What the wire needs from the layers above it, and nothing more.
 
-`fauna.node` hands a `Backend` to the server; the tests hand it one that answers from memory.
+`fauna.server.standalone` hands a `Backend` to the server; the tests hand it one that answers from memory.
 """
 
 from __future__ import annotations
@@ -8,17 +8,17 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Sequence
 from typing import Any, Protocol
 
-from fauna.answer import ResultColumn, SqlType, Stored
-from fauna.answer.effort import Effort
-from fauna.answer.loan import Answered, LentRead, LentSocket, ReadLoan
-from fauna.answer.packets import PacketForms, PacketQuery, Packets
-from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError
 from fauna.execute.run import Counts
+from fauna.metrics.engine_counters import Effort
+from fauna.result import LocalInfile, Result
+from fauna.result.offload import Answered, LentRead, LentSocket, ReadLoan
+from fauna.result.packets import PacketForms, PacketQuery, Packets
 from fauna.session.arguments import BulkRow
 from fauna.session.charset import Charset
 from fauna.session.client_info import ClientInfo
 from fauna.session.state_changes import StateChanges
+from fauna.sqltypes import ResultColumn, SqlType, Stored
 
 Param = tuple[SqlType, Stored]
 

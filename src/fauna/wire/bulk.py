@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fauna.answer import MustMove
-from fauna.answer.result import Result
 from fauna.errors import SqlError, error
+from fauna.result import Result
 from fauna.session.arguments import Absent, BulkRow
+from fauna.sqltypes import MustMove
 from fauna.wire.backend import Param
-from fauna.wire.values import ParamDecoder
+from fauna.wire.row_codec import ParamDecoder
 
 INLINE_BYTES_MAX: Final = 4096  # what is read on the event loop
 HEAD_BYTES: Final = 7

@@ -13,9 +13,9 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final
 
-from fauna.answer import MustMove
 from fauna.errors import SqlError
 from fauna.session.charset import Charset
+from fauna.sqltypes import MustMove
 from fauna.wire import protocol
 from fauna.wire.backend import Session
 from fauna.wire.client_charsets import ClientCharsets
@@ -25,7 +25,7 @@ from fauna.wire.cursors import Cursors
 from fauna.wire.execution import Execution
 from fauna.wire.framing import malformed
 from fauna.wire.incoming import Phase
-from fauna.wire.lent_reads import LentReads
+from fauna.wire.offload_reads import LentReads
 from fauna.wire.prepared_statements import PreparedStatements
 from fauna.wire.protocol import (
     CLIENT_LOCAL_FILES,

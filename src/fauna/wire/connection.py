@@ -16,11 +16,11 @@ from typing import Any, Final, Protocol, cast
 from fauna.access.passwords import new_nonce
 from fauna.access.server_keys import Keys
 from fauna.errors import SqlError, error
-from fauna.serving.loans import Loans
-from fauna.serving.outlets import Outlets
+from fauna.serving.offload import Loans
 from fauna.serving.workers import Workers
+from fauna.serving.writer import Outlets
 from fauna.session.charset import UTF8MB4
-from fauna.session.counters import Counters
+from fauna.session.status.global_counters import Counters
 from fauna.settings import Settings
 from fauna.wire import replies
 from fauna.wire.auth import Authenticator
@@ -28,7 +28,7 @@ from fauna.wire.backend import Backend
 from fauna.wire.framing import frame
 from fauna.wire.incoming import Incoming, Phase
 from fauna.wire.layers import Layers
-from fauna.wire.lending import Lending
+from fauna.wire.offload import Lending
 
 log = logging.getLogger("fauna")
 WRITE_BUFFER_HIGH: Final = 512 * 1024

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from functools import partial
 
-from fauna.answer import ResultColumn
-from fauna.answer.result import Result
+from fauna.result import Result
+from fauna.sqltypes import ResultColumn
 from fauna.wire import replies
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from fauna.answer import ResultColumn
-from fauna.answer.packets import PacketForm
-from fauna.answer.result import LocalInfile, Result
+from fauna.result import LocalInfile, Result
+from fauna.result.packets import PacketForm
+from fauna.sqltypes import ResultColumn
 from fauna.wire import replies
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply

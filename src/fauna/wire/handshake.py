@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from struct import Struct
 from typing import Final
 
+from fauna.access.acl import USER_CHARACTERS_MAX
 from fauna.access.passwords import MYSQL_NATIVE_PASSWORD
-from fauna.access.roster import USER_CHARACTERS_MAX
 from fauna.errors import error
 from fauna.session.charset import charset_of_collation
 from fauna.wire.framing import Reader, malformed

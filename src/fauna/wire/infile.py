@@ -8,10 +8,10 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any, Final
 
-from fauna.answer import MustWait
-from fauna.answer.result import LocalInfile, Result
 from fauna.errors import error
+from fauna.result import LocalInfile, Result
 from fauna.serving.loop_driver import raise_
+from fauna.sqltypes import MustWait
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.framing import frame
 

@@ -9,7 +9,7 @@ import asyncio
 from functools import partial
 from typing import Final
 
-from fauna.access.roster import Name
+from fauna.access.acl import Name
 from fauna.errors import SqlError, error
 from fauna.session.charset import DEFAULT_COLLATION_ID
 from fauna.session.client_info import ClientInfo

@@ -7,9 +7,9 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
 from fauna import native
-from fauna.answer import INTEGERS, Kind, SqlType
+from fauna.parser.normalize import INT32, STRING
 from fauna.session.charset import Charset
-from fauna.sql.shape import INT32, STRING
+from fauna.sqltypes import INTEGERS, Kind, SqlType
 from fauna.wire.protocol import (
     MYSQL_TYPE_DOUBLE,
     MYSQL_TYPE_INT24,
@@ -18,7 +18,7 @@ from fauna.wire.protocol import (
     MYSQL_TYPE_SHORT,
     MYSQL_TYPE_TINY,
 )
-from fauna.wire.values import BYTE_KINDS, CHAR_KINDS, TEXT_TYPES, CellEncoder
+from fauna.wire.row_codec import BYTE_KINDS, CHAR_KINDS, TEXT_TYPES, CellEncoder
 
 if TYPE_CHECKING:
     from fauna.native.library import Format

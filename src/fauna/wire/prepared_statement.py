@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from fauna.answer import ResultColumn, Stored
-from fauna.answer.packets import PacketQuery
 from fauna.errors import SqlError
+from fauna.result.packets import PacketQuery
 from fauna.session.charset import Charset
+from fauna.sqltypes import ResultColumn, Stored
 from fauna.wire import commands
 from fauna.wire.backend import PacketChange, Prepared
 from fauna.wire.framing import malformed
 from fauna.wire.replies import Formats
+from fauna.wire.row_codec import Param, ParamDecoder, param_decoder
 from fauna.wire.rows import Cursor
-from fauna.wire.values import Param, ParamDecoder, param_decoder
 
 
 class KeptAnswer:

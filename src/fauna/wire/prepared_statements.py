@@ -6,22 +6,22 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
 
-from fauna.answer import MustMove, MustWait, Stored
-from fauna.answer.packets import PacketForm, PacketQuery
-from fauna.answer.result import Result
 from fauna.errors import error
+from fauna.result import Result
+from fauna.result.packets import PacketForm, PacketQuery
 from fauna.session.charset import LONG_BYTES, Charset
-from fauna.session.counters import Counters
+from fauna.session.status.global_counters import Counters
+from fauna.sqltypes import MustMove, MustWait, Stored
 from fauna.wire import bulk, commands, protocol, replies
 from fauna.wire.backend import Prepared
 from fauna.wire.client_charsets import ClientCharsets, may_set
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.cursors import Cursors
 from fauna.wire.execution import Execution
-from fauna.wire.lent_reads import LentReads
 from fauna.wire.native_format import argument_codes
+from fauna.wire.offload_reads import LentReads
 from fauna.wire.prepared_statement import KeptAnswer, KeptWrite, PreparedStatement
-from fauna.wire.values import Param
+from fauna.wire.row_codec import Param
 
 PREPARED_INLINE_BYTES_MAX: Final = 4096
 _UPDATED: Final = "Rows matched: %d  Changed: %d  Warnings: 0"

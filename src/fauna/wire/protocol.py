@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fauna.answer import Kind
+from fauna.sqltypes import Kind
 
 PACKET_BYTES_MAX: Final = 0xFFFFFF
 

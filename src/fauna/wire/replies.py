@@ -11,10 +11,10 @@ from operator import call, length_hint
 from struct import Struct
 from typing import TYPE_CHECKING, Final
 
-from fauna.answer import BYTES_MAX, CHARS, INT_WIDTHS, INTEGERS, NUMERIC, OWN_FORMS, Kind, ResultColumn, Row, SqlType, Stored
-from fauna.answer.result import Result
 from fauna.errors import SqlError
+from fauna.result import Result
 from fauna.session.charset import BINARY, UTF8MB4, Charset, charset_of_collation, collation_id
+from fauna.sqltypes import BYTES_MAX, CHARS, INT_WIDTHS, INTEGERS, NUMERIC, OWN_FORMS, Kind, ResultColumn, Row, SqlType, Stored
 from fauna.wire.framing import frame, frames, lenenc, lenenc_int, pack_header
 from fauna.wire.native_format import native_format
 from fauna.wire.protocol import (
@@ -45,8 +45,8 @@ from fauna.wire.protocol import (
     UNSIGNED_FLAG,
     ZEROFILL_FLAG,
 )
+from fauna.wire.row_codec import CellEncoder, binary_encoder, text_encoder, utf8_cell
 from fauna.wire.short_texts import TEXT_CHARS_MAX, packets_of_texts
-from fauna.wire.values import CellEncoder, binary_encoder, text_encoder, utf8_cell
 
 if TYPE_CHECKING:
     from fauna.native.library import Format

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from fauna.answer import ResultColumn
-from fauna.answer.result import Result
+from fauna.result import Result
 from fauna.session.charset import LONG_BYTES
+from fauna.sqltypes import ResultColumn
 from fauna.wire import replies
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.protocol import SERVER_MORE_RESULTS_EXISTS

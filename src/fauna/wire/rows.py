@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from io import BytesIO
 from typing import IO, Final
 
-from fauna.answer.result import Result
-from fauna.directories.encryption.sealed_files import temporary_file
+from fauna.encryption.sealed_files import temporary_file
+from fauna.result import Result
 from fauna.wire.framing import frames
 from fauna.wire.replies import BATCH_BYTES, ResultFormat
 

@@ -11,14 +11,14 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any, Final
 
-from fauna.access.known_passwords import KnownPasswords
+from fauna.access.password_cache import KnownPasswords
 from fauna.access.server_keys import Keys, load_keys
 from fauna.errors import SqlError, error
-from fauna.serving.loans import Loans
-from fauna.serving.outlets import Outlets
+from fauna.serving.offload import Loans
 from fauna.serving.ports import Port
 from fauna.serving.workers import Workers, submit
-from fauna.session.counters import Counters
+from fauna.serving.writer import Outlets
+from fauna.session.status.global_counters import Counters
 from fauna.settings import Settings, variables
 from fauna.wire import open_files
 from fauna.wire.auth import Authenticator

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Final
 
-from fauna.answer import Row
+from fauna.sqltypes import Row
 
 TEXT_CHARS_MAX: Final = 250  # what one byte of length can say
 

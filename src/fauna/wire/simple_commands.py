@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from functools import partial
 
-from fauna.answer import ResultColumn
 from fauna.errors import error
+from fauna.sqltypes import ResultColumn
 from fauna.wire import commands, protocol, replies
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.command_reply import CommandReply

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from functools import partial
 
-from fauna.answer import MustMove, MustWait
-from fauna.answer.result import Result
+from fauna.result import Result
 from fauna.session.charset import LONG_BYTES
-from fauna.session.counters import Counters
-from fauna.session.tally import ASKED
+from fauna.session.status.global_counters import Counters
+from fauna.session.status.session_counters import ASKED
+from fauna.sqltypes import MustMove, MustWait
 from fauna.wire.client_charsets import NEVER_SET, ClientCharsets, may_set
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.execution import Execution
-from fauna.wire.lent_reads import LentReads
+from fauna.wire.offload_reads import LentReads
 
 
 class TextStatements:

@@ -12,8 +12,8 @@ import pytest
 from fauna.clock import ManualClock
 from fauna.coordinator.local import LocalCoordinator
 from fauna.coordinator.protocol import Coordinator
-from tests.servers.coordinators import CoordinatorServers
-from tests.servers.server import NotAvailable
+from tests.harness.coordinators import CoordinatorServers
+from tests.harness.server import NotAvailable
 
 Open = Callable[[], Coordinator]
 LetPass = Callable[[float], None]

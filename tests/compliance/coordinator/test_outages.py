@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from fauna.coordinator.protocol import Coordinator, CoordinatorUnreachable, Lease, OutcomeUnknown, Versioned
-from tests.servers.coordinators import MEMBERS, CoordinatorServers
-from tests.servers.server import NotAvailable
+from tests.harness.coordinators import MEMBERS, CoordinatorServers
+from tests.harness.server import NotAvailable
 
 MEMBERS_COUNT = 3
 SOON_S = 30

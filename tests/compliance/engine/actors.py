@@ -7,10 +7,10 @@ from typing import TypeVar
 
 import pytest
 
-from fauna.answer import MustWait
 from fauna.errors import SqlError
-from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Branch, Isolation, MatchCheck, TableAccess, Terms
+from fauna.shard.sqlite.shard import SqliteShard
+from fauna.sqltypes import MustWait
 
 T = TypeVar("T")
 

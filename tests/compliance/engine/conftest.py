@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.engines.sqlite.settings import EngineSettings
-from fauna.shard.engines.sqlite.shard import SqliteShard
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.shard import SqliteShard
 from tests.compliance.engine.actors import make_tables
 from tests.compliance.engine.sealed import close_all
 

@@ -13,9 +13,9 @@ import random
 import sys
 
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.engines.sqlite.settings import EngineSettings
-from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Isolation, Terms
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.shard import SqliteShard
 
 
 def say(*words: object) -> None:

@@ -14,11 +14,11 @@ import random
 import sys
 import threading
 
-from fauna.answer import MustWait
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.engines.sqlite.settings import EngineSettings
-from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Isolation, Terms
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.shard import SqliteShard
+from fauna.sqltypes import MustWait
 
 THREADS = 8
 ROWS_PER_NUMBER = 100

@@ -9,7 +9,6 @@ from typing import Final
 
 import apsw
 
-from fauna.answer import Stored
 from fauna.chain.encoding import (
     DELETE,
     INSERT,
@@ -23,11 +22,12 @@ from fauna.chain.encoding import (
 )
 from fauna.chain.merkle import leaf_hash, root_of
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.engines.sqlite.blocks import Block, BlockReader
-from fauna.shard.engines.sqlite.replay import Replay
-from fauna.shard.engines.sqlite.settings import EngineSettings
-from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Branch, Isolation, Terms, lock_now
+from fauna.shard.sqlite.chain.blocks import Block, BlockReader
+from fauna.shard.sqlite.chain.replay import Replay
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.shard import SqliteShard
+from fauna.sqltypes import Stored
 
 Rows = dict[str, dict[int, tuple[Stored, ...]]]
 RC = Isolation.READ_COMMITTED

@@ -19,9 +19,9 @@ import pytest
 
 from fauna.errors import SqlError
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.engines.sqlite.settings import EngineSettings
-from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Isolation, Terms
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.shard import SqliteShard
 from tests.compliance.engine.actors import Actor, latest, make_tables, refused, waiting
 from tests.compliance.engine.conftest import OpenShard
 from tests.compliance.engine.log_file import LogFile
@@ -218,7 +218,7 @@ class TestDiskFull:
         import resource, sys
         from fauna.errors import SqlError
         from fauna.shard.data_directory import DataDirectory
-        from fauna.shard.engines.sqlite.shard import SqliteShard
+        from fauna.shard.sqlite.shard import SqliteShard
         from fauna.shard.shard import Isolation, Terms
         shard = SqliteShard(DataDirectory(sys.argv[1]))
         branch = shard.begin(Terms(Isolation.READ_COMMITTED))

@@ -5,7 +5,6 @@ from __future__ import annotations
 import apsw
 import pytest
 
-from fauna.answer import MustMove
 from fauna.errors import SqlError, error
 from fauna.shard.engine_errors import (
     CheckViolation,
@@ -18,8 +17,9 @@ from fauna.shard.engine_errors import (
     TypeViolation,
     UniqueViolation,
 )
-from fauna.shard.engines.sqlite.shard import Callbacks, SqliteShard
 from fauna.shard.shard import Isolation, Terms
+from fauna.shard.sqlite.shard import Callbacks, SqliteShard
+from fauna.sqltypes import MustMove
 from tests.compliance.engine.conftest import OpenShard
 
 TABLES = [

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Isolation, locked
+from fauna.shard.sqlite.shard import SqliteShard
 from tests.compliance.engine.actors import Actor, latest, refused, waits
 
 RU, RC, RR, SER = Isolation.READ_UNCOMMITTED, Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ, Isolation.SERIALIZABLE
@@ -363,7 +363,7 @@ def test_reads_after_own_write_see_it(shard: SqliteShard) -> None:
 
 
 def test_snapshot_left_behind_by_the_history(open_shard, shard: SqliteShard) -> None:  # type: ignore[no-untyped-def]
-    from fauna.shard.engines.sqlite.settings import EngineSettings
+    from fauna.shard.sqlite.settings import EngineSettings
 
     shard = open_shard(EngineSettings(recent_rows_max=10))
     t1 = Actor(shard, RR)

@@ -12,10 +12,10 @@ import pytest
 from fauna.chain.encoding import PRUNED, decode_change, genesis
 from fauna.chain.merkle import leaf_hash, root_of
 from fauna.errors import SqlError
-from fauna.shard.engines.sqlite import pruning
-from fauna.shard.engines.sqlite.versions import Versions
 from fauna.shard.reading_blocks import DoesNotFit
 from fauna.shard.shard import Isolation, Terms, lock_now
+from fauna.shard.sqlite.chain import pruning
+from fauna.shard.sqlite.history.versions import Versions
 from tests.compliance.engine.sealed import Database, Rows, make_three_tables, write_at_random
 
 RC = Isolation.READ_COMMITTED
@@ -90,7 +90,7 @@ def test_versions_that_ended_before_the_limit_are_deleted(database: Database) ->
 
 
 def test_versions_are_deleted_in_small_transactions(database: Database, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("fauna.shard.engines.sqlite.versions._FORGOTTEN_AT_ONCE", 3)
+    monkeypatch.setattr("fauna.shard.sqlite.history.versions._FORGOTTEN_AT_ONCE", 3)
     for n in range(20):
         database.run(f"REPLACE INTO t1 VALUES ({n % 2}, '{n}')")
     limit = database.shard.time_us
@@ -220,7 +220,7 @@ def test_an_older_file_of_row_versions_is_mended(database: Database) -> None:
 
 def test_a_busy_shard_refuses_with_1205(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     from fauna.shard.data_directory import DataDirectory
-    from fauna.shard.engines.sqlite.shard import SqliteShard
+    from fauna.shard.sqlite.shard import SqliteShard
 
     monkeypatch.setattr(pruning, "LOCK_WAIT_S", 0.05)
     directory = DataDirectory(tmp_path / "busy")

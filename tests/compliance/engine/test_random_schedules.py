@@ -13,11 +13,11 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from fauna.answer import MustWait
 from fauna.errors import SqlError
 from fauna.shard.engine_errors import UniqueViolation
-from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Isolation
+from fauna.shard.sqlite.shard import SqliteShard
+from fauna.sqltypes import MustWait
 from tests.compliance.engine.actors import Actor, latest
 
 State = dict[int, int]

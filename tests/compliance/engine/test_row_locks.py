@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from fauna.shard.engine_errors import UniqueViolation
-from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Isolation, Terms
+from fauna.shard.sqlite.shard import SqliteShard
 from tests.compliance.engine.actors import Actor, latest, refused, waits
 
 RC, RR = Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ

@@ -13,10 +13,10 @@ from fauna.chain.encoding import (
     decode_change,
     decode_header,
 )
-from fauna.shard.engines.sqlite.blocks import Block
-from fauna.shard.engines.sqlite.replay import Replay
 from fauna.shard.reading_blocks import DoesNotFit
 from fauna.shard.shard import Terms
+from fauna.shard.sqlite.chain.blocks import Block
+from fauna.shard.sqlite.chain.replay import Replay
 from tests.compliance.engine.sealed import RC, Database, Rows, make_three_tables, write_at_random
 
 

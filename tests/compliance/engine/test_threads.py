@@ -8,12 +8,12 @@ import time
 
 import pytest
 
-from fauna.answer import MustWait
 from fauna.errors import SqlError
 from fauna.shard.engine_errors import UniqueViolation
-from fauna.shard.engines.sqlite.shard import SqliteShard
+from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, TableAccess
-from fauna.shard.watch import Watch
+from fauna.shard.sqlite.shard import SqliteShard
+from fauna.sqltypes import MustWait
 from tests.compliance.engine.actors import Actor, latest, waiting
 
 ACCOUNTS = 20

@@ -8,12 +8,12 @@ from collections.abc import Iterator
 import pytest
 
 from fauna import native
-from fauna.answer import MustMove, MustWait
 from fauna.shard.engine_errors import UniqueViolation
-from fauna.shard.engines.sqlite.settings import EngineSettings
-from fauna.shard.engines.sqlite.shard import SqliteShard
+from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, TableAccess, Terms
-from fauna.shard.watch import Watch
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.shard import SqliteShard
+from fauna.sqltypes import MustMove, MustWait
 from tests.compliance.engine.actors import Actor, latest, make_tables, refused, waits
 from tests.compliance.engine.conftest import OpenShard
 

@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.engines.sqlite.settings import EngineSettings
-from fauna.shard.engines.sqlite.shard import SqliteShard
 from fauna.shard.shard import Isolation, TableAccess, Terms
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.shard import SqliteShard
 from tests.compliance.engine.actors import Actor, latest, make_tables, refused, waits
 from tests.compliance.engine.conftest import OpenShard
 

@@ -12,8 +12,8 @@ import apsw
 import pytest
 
 from fauna.chain.encoding import decode_header
-from fauna.shard.engines.sqlite.branch import SqliteBranch
 from fauna.shard.shard import Branch, PreparedBranch, Terms
+from fauna.shard.sqlite.branch import SqliteBranch
 from tests.compliance.engine.sealed import RC, Database
 
 LARGE = b"\x01\x02\x03\x04" * 1_500_000
@@ -111,7 +111,7 @@ def test_others_run_between_the_copies_of_a_large_change(database: Database, mon
     branch.statements.write(INSERT, (1, value))
     branch.commit().wait()
     rests: list[float] = []
-    monkeypatch.setattr("fauna.shard.engines.sqlite.blocks.time.sleep", rests.append)
+    monkeypatch.setattr("fauna.shard.sqlite.chain.blocks.time.sleep", rests.append)
     database.shard.past.know(database.shard.time_us)
     assert rests == [0] * 4
     assert database.past(database.shard.time_us) == {"t1": {1: (1, value)}}

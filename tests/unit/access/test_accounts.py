@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from fauna.access.acl import Document, Name, Roster, StoredAccount
 from fauna.access.privileges import Need
-from fauna.access.roster import Document, Name, Roster, StoredAccount
 from fauna.access.stored_documents import load
 from fauna.errors import SqlError, StartError
 from fauna.session.client_info import ClientInfo
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from tests.unit.session.running import run_on
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from fauna.access.column_secrets import ColumnSecrets
-from fauna.access.master_key import MasterKey
+from fauna.access.secrets.column_secrets import ColumnSecrets
+from fauna.access.secrets.master_key import MasterKey
 from fauna.errors import StartError
 
 

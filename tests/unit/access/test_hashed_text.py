@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.hashed_text import LENGTH_MAX, Cost, hash_of, is_hash, is_of
+from fauna.access.secrets.hashed_text import LENGTH_MAX, Cost, hash_of, is_hash, is_of
 
 CHEAP = Cost(memory_kib=64, passes=1)
 

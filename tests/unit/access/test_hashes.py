@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from fauna.access.hashed_text import Cost, hash_of
-from fauna.access.hashes import COMPARED_MAX, Hashes, HashesWanted, Hashing
+from fauna.access.secrets.hashed_text import Cost, hash_of
+from fauna.access.secrets.hashes import COMPARED_MAX, Hashes, HashesWanted, Hashing
 from fauna.errors import SqlError, error
 
 CHEAP = Cost(memory_kib=64, passes=1)

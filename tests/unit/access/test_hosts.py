@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from fauna.access.acl import Name, Roster, StoredAccount
 from fauna.access.hosts import fits, names_somebody
-from fauna.access.roster import Name, Roster, StoredAccount
 
 
 @pytest.mark.parametrize(

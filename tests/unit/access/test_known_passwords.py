@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from fauna.access import known_passwords
-from fauna.access.known_passwords import Digests, KnownPasswords
+from fauna.access import password_cache
+from fauna.access.password_cache import Digests, KnownPasswords
 
 SECRET = b"s" * 32
 
@@ -63,7 +63,7 @@ def test_a_disk_that_takes_nothing_keeps_nobody_out(tmp_path: Path) -> None:
 
 
 def test_it_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(known_passwords, "ACCOUNTS_MAX", 4)
+    monkeypatch.setattr(password_cache, "ACCOUNTS_MAX", 4)
     known = KnownPasswords()
     for number in range(10):
         known.remember(Account(str(number)), "x")

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.access.master_key import find_master_key
+from fauna.access.secrets.master_key import find_master_key
 from fauna.errors import StartError
 
 TEXT = "0123456789abcdef" * 4

@@ -9,7 +9,7 @@ import pytest
 from fauna.access import server_keys
 from fauna.access.server_keys import CERTIFICATE_FILE, KEY_FILE, load_keys
 from fauna.access.tls_files import problem_of
-from tests.cluster.test_tls import Authority
+from tests.server.test_tls import Authority
 
 
 def test_its_own_is_made_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

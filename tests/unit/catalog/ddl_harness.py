@@ -8,21 +8,20 @@ from typing import Any
 
 import apsw
 
-from fauna.answer import BIGINT_TYPE, Kind, SqlType, Stored, decimal_type, varbinary, varchar
-from fauna.catalog import store
 from fauna.catalog.schema import Catalog, Database, Table
-from fauna.catalog.violations import duplicate_queries, explain_violation
+from fauna.catalog.sqlite import store
+from fauna.catalog.sqlite.violations import duplicate_queries, explain_violation
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.ddl.planned import DdlContext, DdlPlan
 from fauna.errors import SqlError, error
+from fauna.parser import ast, parse, parse_expression
+from fauna.parser.deparse import deparse
 from fauna.plan.context import StatementContext, using
-from fauna.sql import ast
-from fauna.sql.collation_callbacks import register_collations
 from fauna.sql.convert import Mode, StoreLabel, register_conversions, spec, store_conversion
 from fauna.sql.convert.whole_numbers import leading_integer
-from fauna.sql.parse import parse, parse_expression
-from fauna.sql.parse.deparse import deparse
-from fauna.sql.value_callbacks import register_value_callbacks
+from fauna.sql.runtime.collation_callbacks import register_collations
+from fauna.sql.runtime.value_callbacks import register_value_callbacks
+from fauna.sqltypes import BIGINT_TYPE, Kind, SqlType, Stored, decimal_type, varbinary, varchar
 
 
 def literal_value(expr: ast.Expr) -> tuple[SqlType, Stored]:

@@ -60,7 +60,7 @@ def _ask_one(connection: Any, statement: str) -> Answer:
 
 
 def main() -> None:
-    from tests.servers import mariadb
+    from tests.harness import mariadb
 
     with mariadb.start() as server:
         connection = server.connect(autocommit=True, charset="utf8mb4")

@@ -7,10 +7,9 @@ from typing import Any
 import pytest
 
 from fauna.errors import SqlError
-from fauna.sql import ast
+from fauna.parser import ast, parse
 from fauna.sql.information_schema import InfoContext
-from fauna.sql.parse import parse
-from fauna.sql.show import ShowContext, show
+from fauna.sql.show.listings import ShowContext, show
 from tests.unit.catalog import oracle_ddl
 from tests.unit.catalog.ddl_harness import Server
 

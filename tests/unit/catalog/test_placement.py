@@ -6,11 +6,11 @@ import json
 
 import pytest
 
-from fauna.catalog import store
 from fauna.catalog.placement import co_located, keeps_places, placement_of
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
+from fauna.catalog.sqlite import store
 from fauna.errors import SqlError
-from fauna.sql.show_create import show_create_table
+from fauna.sql.show.create import show_create_table
 from tests.unit.catalog.ddl_harness import Server, error_of
 
 

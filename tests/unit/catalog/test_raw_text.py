@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from fauna.catalog.charsets import CHARSETS
-from fauna.sql.parse.raw_text import as_text, is_text, kept, of_statement, raw, with_shown_bytes
+from fauna.parser.raw_text import as_text, is_text, kept, of_statement, raw, with_shown_bytes
 
 SETS = [name for name in CHARSETS if name not in ("binary", "ucs2", "utf16", "utf16le", "utf32")]
 # Backslashes and quotes; first bytes, second bytes, codes with another name, halves of characters.

@@ -7,13 +7,12 @@ from typing import get_args
 
 import pytest
 
-from fauna.catalog import store
 from fauna.catalog.schema import Secret
+from fauna.catalog.sqlite import store
 from fauna.errors import SqlError
-from fauna.sql import ast
+from fauna.parser import ast, parse
 from fauna.sql.information_schema.objects import extra
-from fauna.sql.parse import parse
-from fauna.sql.show_create import show_create_table
+from fauna.sql.show.create import show_create_table
 from tests.unit.catalog.ddl_harness import Server
 
 

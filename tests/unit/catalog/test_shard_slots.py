@@ -13,7 +13,11 @@ import pytest
 from hypothesis import assume, example, given
 from hypothesis import strategies as st
 
-from fauna.answer import (
+from fauna.catalog.schema import Column
+from fauna.catalog.shard_slots import Slot, comparison_class, slot_function
+from fauna.catalog.slot_map import SLOTS, SlotMap
+from fauna.sql.runtime.collation import casefold_key, equal
+from fauna.sqltypes import (
     BIGINT_TYPE,
     INT_TYPE,
     UBIGINT_TYPE,
@@ -27,10 +31,6 @@ from fauna.answer import (
     varbinary,
     varchar,
 )
-from fauna.catalog.schema import Column
-from fauna.catalog.shard_slots import Slot, comparison_class, slot_function
-from fauna.catalog.slot_map import SLOTS, SlotMap
-from fauna.sql.collation import casefold_key, equal
 
 KEYS = 100_000
 

@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import pytest
 
-from fauna.answer import BIGINT_TYPE, NULL_TYPE
-from fauna.catalog import store
 from fauna.catalog.events import Event
 from fauna.catalog.schema import Catalog, Parameter, Procedure
+from fauna.catalog.sqlite import store
 from fauna.catalog.triggers import Trigger
 from fauna.errors import StartError
+from fauna.sqltypes import BIGINT_TYPE, NULL_TYPE
 from tests.unit.catalog.ddl_harness import Server
 
 

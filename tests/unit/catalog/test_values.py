@@ -10,10 +10,10 @@ from uuid import UUID
 
 import pytest
 
-from fauna.answer import Kind, SqlType, decimal_type, to_unsigned, to_wide
 from fauna.catalog.charsets import CHARSETS, COLLATIONS, COLLATIONS_BY_ID, charset_of, must_charset, must_collation, unfit_bytes
 from fauna.catalog.values import format_double, format_float, from_python, single, text_of, to_python, type_text
 from fauna.errors import SqlError
+from fauna.sqltypes import Kind, SqlType, decimal_type, to_unsigned, to_wide
 
 # What MariaDB 10.11 prints for `SELECT <literal> + 0e0`.
 DOUBLES = {

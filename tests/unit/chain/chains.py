@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fauna.answer import Stored
 from fauna.chain.encoding import (
     DELETE,
     INSERT,
@@ -19,6 +18,7 @@ from fauna.chain.encoding import (
 )
 from fauna.chain.merkle import GROUP, SUBTREE_LEVEL, Frontier, leaf_hash, root_of
 from fauna.chain.proof import change_leaf
+from fauna.sqltypes import Stored
 
 DATABASE = "00112233445566778899aabbccddeeff"
 START_US = 1_790_000_000_000_000

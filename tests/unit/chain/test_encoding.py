@@ -6,7 +6,6 @@ import random
 
 import pytest
 
-from fauna.answer import Stored
 from fauna.chain.encoding import (
     PRUNED,
     Header,
@@ -18,6 +17,7 @@ from fauna.chain.encoding import (
     encode_rows,
     text,
 )
+from fauna.sqltypes import Stored
 
 UNCHANGED = object()
 

@@ -16,7 +16,7 @@ from fauna.chain import consistency, proof
 from fauna.chain.checkpoint import Checkpoint, head_of, sign
 from fauna.chain.document import ProofError
 from fauna.chain.encoding import encode_reset, encode_schema
-from tests.servers.faunadb import environment
+from tests.harness.faunadb import environment
 from tests.unit.chain.chains import DATABASE, START_US, ListChain, delete, insert, update
 from tests.unit.chain.test_checkpoint import KEY, OTHER_KEY, made
 
@@ -89,7 +89,7 @@ def test_checking_needs_no_server_and_no_engine(chain: ListChain, checkpoint: Ch
     program = """
 import sys, fauna
 verified = fauna.verify_proof("proof.json", "checkpoint.json")
-print(verified.change.after[1], sorted({"apsw", "uvloop", "socket", "pymysql", "fauna.node"} & set(sys.modules)))
+print(verified.change.after[1], sorted({"apsw", "uvloop", "socket", "pymysql", "fauna.server.standalone"} & set(sys.modules)))
 """
     done = subprocess.run(
         [sys.executable, "-c", program], cwd=tmp_path, capture_output=True, text=True, env=environment(), check=False

@@ -15,7 +15,7 @@ from fauna import database
 from fauna.changes import chain_rows
 from fauna.client.database import Database
 from fauna.settings import Settings
-from fauna.shard.engines.sqlite.blocks import BlockReader
+from fauna.shard.sqlite.chain.blocks import BlockReader
 
 
 @pytest.fixture(params=[1, 4], ids=["1 shard", "4 shards"])

@@ -14,9 +14,9 @@ import pytest
 from fauna import database
 from fauna.changes.reader import ChangeReader
 from fauna.client.database import Database
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.settings import Settings
-from tests.cluster.mirror import Mirror, selected
+from tests.server.mirror import Mirror, selected
 
 Event = dict[str, Any]
 

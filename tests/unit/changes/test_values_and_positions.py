@@ -8,10 +8,10 @@ import struct
 
 import pytest
 
-from fauna.answer import BIGINT_TYPE, UBIGINT_TYPE, Kind, SqlType, decimal_type, to_unsigned, to_wide
 from fauna.changes.json_values import shortest_single, to_json
 from fauna.changes.position import BEGINNING, BlockName, Position, parse
 from fauna.errors import SqlError
+from fauna.sqltypes import BIGINT_TYPE, UBIGINT_TYPE, Kind, SqlType, decimal_type, to_unsigned, to_wide
 
 
 @pytest.mark.parametrize(

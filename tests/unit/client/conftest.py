@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from fauna.client import database
-from tests.servers import Server
+from tests.harness import Server
 
 _names = (f"client_{number}" for number in itertools.count())
 

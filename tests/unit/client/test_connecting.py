@@ -20,7 +20,7 @@ from fauna.wire.auth import auth_switch_request
 from fauna.wire.framing import frame
 from fauna.wire.handshake import handshake_v10
 from fauna.wire.protocol import SERVER_CAPABILITIES
-from tests.servers import Server, faunadb
+from tests.harness import Server, faunadb
 
 PASSWORDS = ["pässwörd", "密码", "p@ss:w/ö?r#d %41+&🔑"]
 

@@ -13,7 +13,7 @@ import pytest
 import fauna
 from fauna.client import database
 from fauna.errors import StartError
-from tests.servers.faunadb import environment
+from tests.harness.faunadb import environment
 
 TYPES = """CREATE TABLE v (id INT PRIMARY KEY AUTO_INCREMENT, i BIGINT UNSIGNED, f FLOAT, d DOUBLE, n DECIMAL(20,5),
     w DECIMAL(40,10), s VARCHAR(50), b VARBINARY(20), dt DATETIME(6), d3 DATETIME(3), da DATE, ti TIME(3), y YEAR, bi BIT(10),

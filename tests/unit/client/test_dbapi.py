@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 import fauna
-from tests.servers.faunadb import environment
+from tests.harness.faunadb import environment
 
 BEERS = ["Victoria Bitter", "Castlemaine XXXX", "Cooper's Pale", "Carlton Cold", "Boag's Dark", "七星"]
 

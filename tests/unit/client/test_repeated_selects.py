@@ -9,7 +9,7 @@ from decimal import Decimal
 import pytest
 
 from fauna import Error, database
-from tests.native.questions import COLUMNS, filling
+from tests.native.random_statements import COLUMNS, filling
 
 VALUES = (
     1,

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from fauna.cli import main
-from tests.servers import Server
+from tests.harness import Server
 
 MARIADB = shutil.which("mariadb")
 pytestmark = pytest.mark.skipif(MARIADB is None, reason="the mariadb client is not installed")

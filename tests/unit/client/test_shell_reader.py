@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from fauna.client.shell.completion_context import wanted
 from fauna.client.shell.names import Names
 from fauna.client.shell.reader import Command, Reader, complete, lines_of, pieces
-from fauna.client.shell.wanted import wanted
 
 
 def read(script: str) -> list[str | tuple[str, str]]:

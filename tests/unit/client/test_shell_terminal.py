@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.servers.faunadb import environment
+from tests.harness.faunadb import environment
 
 ESCAPES = re.compile(r"\x1b\[[0-9;?]*[a-zA-Z]|\x1b[()][A-Z0-9]|\x1b[=>]")
 WAIT_S = 60.0

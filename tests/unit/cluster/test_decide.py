@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from fauna.cluster.decide import WAIT, Do, Server, View, decide, is_complete
+from fauna.cluster.failover.decide import WAIT, Do, Server, View, decide, is_complete
 from fauna.cluster.topology import Group, Member, State
 from tests.simulation import replica_group
 

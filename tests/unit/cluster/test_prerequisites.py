@@ -10,8 +10,9 @@ import pytest
 
 from fauna.cli import cluster_check, main
 from fauna.cli.doctor import data_node_findings
-from fauna.cluster import apparmor, prerequisites, run_as
-from fauna.cluster.server_process import Place, ServerProcess
+from fauna.cluster import prerequisites
+from fauna.cluster.mariadb import apparmor, run_as
+from fauna.cluster.mariadb.process import Place, ServerProcess
 from fauna.cluster.status import NodeStatus
 from fauna.errors import StartError
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.cluster.run_as import RunAs
+from fauna.cluster.mariadb.run_as import RunAs
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root gives its programs to another user")

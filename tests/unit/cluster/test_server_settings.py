@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.cluster.server_settings import SAFE, differences, must_be_safe
+from fauna.cluster.mariadb.settings import SAFE, differences, must_be_safe
 from fauna.errors import StartError
 
 

@@ -9,8 +9,8 @@ from pathlib import Path
 import apsw
 import pytest
 
-from fauna.directories.encryption import keyring
-from fauna.directories.encryption.key_source import NO_KEY, KeySource
+from fauna.encryption import keyring
+from fauna.encryption.key_source import NO_KEY, KeySource
 from fauna.errors import StartError
 from fauna.settings import SettingsError, load, with_key
 from fauna.shard.sqlite_files import connect

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from fauna.directories.encryption import keyring
-from fauna.directories.encryption.sealed_files import Chunks, SealedFile, temporary_file
+from fauna.encryption import keyring
+from fauna.encryption.sealed_files import Chunks, SealedFile, temporary_file
 
 
 def test_as_a_file(tmp_path: Path) -> None:

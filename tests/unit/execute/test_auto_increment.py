@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from fauna.answer import BIGINT_TYPE
 from fauna.catalog.schema import Column, Table
 from fauna.execute.auto_increment import Counter, Numbers
+from fauna.sqltypes import BIGINT_TYPE
 
 
 def numbers(counter: Counter) -> Numbers:

@@ -9,7 +9,7 @@ import apsw
 import pytest
 
 from fauna.access.accounts import CREATE as ACCOUNTS
-from fauna.catalog import store
+from fauna.catalog.sqlite import store
 from fauna.clock import HybridClock, ManualClock
 from fauna.errors import FaunaError, SqlError, error
 from fauna.follow.applier import Applied, Applier, Group, HalfApplied, batches
@@ -19,14 +19,14 @@ from fauna.follow.status import FOLLOWING, STOPPED, ShardStatus, Status, replica
 from fauna.link.address import Address
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.deadlocks import WaitGraph
-from fauna.shard.engines.sqlite.blocks import BlockReader
-from fauna.shard.engines.sqlite.replay import Applying
-from fauna.shard.engines.sqlite.shard import NodeParts, SqliteShard
 from fauna.shard.identity import identify
 from fauna.shard.reading_blocks import DoesNotFit
 from fauna.shard.shard import locked
+from fauna.shard.sqlite.chain.blocks import BlockReader
+from fauna.shard.sqlite.chain.replay import Applying
+from fauna.shard.sqlite.shard import NodeParts, SqliteShard
 from fauna.ticket import OneShot
-from fauna.txn.growth import Growth
+from fauna.txn.commit_notifier import Growth
 
 DATABASE = "d"
 Rows = list[list[tuple[object, ...]]]

@@ -11,7 +11,7 @@ import pytest
 import zstandard
 
 from fauna.follow.file_copies import PART_BYTES, CannotCopy, FileCopies
-from fauna.shard.engines.sqlite.file_format import CREATE_META
+from fauna.shard.sqlite.file_format import CREATE_META
 
 
 @pytest.fixture

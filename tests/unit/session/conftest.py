@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from fauna.session.client_info import ClientInfo
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from tests.unit.session.running import run_on
 

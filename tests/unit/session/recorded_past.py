@@ -10,13 +10,13 @@ import apsw
 
 from fauna.catalog.lineage import Fate, present_table
 from fauna.catalog.schema import Catalog, Table
-from fauna.catalog.sqlite_schema import ROWID, collate_clause, storage_class
+from fauna.catalog.sqlite.columns import ROWID, collate_clause, storage_class
 from fauna.errors import error
 from fauna.execute.engine import configure
 from fauna.session.as_of import microseconds
-from fauna.session.node import Node
-from fauna.shard.engines.sqlite.connection import Handle
-from fauna.shard.engines.sqlite.shard import SqliteShard
+from fauna.session.instance.instance import Node
+from fauna.shard.sqlite.connection import Handle
+from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sql.convert.timestamp import timestamp_to_utc
 
 FOREVER = (1 << 63) - 1
@@ -24,7 +24,7 @@ FOREVER = (1 << 63) - 1
 
 @dataclass(frozen=True)
 class RecordedLayout:
-    """Implements `catalog.row_versions.Layout`."""
+    """Implements `catalog.sqlite.row_versions.Layout`."""
 
     table: str
     columns: tuple[str, ...]
@@ -53,7 +53,7 @@ def names_of(table: Table) -> tuple[str, ...]:
 
 
 class RecordedPast:
-    """In the place of `txn.past.Past`.  behind: `is_ready` says no until `catch_up` has been called."""
+    """In the place of `txn.history.Past`.  behind: `is_ready` says no until `catch_up` has been called."""
 
     def __init__(self, node: Node) -> None:
         self.node = node

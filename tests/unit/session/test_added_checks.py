@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pymysql
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 
 @pytest.fixture

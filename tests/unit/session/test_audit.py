@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 
-from fauna.access.roster import Name
+from fauna.access.acl import Name
 from fauna.errors import SqlError
 from fauna.session.audit import table
 from fauna.session.client_info import ClientInfo
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.secret_text import Hidden, masked, secrets_in, without_secrets
+from fauna.access.redaction import Hidden, masked, secrets_in, without_secrets
 from fauna.errors import SqlError
-from fauna.session.audit.floods import MINUTE_S, OWN_MAX, Floods
+from fauna.parser.lexer import NO_BACKSLASH_ESCAPES
 from fauna.session.audit.journal import COUNTED_MAX, WAITING_MAX, Journal
+from fauna.session.audit.rate_limit import MINUTE_S, OWN_MAX, Floods
 from fauna.session.audit.record import FAILED_CONNECT, Record
 from fauna.session.audit.rules import DCL, DDL, DML, OTHER, events, rules_of, table_patterns
-from fauna.sql.parse.lexer import NO_BACKSLASH_ESCAPES
 
 
 def rules(**given: object):  # type: ignore[no-untyped-def]

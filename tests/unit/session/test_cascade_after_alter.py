@@ -5,7 +5,7 @@ from contextlib import closing
 import pytest
 
 from fauna.errors import SqlError
-from tests.unit.session.test_shards import ask, connect, opened
+from tests.unit.session.shards.test_shards import ask, connect, opened
 
 
 @pytest.mark.parametrize("shards", [1, 4])

@@ -8,7 +8,7 @@ import pytest
 
 from fauna.session.session import Session
 from tests.unit.session.running import run_on
-from tests.unit.session.test_shards import connect
+from tests.unit.session.shards.test_shards import connect
 from tests.unit.session.work import Meter, Work, metered_node
 
 FEW, MANY = 60, 360

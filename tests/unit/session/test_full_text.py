@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from fauna.backup.restoring import Latest
-from fauna.backup.taking import take
+from fauna.backup.create import take
+from fauna.backup.restore import Latest
 from fauna.client import database
 from fauna.settings import Settings
 from tests.backup.workload import restored

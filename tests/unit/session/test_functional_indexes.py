@@ -9,7 +9,7 @@ import pytest
 
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.conftest import rows

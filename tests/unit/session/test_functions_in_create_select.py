@@ -5,7 +5,7 @@ from __future__ import annotations
 import pymysql
 import pytest
 
-from tests.servers import Server
+from tests.harness import Server
 
 
 def test_a_function_drops_its_temporary_table(server: Server) -> None:

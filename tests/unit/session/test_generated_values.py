@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fauna.catalog.schema import Table
-from tests.unit.session.test_shards import SHARDS, ask, connect, opened
+from tests.unit.session.shards.test_shards import SHARDS, ask, connect, opened
 
 
 @pytest.fixture

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 
 import pytest
 
-from fauna.answer.result import Result
 from fauna.execute.table_sizes import COUNTED_MAX
-from fauna.session.node import Node
+from fauna.result import Result
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from tests.unit.session.running import run_on
-from tests.unit.session.test_shards import ask, connect
+from tests.unit.session.shards.test_shards import ask, connect
 from tests.unit.session.work import Meter, metered_node
 
 FEW, MANY = 20, 320

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from fauna.answer import MustMove
-from fauna.answer.result import Result
+from fauna.result import Result
 from fauna.session.client_info import ClientInfo
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from fauna.settings import Settings
+from fauna.sqltypes import MustMove
 from tests.unit.session.running import run_on
 
 LARGE = 2_000_000

@@ -2,12 +2,12 @@
 
 import pytest
 
-from fauna.answer import MustWait
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from fauna.settings import Settings
+from fauna.sqltypes import MustWait
 from tests.unit.session.running import run_on
 
 ROWS = 5000  # a transaction that changes so many rows keeps the write locks of its shards

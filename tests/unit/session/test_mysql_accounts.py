@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from cryptography.hazmat.primitives.asymmetric.rsa import generate_private_key
 
+from fauna.access.acl import Name
 from fauna.access.privileges import Rights
-from fauna.access.roster import Name
 from fauna.errors import SqlError
 from fauna.session.session import Session
 from fauna.wire.auth import Authenticator

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pymysql
 import pytest
 
-from tests.servers import faunadb
+from tests.harness import faunadb
 
 Cursor = pymysql.cursors.Cursor
 

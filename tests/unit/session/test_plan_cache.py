@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from fauna.parser.normalize import Lifted
 from fauna.plan.parameters import ShardStatement, parameters
 from fauna.plan.plan import CachedPlan, Plan
 from fauna.plan.query import QueryPlan
 from fauna.session.plan_cache import LONG_CHARACTERS_MAX, PlanCache
-from fauna.sql.shape import Lifted
 
 
 def plan() -> Plan:

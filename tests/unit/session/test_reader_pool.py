@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fauna.session.session import Session
-from fauna.shard.watch import Watch
+from fauna.shard.interrupt import Watch
 
 
 def test_the_interrupted_watch_of_an_earlier_statement_leaves_no_transaction_open(session: Session) -> None:

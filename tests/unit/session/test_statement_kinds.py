@@ -8,10 +8,9 @@ import pytest
 
 from fauna.access.privileges import Rights
 from fauna.errors import SqlError
+from fauna.parser import ast, parse
 from fauna.session.session import Session
-from fauna.session.statements import KINDS, Kind
-from fauna.sql import ast
-from fauna.sql.parse import parse
+from fauna.session.statements.dispatch import KINDS, Kind
 from tests.unit.session.conftest import Open, rows
 from tests.unit.session.running import run_on
 

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.unit.session.test_shards import ask, connect, opened
+from tests.unit.session.shards.test_shards import ask, connect, opened
 
 SETUP = """
 CREATE DATABASE shop; USE shop;

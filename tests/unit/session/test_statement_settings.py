@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
-from fauna.answer import MustMove, varchar
-from fauna.answer.result import LocalInfile
 from fauna.errors import SqlError
-from fauna.session.node import Node
+from fauna.result import LocalInfile
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from fauna.sql.bind import statement
-from tests.unit.session.test_retention import now
-from tests.unit.session.test_shards import ask, connect, opened
+from fauna.sqltypes import MustMove, varchar
+from tests.unit.session.history.test_retention import now
+from tests.unit.session.shards.test_shards import ask, connect, opened
 
 Rows = list[tuple[Any, ...]]
 Read = Callable[[str], Rows]

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from fauna.session.client_info import ClientInfo
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from fauna.settings import Settings
 from fauna.txn.statistics import StatisticsGatherer

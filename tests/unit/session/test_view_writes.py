@@ -9,8 +9,8 @@ from typing import Any
 import pymysql
 import pytest
 
-from tests.servers import Server, faunadb
-from tests.servers.server import PASSWORD
+from tests.harness import Server, faunadb
+from tests.harness.server import PASSWORD
 
 SETUP = f"""
 DROP DATABASE IF EXISTS d; CREATE DATABASE d; USE d;

@@ -15,11 +15,11 @@ import pytest
 from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from fauna.settings import Settings
-from fauna.shard.engines.sqlite.prepared_records import DELETE
 from fauna.shard.shard import Isolation, Terms
+from fauna.shard.sqlite.two_phase.prepared_records import DELETE
 from fauna.txn.xid import read_name
 from tests.unit.session.running import run_on
 

@@ -1,4 +1,4 @@
-"""What each XA statement does in each state; `tests/scripts/sql/transactions/xa*.test` are the same on servers."""
+"""What each XA statement does in each state; `tests/golden/sql/transactions/xa*.test` are the same on servers."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from dataclasses import replace
 import pytest
 
 from fauna.errors import SqlError
-from fauna.session import xa_states
-from fauna.session.xa_states import Ending, Own, XaState
-from fauna.sql.ast import Xid
+from fauna.parser.ast import Xid
+from fauna.session.statements import xa_states
+from fauna.session.statements.xa_states import Ending, Own, XaState
 
 A, B = Xid(b"a"), Xid(b"b")
 ACTIVE, IDLE, PREPARED, LOST = (Own(A, state, "XA_RBDEADLOCK" if state is XaState.ROLLBACK_ONLY else "") for state in XaState)

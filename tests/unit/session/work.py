@@ -14,8 +14,8 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.session import node as node_module
-from fauna.session.node import Node
+from fauna.session.instance import instance as node_module
+from fauna.session.instance.instance import Node
 from fauna.settings import Settings
 
 _STEPS: Final = 10  # counted at once

@@ -6,7 +6,7 @@ import pytest
 
 from fauna import native
 from fauna.chain.encoding import Header
-from fauna.shard.engines.sqlite.block_sealer import Stamp
+from fauna.shard.sqlite.chain.block_sealer import Stamp
 
 PREVIOUS, ROOT = bytes(range(32)), bytes(range(100, 132))
 

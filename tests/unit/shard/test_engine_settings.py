@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fauna.shard.engines.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.settings import EngineSettings
 
 PIECES_MAX = 256  # that SQLite merges in two passes
 PIECE_OF_A_TEXT = 60  # bytes in memory, of one with 30 letters

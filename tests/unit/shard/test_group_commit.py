@@ -16,7 +16,7 @@ import pytest
 from fauna import native
 from fauna.errors import SqlError
 from fauna.serving.wakeups import Wakeups
-from fauna.shard.engines.sqlite.group_commit import CommitTicket, GroupCommit
+from fauna.shard.sqlite.wal.group_commit import CommitTicket, GroupCommit
 
 UNSYNCABLE = Path("/dev/null")  # fdatasync says EINVAL
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.shard.engines.sqlite.prepared_records import PreparedRecord
-from fauna.shard.engines.sqlite.recorded_texts import read_recorded, recorded_text
+from fauna.shard.sqlite.two_phase.prepared_records import PreparedRecord
+from fauna.shard.sqlite.two_phase.recorded_texts import read_recorded, recorded_text
 
 
 def test_round_trip() -> None:

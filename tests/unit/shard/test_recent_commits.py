@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import tracemalloc
 
-from fauna.shard.engines.sqlite.recent_commits import SOMETHING, RecentCommits
-from fauna.shard.engines.sqlite.settings import EngineSettings
-from fauna.shard.engines.sqlite.write_set import Change
+from fauna.shard.sqlite.mvcc.recent_commits import SOMETHING, RecentCommits
+from fauna.shard.sqlite.mvcc.write_set import Change
+from fauna.shard.sqlite.settings import EngineSettings
 
 
 def recent_commits(rows_max: int = 1000, commits: int = 2) -> RecentCommits:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import apsw
 import pytest
 
-from fauna.shard.engines.sqlite.columns import is_without_rowid, read_columns
+from fauna.shard.sqlite.columns import is_without_rowid, read_columns
 
 
 @pytest.mark.parametrize("options", ["", "WITHOUT ROWID"])

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from fauna.execute.engine import configure
-from fauna.shard.engines.sqlite.versions_file import open_versions
+from fauna.shard.sqlite.history.versions_file import open_versions
 from fauna.verification.files import open_to_read
 
 
@@ -27,7 +27,7 @@ def test_whoever_reads_it_first_keeps_nobody_from_writing(tmp_path: Path) -> Non
 
 def test_it_has_its_name_when_it_is_whole(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = tmp_path / "shard-0.history.db"
-    monkeypatch.setattr("fauna.shard.engines.sqlite.versions_file._FORMAT", "no number")
+    monkeypatch.setattr("fauna.shard.sqlite.history.versions_file._FORMAT", "no number")
     with pytest.raises(Exception, match="no number|syntax"):
         open_versions(path, configure)
     assert not path.exists()

@@ -6,19 +6,18 @@ import re
 from decimal import Decimal, localcontext
 from typing import Any
 
-from fauna.answer import Kind, SqlType, scaled_of
+from fauna.ir.expressions import BoundQuery
+from fauna.parser import ast, parse
+from fauna.parser.normalize import Lifted, lift
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.session.binding import bind, bind_context
 from fauna.session.client_info import ClientInfo
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
-from fauna.shard.typed import BoundQuery
-from fauna.sql import ast
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.query import QueryBinder
-from fauna.sql.parse import parse
-from fauna.sql.shape import Lifted, lift
+from fauna.sqltypes import Kind, SqlType, scaled_of
 
 TABLES = (
     "CREATE DATABASE shop",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from fnmatch import fnmatchcase
 
-from fauna.sql.ast import Between, Binary, Case, Expr, InList, IsTest, Like, Literal, LiteralKind, Unary
+from fauna.parser.ast import Between, Binary, Case, Expr, InList, IsTest, Like, Literal, LiteralKind, Unary
 
 _ARITHMETIC = ("+", "-", "*", "DIV", "%", "MOD", "|", "&", "^", "<<", ">>")
 _COMPARISONS = ("=", "<=>", "<>", "!=", "<", "<=", ">", ">=")

@@ -77,7 +77,7 @@ def recorded() -> dict[str, list[list[str | None]]]:
 
 
 def main() -> None:
-    from tests.servers import mariadb
+    from tests.harness import mariadb
 
     with mariadb.start() as server:
         answers = ask(server.connect(autocommit=True, charset="utf8mb4"))

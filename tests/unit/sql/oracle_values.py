@@ -6,7 +6,9 @@ import datetime
 import re
 from decimal import Decimal
 
-from fauna.answer import (
+from fauna.catalog.charsets import must_charset as charset_named
+from fauna.catalog.values import from_python, text_of
+from fauna.sqltypes import (
     BIGINT_TYPE,
     BLOBS,
     TEXTS,
@@ -19,8 +21,6 @@ from fauna.answer import (
     varbinary,
     varchar,
 )
-from fauna.catalog.charsets import must_charset as charset_named
-from fauna.catalog.values import from_python, text_of
 
 Value = tuple[SqlType, Stored]
 _COLUMN = re.compile(r"(\w+)(?:\(([^)]*)\))?( unsigned)?( zerofill)?(?: character set (\w+))?")

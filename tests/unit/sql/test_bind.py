@@ -9,11 +9,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fauna.answer import Kind
 from fauna.errors import SqlError
-from fauna.session.node import Node
-from fauna.shard.typed import Const
+from fauna.ir.expressions import Const
+from fauna.session.instance.instance import Node
 from fauna.sql.bind.access import access_rules
+from fauna.sqltypes import Kind
 from tests.unit.sql.bound import Bench
 
 

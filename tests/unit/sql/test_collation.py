@@ -13,8 +13,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fauna.errors import SqlError
-from fauna.sql.collation import casefold_key, compare, equal, ilike, is_supported, like, sort_key, sort_keys
-from fauna.sql.collation_callbacks import register_collations
+from fauna.sql.runtime.collation import casefold_key, compare, equal, ilike, is_supported, like, sort_key, sort_keys
+from fauna.sql.runtime.collation_callbacks import register_collations
 
 CASES: dict[str, list[Any]] = json.loads((Path(__file__).parent / "data/collation_cases.json").read_text(encoding="utf-8"))
 TEXTS = st.text(st.sampled_from("aAbZ09_ \t\x01éÉßs你😀"), max_size=5)

@@ -13,9 +13,9 @@ from fauna import native
 from fauna.catalog.charsets import COLLATIONS
 from fauna.catalog.collation_revisions import REVISED
 from fauna.errors import SqlError
-from fauna.sql.collation import _must_table, _pads, _table, compare, is_supported, levels_of, sort_key, weights_of_pages
-from fauna.sql.collation_callbacks import register_collations
-from fauna.sql.collation_in_c import collation_in_c
+from fauna.sql.runtime.collation import _must_table, _pads, _table, compare, is_supported, levels_of, sort_key, weights_of_pages
+from fauna.sql.runtime.collation_callbacks import register_collations
+from fauna.sql.runtime.collation_in_c import collation_in_c
 
 if TYPE_CHECKING:
     from fauna.native.library import Collation

@@ -11,7 +11,23 @@ from typing import Any
 import apsw
 import pytest
 
-from fauna.answer import (
+from fauna.errors import SqlError
+from fauna.plan.context import DateModes, StatementContext, using
+from fauna.sql.convert import (
+    Mode,
+    StoreLabel,
+    conversion,
+    conversion_of,
+    register_conversions,
+    spec,
+    store_conversion,
+    store_timestamp,
+    temporal,
+    timestamp_from_utc,
+    timestamp_to_utc,
+)
+from fauna.sql.runtime import arithmetic
+from fauna.sqltypes import (
     BIGINT_TYPE,
     DOUBLE_TYPE,
     UBIGINT_TYPE,
@@ -25,22 +41,6 @@ from fauna.answer import (
     to_unsigned,
     to_wide,
     varchar,
-)
-from fauna.errors import SqlError
-from fauna.plan.context import DateModes, StatementContext, using
-from fauna.sql import arithmetic
-from fauna.sql.convert import (
-    Mode,
-    StoreLabel,
-    conversion,
-    conversion_of,
-    register_conversions,
-    spec,
-    store_conversion,
-    store_timestamp,
-    temporal,
-    timestamp_from_utc,
-    timestamp_to_utc,
 )
 from tests.unit.sql.oracle_values import cast_type, column_type, shown, source_value
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from fauna import native
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from tests.unit.sql.bound import Bench
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 
-from fauna.sql.like_patterns import _matches_in_steps, like_parts, like_test
+from fauna.sql.runtime.like_patterns import _matches_in_steps, like_parts, like_test
 
 
 def test_both_ways_agree() -> None:

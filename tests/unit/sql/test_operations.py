@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from fauna.shard import operations
-from fauna.shard.engines.sqlite.compile.table import EXPRESSIONS, OVER_ROWS, SUBQUERIES, expression, over_rows, subquery
+from fauna.ir import operations
+from fauna.shard.sqlite.compile.table import EXPRESSIONS, OVER_ROWS, SUBQUERIES, expression, over_rows, subquery
 
 
 def test_each_operation_has_one_line_in_the_table() -> None:

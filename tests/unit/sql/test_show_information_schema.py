@@ -6,14 +6,13 @@ from typing import Any
 
 import pytest
 
-from fauna.answer import BYTES
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError
+from fauna.parser import ast, parse
 from fauna.plan.context import Warning_
-from fauna.sql import ast
 from fauna.sql.information_schema import TABLES, InfoContext, Process, find
-from fauna.sql.parse import parse
-from fauna.sql.show import ShowContext, ShowResult, show
+from fauna.sql.show.listings import ShowContext, ShowResult, show
+from fauna.sqltypes import BYTES
 from tests.unit.catalog.ddl_harness import Server
 from tests.unit.sql import oracle_info
 

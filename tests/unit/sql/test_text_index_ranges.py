@@ -8,9 +8,9 @@ from collections.abc import Iterator
 import pytest
 
 from fauna.catalog.charsets import COLLATIONS, string_codec
-from fauna.session.node import Node
-from fauna.sql.collation import _must_table, _pads, compare, is_supported, levels_of, like
-from fauna.sql.index_bounds import HIGH, LOW, like_bound
+from fauna.session.instance.instance import Node
+from fauna.sql.runtime.collation import _must_table, _pads, compare, is_supported, levels_of, like
+from fauna.sql.runtime.index_bounds import HIGH, LOW, like_bound
 from tests.unit.sql.bound import Bench
 
 UNICODE = [

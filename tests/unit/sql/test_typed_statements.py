@@ -6,19 +6,18 @@ from typing import Any
 
 import pytest
 
-from fauna.answer import Kind, SqlType, varchar
 from fauna.catalog.schema import Catalog, Column, Database, Index, IndexPart, Table
+from fauna.ir import row_statements as r
+from fauna.ir import statements as s
+from fauna.ir.expressions import BoundSelect, Typed
+from fauna.parser import ast, parse
 from fauna.plan.parameters import ShardStatement, parameters
-from fauna.shard import row_statements as r
-from fauna.shard import statements as s
-from fauna.shard.typed import BoundSelect, Typed
-from fauna.sql import ast
 from fauna.sql.bind.context import BindContext, SessionScope, SlotTypes
 from fauna.sql.bind.statement import bind_statement
 from fauna.sql.bind.times import Times
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
-from fauna.sql.parse import parse
 from fauna.sql.user_variables import UNDEFINED
+from fauna.sqltypes import Kind, SqlType, varchar
 
 ID, NAME, N = (
     Column("id", 1, SqlType(Kind.INT), nullable=False),

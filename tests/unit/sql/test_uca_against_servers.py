@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from fauna.catalog.collation_revisions import current_revision
-from fauna.sql.collation import _table, compare, like, sort_key, weight_string
-from fauna.sql.collation_in_c import collation_in_c
-from fauna.sql.contractions import uca1400_contractions
+from fauna.sql.runtime.collation import _table, compare, like, sort_key, weight_string
+from fauna.sql.runtime.collation_in_c import collation_in_c
+from fauna.sql.runtime.contractions import uca1400_contractions
 
 pytestmark = pytest.mark.long
 
@@ -40,7 +40,7 @@ GROUPS = (
 @pytest.fixture(scope="module", params=COLLATIONS)
 def oracle(request: pytest.FixtureRequest) -> Iterator[tuple[Any, list[str]]]:
     """A cursor of a real server, and its collations."""
-    other_releases = pytest.importorskip("tests.servers.other_releases")
+    other_releases = pytest.importorskip("tests.harness.other_releases")
     with other_releases.start(request.param) as server, server.connect() as connection:
         yield connection.cursor(), COLLATIONS[request.param]
 

@@ -14,12 +14,12 @@ import pytest
 from fauna.catalog.collation_revisions import REVISED
 from fauna.errors import SqlError
 from fauna.execute.engine import configure
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.session.session import ClientInfo, Session
 from fauna.settings import Settings
-from fauna.sql.collation import compare, contractions_of, like, sort_key
-from fauna.sql.collation_in_c import collation_in_c
-from fauna.sql.index_bounds import HIGH, LOW, like_bound
+from fauna.sql.runtime.collation import compare, contractions_of, like, sort_key
+from fauna.sql.runtime.collation_in_c import collation_in_c
+from fauna.sql.runtime.index_bounds import HIGH, LOW, like_bound
 from fauna.verification.broken_keys import find_broken_keys
 
 MYSQL, MARIADB = "utf8mb4_0900_ai_ci", "utf8mb4_uca1400_ai_ci"

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from fauna.errors import SqlError
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from tests.unit.sql.bound import Bench
 
 PACKET = 64 << 20

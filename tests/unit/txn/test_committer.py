@@ -11,7 +11,6 @@ from typing import Any
 import apsw
 import pytest
 
-from fauna.answer import MustWait, Ticket
 from fauna.catalog.slot_map import SlotMap
 from fauna.clock import HybridClock
 from fauna.coordinator.local import LocalCoordinator
@@ -20,13 +19,14 @@ from fauna.errors import SqlError, StartError
 from fauna.shard import atomic_ddl
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.deadlocks import WaitGraph
-from fauna.shard.engines.sqlite.shard import Callbacks, NodeParts, SqliteShard
+from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, MatchCheck, TableAccess, Terms
-from fauna.shard.watch import Watch
+from fauna.shard.sqlite.shard import Callbacks, NodeParts, SqliteShard
+from fauna.sqltypes import MustWait, Ticket
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
+from fauna.txn.distributed_transaction import SharedParts, SpreadTransaction
 from fauna.txn.recorded_commits import RecordedCommit
-from fauna.txn.spread import SharedParts, SpreadTransaction
 
 SHARDS = 2
 SLOTS = SlotMap.even(SHARDS)

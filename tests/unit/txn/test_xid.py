@@ -6,7 +6,7 @@ import pytest
 
 from fauna.catalog.slot_map import SHARDS_MAX
 from fauna.coordinator.protocol import GTRID_BYTES_MAX
-from fauna.sql.ast import Xid
+from fauna.parser.ast import Xid
 from fauna.txn.xid import held_by_clients, name_on_shards, read_name
 
 

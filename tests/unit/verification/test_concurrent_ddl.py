@@ -5,10 +5,10 @@ from contextlib import closing
 import pytest
 
 from fauna.execute.engine import configure
-from fauna.verification.benches import Processes
 from fauna.verification.verify import verify
 from fauna.verification.work import Bench
-from tests.unit.session.test_shards import ask, connect, opened
+from fauna.verification.worker_pool import Processes
+from tests.unit.session.shards.test_shards import ask, connect, opened
 
 CHANGES = {
     "a table is dropped": ["DROP TABLE t"],

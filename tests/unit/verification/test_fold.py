@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from fauna.catalog.row_versions import CURRENT
+from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.chain.encoding import (
     DELETE,
     INSERT,

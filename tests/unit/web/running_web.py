@@ -15,8 +15,8 @@ from typing import Any
 
 import uvloop
 
+from fauna.access.acl import StoredAccount
 from fauna.access.passwords import stored_password
-from fauna.access.roster import StoredAccount
 from fauna.access.server_keys import CERTIFICATE_FILE, Keys
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo

@@ -14,8 +14,8 @@ from typing import Any
 import pytest
 
 from fauna.access.server_keys import CERTIFICATE_FILE
-from tests.servers import Server, faunadb
-from tests.servers.faunadb import http_port
+from tests.harness import Server, faunadb
+from tests.harness.faunadb import http_port
 from tests.unit.web.running_web import basic
 
 

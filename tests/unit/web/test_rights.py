@@ -12,8 +12,8 @@ import pytest
 
 from fauna.access.server_keys import CERTIFICATE_FILE
 from fauna.web.routes import App
-from tests.servers import Server, faunadb
-from tests.servers.faunadb import http_port
+from tests.harness import Server, faunadb
+from tests.harness.faunadb import http_port
 from tests.unit.web.running_web import basic
 
 ANN = ("ann", "Some-Pass_word1")

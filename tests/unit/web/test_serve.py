@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 
 from fauna.access.server_keys import CERTIFICATE_FILE
-from tests.servers import Server, faunadb, free_port
-from tests.servers.faunadb import READY, command, environment, http_port
+from tests.harness import Server, faunadb, free_port
+from tests.harness.faunadb import READY, command, environment, http_port
 from tests.unit.web.running_web import basic
 
 

@@ -13,12 +13,12 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from fauna.access.passwords import stored_password
-from fauna.answer import BIGINT_TYPE, INT_TYPE, MustMove, MustWait, ResultColumn, Row, SqlType, varchar
-from fauna.answer.packets import PacketForms, PacketQuery
-from fauna.answer.result import LocalInfile, Result
 from fauna.errors import SqlError, error
+from fauna.result import LocalInfile, Result
+from fauna.result.packets import PacketForms, PacketQuery
 from fauna.session.charset import COLLATION_NAMES, Charset, charset_of_collation
 from fauna.session.client_info import ClientInfo
+from fauna.sqltypes import BIGINT_TYPE, INT_TYPE, MustMove, MustWait, ResultColumn, Row, SqlType, varchar
 from fauna.wire.backend import Param
 
 IN_TRANS, AUTOCOMMIT = 1, 2

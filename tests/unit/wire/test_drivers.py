@@ -18,7 +18,8 @@ from typing import Any
 import pymysql
 import pytest
 
-from fauna.answer import (
+from fauna.result import LocalInfile, Result
+from fauna.sqltypes import (
     DATE_TYPE,
     INT_TYPE,
     UBIGINT_TYPE,
@@ -31,7 +32,6 @@ from fauna.answer import (
     to_wide,
     varchar,
 )
-from fauna.answer.result import LocalInfile, Result
 from tests.unit.wire.conftest import Running
 from tests.unit.wire.memory_backend import MemorySession, column, rows_of, table_of
 

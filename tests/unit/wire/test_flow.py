@@ -13,9 +13,9 @@ from typing import Any
 import pymysql
 import pytest
 
-from fauna.answer import BIGINT_TYPE, INT_TYPE, Row, varchar
-from fauna.answer.result import Result
 from fauna.errors import error
+from fauna.result import Result
+from fauna.sqltypes import BIGINT_TYPE, INT_TYPE, Row, varchar
 from fauna.wire.protocol import CLIENT_LOCAL_FILES, CLIENT_MULTI_STATEMENTS
 from tests.unit.wire.conftest import Running
 from tests.unit.wire.memory_backend import (
@@ -368,7 +368,7 @@ def test_vanish_in_a_transaction_and_in_half_a_packet(running: Running) -> None:
 
 
 def test_vanish_in_the_middle_of_local_infile(running: Running) -> None:
-    from fauna.answer.result import LocalInfile
+    from fauna.result import LocalInfile
 
     problems: list[Exception] = []
 

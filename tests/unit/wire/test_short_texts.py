@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.answer import Kind, ResultColumn, SqlType
-from fauna.answer.result import Result
+from fauna.result import Result
 from fauna.session.charset import UTF8MB4
+from fauna.sqltypes import Kind, ResultColumn, SqlType
 from fauna.wire.replies import BATCH_BYTES, ResultFormat, batch_in_memory
 
 TEXTS = ["", "a", "x" * 243, "x" * 244, "x" * 250, "x" * 251, "é", None]

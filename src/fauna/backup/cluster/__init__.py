@@ -3,7 +3,7 @@
 For      copying a member while clients write, adding what has been committed since, checking, restoring to a moment.
 Not for  blocks: what one process has in a data directory is `fauna.backup`'s, whose files and encryption are used here.
 
-    taking.py     who is asked for a copy, and how it becomes part of a backup; `cluster.backup_sending` gives it
+    taking.py     who is asked for a copy, and how it becomes part of a backup; `cluster.mariadb.backup_sender` gives it
     manifest.py   what the backup's manifest says
     restoring.py  the directory of a new group's first node; checking.py: whether that would work
     new_cluster.py  a whole cluster on this machine from it

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from fauna.backup.manifest import FORMAT, NAME, parsed, read_sealed, shown_utc, write_sealed
 from fauna.backup.secrets import Encryption, Key, Secret, new_key
-from fauna.cluster.positions import position_of
+from fauna.cluster.failover.gtid import position_of
 
 FULL: Final = "full"
 CHANGES: Final = "changes"

@@ -8,13 +8,13 @@ import time
 from pathlib import Path
 from typing import Final
 
-from fauna.backup.cluster.restoring import restore
+from fauna.backup.cluster.restore import restore
 from fauna.backup.progress import Watcher
 from fauna.backup.secrets import Secret
-from fauna.cluster.changing import wait_for_change
-from fauna.cluster.local.keeper import start_keeper
+from fauna.cluster.admin import wait_for_change
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.local.starting import must_run, opened
+from fauna.cluster.local.supervisor import start_keeper
 from fauna.cluster.topology import GROUP
 from fauna.errors import StartError
 

@@ -11,9 +11,9 @@ from prompt_toolkit.document import Document
 
 from fauna.catalog.literals import quote_name
 from fauna.client.shell.commands import LETTERS
+from fauna.client.shell.completion_context import Wanted, wanted
 from fauna.client.shell.names import NameReader
-from fauna.client.shell.wanted import Wanted, wanted
-from fauna.sql.parse.keywords import RESERVED
+from fauna.parser.keywords import RESERVED
 
 OFFERED_MAX: Final = 200
 TYPED_MIN: Final = 2  # characters, before anything is offered that nobody has asked for

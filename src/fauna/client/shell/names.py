@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
-from fauna.client.shell.wanted import Wanted
+from fauna.client.shell.completion_context import Wanted
 from fauna.errors import FaunaError
 from fauna.link.interface import Link
 

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.client.comma_separated import comma_separated
+from fauna.client.csv_output import comma_separated
 from fauna.client.shell import plain
 from fauna.client.shell.options import Options
 from fauna.client.shell.output import Output

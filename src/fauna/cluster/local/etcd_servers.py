@@ -6,7 +6,7 @@ from typing import Final
 
 from fauna.cluster.local.ports import free_ports
 from fauna.cluster.local.programs import Program
-from fauna.cluster.run_as import must_find
+from fauna.cluster.mariadb.run_as import must_find
 
 # etcd's own defaults are for networks: its shortest lease would be 2 s, an election 1 s.
 _HEARTBEAT_MS: Final = 50

@@ -15,7 +15,7 @@ from fauna.cluster.local.etcd_servers import etcd_members
 from fauna.cluster.local.ports import free_ports, is_free
 from fauna.cluster.local.programs import Program
 from fauna.cluster.local.zookeeper_servers import zookeeper_members
-from fauna.cluster.run_as import must_find_all
+from fauna.cluster.mariadb.run_as import must_find_all
 from fauna.coordinator.addresses import CoordinatorAddress, coordinator_address
 from fauna.directories import write_private
 from fauna.errors import FaunaError, StartError

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from fauna.cluster.run_as import RunAs, must_find
+from fauna.cluster.mariadb.run_as import RunAs, must_find
 from fauna.errors import StartError
 
 LOG_NAME: Final = "log"

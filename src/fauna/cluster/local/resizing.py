@@ -5,7 +5,7 @@ from __future__ import annotations
 import signal
 from typing import Final
 
-from fauna.cluster.changing import group_of, must_be_removable, take_out, wait_for_change
+from fauna.cluster.admin import group_of, must_be_removable, take_out, wait_for_change
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.local.processes import read_processes
 from fauna.cluster.local.programs import LOG_NAME

@@ -7,11 +7,11 @@ import time
 from collections.abc import Callable
 from typing import Final
 
-from fauna.cluster.changing import wait_for_change
-from fauna.cluster.local.keeper import keeper_of, start_keeper
+from fauna.cluster.admin import wait_for_change
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.local.processes import Process
 from fauna.cluster.local.programs import LOG_NAME
+from fauna.cluster.local.supervisor import keeper_of, start_keeper
 from fauna.cluster.topology import GROUP, Group, State, query_lease
 from fauna.coordinator.protocol import Coordinator, CoordinatorUnreachable
 from fauna.errors import StartError

@@ -8,7 +8,7 @@ from dataclasses import replace
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.local.processes import Process, read_processes, server_below
 from fauna.cluster.local.programs import Program
-from fauna.cluster.peers import Peers
+from fauna.cluster.peer_client import Peers
 from fauna.cluster.status import NodeStatus, asked
 from fauna.cluster.tls import guest_context
 

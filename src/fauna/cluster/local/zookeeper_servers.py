@@ -9,7 +9,7 @@ from typing import Final
 
 from fauna.cluster.local.ports import free_ports
 from fauna.cluster.local.programs import Program
-from fauna.cluster.run_as import must_find
+from fauna.cluster.mariadb.run_as import must_find
 from fauna.errors import StartError
 
 _JAR: Final = "/usr/share/java/zookeeper.jar"

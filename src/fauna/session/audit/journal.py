@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from fauna.errors import FaunaError
-from fauna.session.audit.floods import Floods
+from fauna.session.audit.rate_limit import Floods
 from fauna.session.audit.record import Record
 
 TOGETHER_S: Final = 0.5

@@ -6,18 +6,18 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Any, Final, NoReturn
 
-from fauna.answer import Stored
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.retention import limit_us, retention_of
 from fauna.catalog.schema import Catalog, Table
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.ddl.planned import DdlContext
+from fauna.parser import parse
 from fauna.session.audit.record import Record
 from fauna.session.ddl.on_shards import run_on_shards
 from fauna.shard.shard import Isolation, Transaction, waited
 from fauna.sql import fauna_schema
-from fauna.sql.bind.place import shard_of, spread_of
-from fauna.sql.parse import parse
+from fauna.sql.distribute.place import shard_of, spread_of
+from fauna.sqltypes import Stored
 from fauna.txn.storage import Storage
 
 NAME: Final = "audit"

@@ -7,7 +7,6 @@ import logging
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, Final
 
-from fauna.answer import Stored
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import SqlError
 from fauna.printable import printable_json
@@ -16,6 +15,7 @@ from fauna.session.audit.journal import Journal
 from fauna.session.audit.record import CONNECT, DISCONNECT, FAILED_CONNECT, Record, failed_with
 from fauna.session.audit.rules import NOTHING, Rules, rules_of
 from fauna.sql import fauna_schema
+from fauna.sqltypes import Stored
 from fauna.txn.storage import Storage
 
 _LOG: Final = logging.getLogger("fauna.audit")

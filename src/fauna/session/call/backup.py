@@ -6,11 +6,11 @@ from dataclasses import fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from fauna.answer import BIGINT_TYPE, Kind, ResultColumn, SqlType, varchar
-from fauna.answer.result import Result
-from fauna.backup.problems import BackupError
+from fauna.backup.errors import BackupError
 from fauna.backup.runner import Progress, secret_of
 from fauna.errors import error
+from fauna.result import Result
+from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, SqlType, varchar
 
 if TYPE_CHECKING:
     from fauna.session.state import State

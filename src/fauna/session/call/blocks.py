@@ -9,15 +9,15 @@ from __future__ import annotations
 from collections.abc import Callable, Generator
 from typing import TYPE_CHECKING, Final
 
-from fauna.answer import BIGINT_TYPE, Kind, MustWait, ResultColumn, Row, SqlType, varchar
-from fauna.answer.result import Result
 from fauna.errors import error, unsupported
-from fauna.follow.cut import Cut
+from fauna.follow.consistent_cut import Cut
 from fauna.follow.file_copies import CannotCopy
+from fauna.result import Result
 from fauna.shard.chained import ChainedShard
+from fauna.sqltypes import BIGINT_TYPE, Kind, MustWait, ResultColumn, Row, SqlType, varchar
 
 if TYPE_CHECKING:
-    from fauna.session.chain_services import ChainServices
+    from fauna.session.instance.chain_services import ChainServices
     from fauna.session.state import State
 
 WAIT_MAX_MS: Final = 60_000

@@ -14,19 +14,19 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.change_rights import needs_of_stream
+from fauna.access.change_stream_privileges import needs_of_stream
 from fauna.access.privileges import Need
-from fauna.answer import CHARS, Kind, MustWait, ResultColumn, Row, SqlType, Stored, datetime_type, varchar
-from fauna.answer.result import Result
 from fauna.catalog.schema import MASK, Column, Table
-from fauna.catalog.sqlite_secrets import key_columns
+from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.changes import row_history
 from fauna.changes.reader import ChangeReader
 from fauna.clock import shown
 from fauna.errors import error, unsupported
-from fauna.session.rights import must_hold
-from fauna.session.row_sight import RowSight, must_read_past
+from fauna.result import Result
+from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.row_visibility import RowSight, must_read_past
 from fauna.sql.convert.timestamp import timestamp_from_utc
+from fauna.sqltypes import CHARS, Kind, MustWait, ResultColumn, Row, SqlType, Stored, datetime_type, varchar
 from fauna.ticket import TimedWait
 
 if TYPE_CHECKING:

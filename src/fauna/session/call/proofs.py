@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from fauna.answer import DEFAULT_COLLATION, Kind, ResultColumn, SqlType, Stored, varchar
-from fauna.answer.result import Result
 from fauna.chain import checkpoint, consistency, proof
 from fauna.chain.checkpoint import Checkpoint
 from fauna.chain.checkpoint_key import public_pem
 from fauna.chain.document import ProofError
 from fauna.chain.source import ChainSource
 from fauna.errors import error, unsupported
-from fauna.session.row_sight import must_see_all
+from fauna.result import Result
+from fauna.session.privileges.row_visibility import must_see_all
+from fauna.sqltypes import DEFAULT_COLLATION, Kind, ResultColumn, SqlType, Stored, varchar
 
 if TYPE_CHECKING:
     from fauna.session.state import State

@@ -11,20 +11,20 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from fauna.access import key_lines
-from fauna.access.master_key import find_master_key, master_key_of
 from fauna.access.privileges import Need
-from fauna.answer import BIGINT_TYPE, ResultColumn, SqlType, Stored, varchar
-from fauna.answer.result import Result
+from fauna.access.secrets import key_lines
+from fauna.access.secrets.master_key import find_master_key, master_key_of
 from fauna.backup.row_keys import write_list
 from fauna.catalog.lineage import lineage
-from fauna.catalog.row_versions import ROW_START
 from fauna.catalog.schema import Column, Table
+from fauna.catalog.sqlite.row_versions import ROW_START
 from fauna.changes.row_history import Secrets, row_history
 from fauna.errors import SqlError, StartError, error, unsupported
-from fauna.session.rights import must_hold
-from fauna.session.row_sight import must_see_all
+from fauna.result import Result
+from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.row_visibility import must_see_all
 from fauna.sql.convert import StoreLabel, store_conversion
+from fauna.sqltypes import BIGINT_TYPE, ResultColumn, SqlType, Stored, varchar
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -86,7 +86,8 @@ def rotate(session: State, file: str | None) -> Result:
 
 
 def row_keys(session: State, after: int, shredded: int) -> Result:
-    """row_keys(after, shredded): for followers, the wrapped keys that were written after a change, see `access.key_lines`; then
+    """row_keys(after, shredded): for followers, the wrapped keys that were written after a change, see
+    `access.secrets.key_lines`; then
     the numbers and times of all that were destroyed, if there are not as many as `shredded`."""
     keys = session.node.secrets.keys
     if keys is None or (keys.change, keys.shredded_count()) == (after, shredded):

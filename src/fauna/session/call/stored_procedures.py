@@ -9,24 +9,24 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from fauna.answer import MustMove, MustWait, ResultColumn, SqlType, Stored, Ticket
-from fauna.answer.result import OUT_PARAMETERS, Result
+from fauna.parser import ast
+from fauna.parser.ast.routines import Compound
+from fauna.result import OUT_PARAMETERS, Result
 from fauna.session.call import system_procedures
 from fauna.session.evaluation import argument_value
 from fauna.session.failures import failed
 from fauna.session.routines.frame import Frame
+from fauna.session.routines.interpreter import Running
 from fauna.session.routines.linked import Linked, Surroundings
 from fauna.session.routines.procedures import Called, called
 from fauna.session.routines.rows import packed
-from fauna.session.routines.running import Running
 from fauna.session.routines.values import give_back
 from fauna.session.statement import Params
-from fauna.sql import ast
-from fauna.sql.ast.routines import Compound
 from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines.allowed import Place
 from fauna.sql.routines.code import Diagnose, Target
 from fauna.sql.routines.compiling import compile_body
+from fauna.sqltypes import MustMove, MustWait, ResultColumn, SqlType, Stored, Ticket
 
 if TYPE_CHECKING:
     from fauna.session.state import State

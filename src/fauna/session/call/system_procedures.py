@@ -43,10 +43,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.access.change_rights import needs_of_stream
+from fauna.access.change_stream_privileges import needs_of_stream
 from fauna.access.privileges import NONE, Need
-from fauna.answer import BIGINT_TYPE, Kind, ResultColumn, Row, SqlType, Stored, varchar
-from fauna.answer.result import Result
 from fauna.catalog.schema import Table
 from fauna.catalog.slot_map import SlotMap
 from fauna.clock import shown
@@ -54,9 +52,11 @@ from fauna.errors import error, unsupported
 from fauna.resharding import goal
 from fauna.resharding.goal import Goal
 from fauna.resharding.mover import Mover, Progress
+from fauna.result import Result
 from fauna.session.call import backup, blocks, change_streams, proofs, secrets
-from fauna.session.rights import must_hold
-from fauna.session.row_sight import must_see_all
+from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.row_visibility import must_see_all
+from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, Row, SqlType, Stored, varchar
 from fauna.verification.findings import CannotVerify, Stopped
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from fauna.sql import ast
+    from fauna.parser import ast
     from fauna.ticket import TimedWait
 
 

@@ -10,10 +10,10 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, ScriptLine, Table
 from fauna.errors import unsupported
 from fauna.execute.engine import COMPILER
+from fauna.ir.row_statements import ReadTable
 from fauna.session.ddl.changed_shard_key import ROWS_MAX
-from fauna.shard.row_statements import ReadTable
 from fauna.shard.shard import Transaction
-from fauna.sql.bind.place import spread_of
+from fauna.sql.distribute.place import spread_of
 
 
 def corrections(before: Catalog, after: Catalog, transaction: Transaction, shard: int) -> list[ScriptLine]:

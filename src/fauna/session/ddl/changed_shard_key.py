@@ -14,9 +14,9 @@ from fauna.catalog.placement import keeps_places
 from fauna.catalog.schema import Catalog, ScriptLine, Table
 from fauna.errors import unsupported
 from fauna.execute.engine import COMPILER
-from fauna.shard.row_statements import ReadTable
+from fauna.ir.row_statements import ReadTable
 from fauna.shard.shard import Transaction
-from fauna.sql.bind.place import row_move, spread_of, written_names
+from fauna.sql.distribute.place import row_move, spread_of, written_names
 
 ROWS_MAX: Final = 100_000
 """More rows are not moved by one DDL statement."""

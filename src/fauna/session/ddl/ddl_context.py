@@ -4,33 +4,33 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from fauna.access.acl import PUBLIC, Name
 from fauna.access.privileges import Need
-from fauna.access.readers import GOVERNING
-from fauna.access.roster import PUBLIC, Name
-from fauna.answer import ResultColumn, SqlType
+from fauna.access.subjects import GOVERNING
 from fauna.catalog.schema import Catalog, Secret, Table
 from fauna.ddl.planned import DdlContext, DefinerRights, SelectedColumn
 from fauna.errors import error
-from fauna.plan.needs import Needs
+from fauna.ir.operations import Converted
+from fauna.parser import ast
+from fauna.parser.ast.accounts import AccountName
+from fauna.parser.deparse import deparse
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
-from fauna.session.accounts_named import account_or_role
+from fauna.plan.required_privileges import Needs
+from fauna.session.accounts.names import account_or_role
 from fauna.session.binding import planned
 from fauna.session.ddl.table_expressions import compile_expression, convert_constant, fresh_context, parse_expression
-from fauna.session.definers import definer_of
 from fauna.session.evaluation import evaluate
-from fauna.session.rights import may_name, must_hold
+from fauna.session.privileges.check import may_name, must_hold
+from fauna.session.privileges.definers import definer_of
 from fauna.session.state import State
-from fauna.session.stop_words import rules_of_new_keys
+from fauna.session.statements.stop_words import rules_of_new_keys
 from fauna.session.variables import must_variable
-from fauna.shard.engines.sqlite.compile.table import expression
-from fauna.shard.operations import Converted
-from fauna.sql import ast
-from fauna.sql.ast.accounts import AccountName
+from fauna.shard.sqlite.compile.table import expression
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.secret_values import secrets_of
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
-from fauna.sql.parse.deparse import deparse
+from fauna.sqltypes import ResultColumn, SqlType
 
 
 def ddl_context(session: State) -> DdlContext:

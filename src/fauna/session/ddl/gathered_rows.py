@@ -12,10 +12,10 @@ from fauna.catalog.schema import Catalog, ScriptLine, Table
 from fauna.ddl.planned import DdlPlan
 from fauna.errors import unsupported
 from fauna.execute.engine import COMPILER
+from fauna.ir.row_statements import AddRow, ReadTable
 from fauna.session.ddl.changed_shard_key import ROWS_MAX
-from fauna.shard.row_statements import AddRow, ReadTable
 from fauna.shard.shard import Transaction
-from fauna.sql.bind.place import spread_of, written_names
+from fauna.sql.distribute.place import spread_of, written_names
 
 
 @dataclass(frozen=True, slots=True)

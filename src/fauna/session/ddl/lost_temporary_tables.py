@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.ddl import sqlite_tables
+from fauna.ddl.sqlite import tables
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -42,5 +42,5 @@ def make_missing(session: State, writer: Statements) -> bool:
     missing = [table for table in session.temporaries.by_name.values() if table.physical not in there]
     context = ddl_context(session)
     for table in missing:
-        writer.execute_ddl(sqlite_tables.create_whole(table, context), (table.physical,))
+        writer.execute_ddl(tables.create_whole(table, context), (table.physical,))
     return bool(missing)

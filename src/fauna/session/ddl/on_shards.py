@@ -8,10 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, ScriptLine
-from fauna.catalog.store import save_statements
-from fauna.catalog.violations import Violation, altering_error, duplicate_queries, explain_violation
+from fauna.catalog.sqlite.store import save_statements
+from fauna.catalog.sqlite.violations import Violation, altering_error, duplicate_queries, explain_violation
 from fauna.ddl.planned import DdlPlan
-from fauna.ddl.rebuild import added_checks
+from fauna.ddl.sqlite.rebuild import added_checks
 from fauna.errors import SqlError
 from fauna.operating_system import processors
 from fauna.plan.context import current, using

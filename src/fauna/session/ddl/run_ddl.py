@@ -8,9 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from fauna.access.hashes import HashesWanted
-from fauna.answer import MustMove, MustWait
-from fauna.answer.result import Result
+from fauna.access.secrets.hashes import HashesWanted
 from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Sequence as SqlSequence
@@ -18,27 +16,29 @@ from fauna.catalog.schema import Table
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.ddl.planned import STRICT_MODES, DdlPlan
 from fauna.errors import SqlError, error
+from fauna.parser import ast
+from fauna.parser.ast.events import AlterEvent, CreateEvent, DropEvent
+from fauna.parser.ast.triggers import CreateTrigger
+from fauna.parser.privilege_words import DECRYPT
 from fauna.plan.context import StatementContext
-from fauna.plan.needs import Needs
+from fauna.plan.required_privileges import Needs
 from fauna.plan.writing import InsertPlan
+from fauna.result import Result
 from fauna.session import locking_reads, run_plans
-from fauna.session.audit import noted
-from fauna.session.awaited_hashes import awaited
+from fauna.session.audit import hooks
 from fauna.session.binding import bind_context
-from fauna.session.ddl import keys_over_shards, lost_temporary_tables
+from fauna.session.ddl import cross_shard_keys, lost_temporary_tables
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
 from fauna.session.ddl.on_shards import run_on_shards
-from fauna.session.definers import definer_of, note_missing, with_kept_clauses
-from fauna.session.rights import must_hold, must_keep_masks
+from fauna.session.privileges.check import must_hold, must_keep_masks
+from fauna.session.privileges.definers import definer_of, note_missing, with_kept_clauses
+from fauna.session.statements.hash_wait import awaited
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Transaction, lock_now, waited
-from fauna.sql import ast
-from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
-from fauna.sql.ast.triggers import CreateTrigger
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.functions import is_native
-from fauna.sql.bind.place import is_spread, spread_of
-from fauna.sql.parse.privilege_words import DECRYPT
+from fauna.sql.distribute.place import is_spread, spread_of
+from fauna.sqltypes import MustMove, MustWait
 from fauna.ticket import done_ticket
 
 if TYPE_CHECKING:
@@ -86,7 +86,7 @@ def run(session: State, statement: ast.Statement) -> Result:
 
     if plan.commits:
         transaction.published = publish
-    keys_over_shards.check(session.storage.catalog, plan.catalog)
+    cross_shard_keys.check(session.storage.catalog, plan.catalog)
     read = 0  # rows of a copy that IGNORE may skip some of
     lost = difference.lost_tables(session.storage.catalog, plan.catalog) if plan.count_rows else []
     counted = shards[:1] if any(spread_of(session.storage.catalog, table) == "BROADCAST" for table in lost) else shards
@@ -166,8 +166,8 @@ def _run_script(session: State, transaction: Transaction, plan: DdlPlan, shards:
     try:
         with session.hashes.ahead() if plan.hashes and plan.commits else nullcontext():
             run_on_shards(session.storage, transaction, plan, shards, session.catalog)
-        keys_over_shards.find_duplicates(session, transaction, plan.catalog)
-        keys_over_shards.find_orphans(session, transaction, plan.catalog)
+        cross_shard_keys.find_duplicates(session, transaction, plan.catalog)
+        cross_shard_keys.find_orphans(session, transaction, plan.catalog)
     except HashesWanted:
         session.transactions.rollback()
         raise awaited(session) from None
@@ -176,7 +176,7 @@ def _run_script(session: State, transaction: Transaction, plan: DdlPlan, shards:
         raise
     session.hashes.forget()
     if session.statement.note is not None:
-        noted.sealed(session)
+        hooks.sealed(session)
 
 
 def _dropping_later(session: State, plan: DdlPlan, *, only_empty: bool) -> DdlPlan:

@@ -6,14 +6,14 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from fauna.answer import Kind, SqlType, Stored
 from fauna.catalog.schema import Column, Table
 from fauna.errors import error
+from fauna.ir.expressions import ColumnRef, Const, SessionValue, Typed
+from fauna.parser import ast, parse
+from fauna.parser.deparse import deparse
 from fauna.plan.context import current, using
 from fauna.plan.parameters import value_of
 from fauna.session.binding import bind_context
-from fauna.shard.typed import ColumnRef, Const, SessionValue, Typed
-from fauna.sql import ast
 from fauna.sql.bind.assignment import stored
 from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.coerce import unrounded
@@ -24,8 +24,7 @@ from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown
-from fauna.sql.parse import parse
-from fauna.sql.parse.deparse import deparse
+from fauna.sqltypes import Kind, SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any, Final
 from fauna.access.privileges import ANY_OF_ROWS, Need
 from fauna.catalog.schema import Table
 from fauna.errors import error
-from fauna.session.statement_needs import Needs, moved_table, on_table
-from fauna.sql import ast
-from fauna.sql.ast import accounts, events, partitions, routines
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast
+from fauna.parser.ast import accounts, events, partitions, routines
+from fauna.parser.trees import walk
+from fauna.session.privileges.required import Needs, moved_table, on_table
 
 if TYPE_CHECKING:
     from fauna.session.state import State

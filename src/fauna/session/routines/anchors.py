@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from fauna.access.privileges import Need
-from fauna.answer import SqlType
 from fauna.catalog.schema import Table, View
 from fauna.errors import error
-from fauna.session.rights import must_hold
+from fauna.session.privileges.check import must_hold
 from fauna.sql.bind.stored_functions import variable_type
+from fauna.sqltypes import SqlType
 
 if TYPE_CHECKING:
     from fauna.session.state import State

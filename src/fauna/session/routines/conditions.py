@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from fauna.errors import CONDITIONS, SqlError
+from fauna.parser.ast.routines import Condition
 from fauna.plan.context import Warning_
-from fauna.sql.ast.routines import Condition
 from fauna.sql.routines.code import Handler, Handlers
 
 _STATES: Final = {errno: sqlstate for errno, sqlstate, _ in CONDITIONS.values()}

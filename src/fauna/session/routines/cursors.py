@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import closing
 from itertools import islice
 
-from fauna.answer import ResultColumn, Row
-from fauna.answer.result import Result
-from fauna.execute.rows_kept import RowsKept
+from fauna.execute.row_buffer import RowsKept
+from fauna.result import Result
+from fauna.sqltypes import ResultColumn, Row
 
 
 class OpenCursor:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from fauna.answer import NULL_TYPE, SqlType, Stored
-from fauna.answer.result import Result
+from fauna.result import Result
 from fauna.sql.routines.code import Code, Row
+from fauna.sqltypes import NULL_TYPE, SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.routines.conditions import Caught

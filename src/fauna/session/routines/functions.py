@@ -8,21 +8,21 @@ from functools import lru_cache
 from itertools import chain
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from fauna.answer import Row, SqlType, Stored
 from fauna.catalog.schema import Procedure
 from fauna.errors import SqlError, error
-from fauna.session.definers import must_exist
-from fauna.session.routines import program
+from fauna.session.privileges.definers import must_exist
+from fauna.session.routines import python_functions
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.isolation import isolated
 from fauna.session.routines.linked import Linked
+from fauna.session.routines.nested_calls import run_within
 from fauna.session.routines.procedures import Called, linked, parameter_value
 from fauna.session.routines.values import FITS, SLOWLY, give_back, quickly
-from fauna.session.routines.within import run_within
 from fauna.sql.bind.expression_text import with_values
-from fauna.sql.group_rows import rows_in
 from fauna.sql.routines.code import Return, Target
-from fauna.sql.statement_callbacks import type_of_key
+from fauna.sql.runtime.group_rows import rows_in
+from fauna.sql.runtime.statement_callbacks import type_of_key
+from fauna.sqltypes import Row, SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -65,7 +65,7 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
     """Run it.  Errors and waits are the whole statement's."""
     call = _signature(signature)
     if not schema:
-        return program.value_of(session.node.functions.by_name[name.upper()], list(zip(call.types, values, strict=True)))
+        return python_functions.value_of(session.node.functions.by_name[name.upper()], list(zip(call.types, values, strict=True)))
     security, before = session.security, session.security.policy_for
     try:
         if call.in_policy:

@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from fauna.answer import BYTES, CHARS, Kind, SqlType, Stored, varchar
 from fauna.catalog.values import text_of
 from fauna.ddl.column_definition import define_type
 from fauna.ddl.planned import Notes
+from fauna.parser import ast
 from fauna.session.ddl.ddl_context import ddl_context
 from fauna.session.prepared_statement import PreparedStatement
-from fauna.sql import ast
 from fauna.sql.bind.assignment import is_stored_as_shown
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import as_local_time, store_timestamp
-from fauna.sql.declared import checked, word_of_variable
 from fauna.sql.routines.code import Code, Expression
+from fauna.sql.runtime.declared import checked, word_of_variable
+from fauna.sqltypes import BYTES, CHARS, Kind, SqlType, Stored, varchar
 
 if TYPE_CHECKING:
     from fauna.session.state import State

@@ -6,23 +6,23 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from fauna.access.privileges import Need
-from fauna.answer import NULL_TYPE
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.errors import error
-from fauna.session.definers import in_the_name_of
-from fauna.session.rights import must_hold
+from fauna.parser import ast
+from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.definers import in_the_name_of
 from fauna.session.routines import rows
 from fauna.session.routines.anchors import column_type
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import Linked, Surroundings
-from fauna.sql import ast
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.information_schema import routines
 from fauna.sql.routines import code
 from fauna.sql.routines.code import Target
 from fauna.sql.routines.stored import code_of
+from fauna.sqltypes import NULL_TYPE
 
 if TYPE_CHECKING:
     from fauna.session.state import State

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.answer import Kind, ResultColumn, SqlType, Stored
 from fauna.errors import error
+from fauna.parser import ast
 from fauna.plan.query import QueryPlan
 from fauna.session.routines.anchors import column_types
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import types_of
 from fauna.session.routines.values import arguments, assign, begin_statement, evaluated
-from fauna.sql import ast
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.routines import code
+from fauna.sqltypes import Kind, ResultColumn, SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State

@@ -6,13 +6,13 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.answer import BIGINT_TYPE, UBIGINT_TYPE, SqlType, Stored, varchar
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError, error
 from fauna.plan.context import Warning_
 from fauna.session.routines.conditions import Caught, of_warning
 from fauna.session.routines.frame import Frame, Value
 from fauna.sql.routines.code import Diagnose, Signal, Target
+from fauna.sqltypes import BIGINT_TYPE, UBIGINT_TYPE, SqlType, Stored, varchar
 
 if TYPE_CHECKING:
     from fauna.session.state import State

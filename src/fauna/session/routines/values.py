@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.answer import BIGINT_TYPE, INTEGERS, NULL_TYPE, Row, SqlType, Stored, integer_range
 from fauna.errors import SqlError, error
 from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading, table_access
 from fauna.session.function_calls import begin_calls, end_calls, shares_table
-from fauna.session.masked_values import check_query, must_hold_no_mask
-from fauna.session.rights import must_hold_all
+from fauna.session.privileges.check import must_hold_all
+from fauna.session.privileges.masked_values import check_query, must_hold_no_mask
+from fauna.session.routines.fast_expressions import OutOfRange, quick
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import types_of
-from fauna.session.routines.quick import OutOfRange, quick
 from fauna.session.statement import Statement
 from fauna.sql.bind.expression_text import with_names
 from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines.code import Expression, Target
 from fauna.sql.user_variables import UNDEFINED, kept, type_in_variable
+from fauna.sqltypes import BIGINT_TYPE, INTEGERS, NULL_TYPE, Row, SqlType, Stored, integer_range
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -151,8 +151,8 @@ def is_true(session: State, frame: Frame, expression: Expression) -> bool:
 
 def truth(session: State, frame: Frame, sql_type: SqlType, value: Stored) -> bool:
     """Of text, bytes and wide decimals, by their number."""
-    from fauna.answer import DOUBLE_TYPE
     from fauna.sql.convert import Mode, conversion
+    from fauna.sqltypes import DOUBLE_TYPE
 
     function = conversion(sql_type, DOUBLE_TYPE, Mode.IMPLICIT)
     return bool(function(value) if function is not None else value)

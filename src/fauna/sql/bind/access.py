@@ -7,8 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from fauna.plan.query import AccessRule
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     AggregateOp,
     BoundQuery,
     BoundSelect,
@@ -26,6 +25,7 @@ from fauna.shard.typed import (
     Typed,
     WindowOp,
 )
+from fauna.plan.query import AccessRule
 from fauna.sql.bind.terms import conjuncts
 
 _LEAVES: Final = (ColumnRef, Slot, Const, SessionValue)

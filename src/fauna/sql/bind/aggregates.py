@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from fauna.answer import BIGINT_TYPE, BYTES, CHARS, FLOATS, INT64_MAX, UBIGINT_TYPE, Kind, SqlType, Stored, decimal_type
 from fauna.errors import error, unsupported
-from fauna.shard.operations import SAME, Average, Count, Extreme, GroupConcat, LibraryAggregate, Sum
-from fauna.shard.typed import AggregateOp, OrderKey, Typed, extra_scale, runtime_scale
-from fauna.sql import ast
+from fauna.ir.expressions import AggregateOp, OrderKey, Typed, extra_scale, runtime_scale
+from fauna.ir.operations import SAME, Average, Count, Extreme, GroupConcat, LibraryAggregate, Sum
+from fauna.parser import ast
 from fauna.sql.bind.arguments import argument, info_of, json_operand
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import (
@@ -34,6 +33,7 @@ from fauna.sql.bind.volatile import first_and_later
 from fauna.sql.functions import load
 from fauna.sql.functions.letters import letters_of
 from fauna.sql.functions.registry import AGGREGATES
+from fauna.sqltypes import BIGINT_TYPE, BYTES, CHARS, FLOATS, INT64_MAX, UBIGINT_TYPE, Kind, SqlType, Stored, decimal_type
 
 load()
 COUNT_TYPE = SqlType(Kind.BIGINT, 21)

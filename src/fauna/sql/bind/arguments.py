@@ -6,11 +6,10 @@ from collections.abc import Sequence
 from decimal import Decimal
 from typing import Any, Final
 
-from fauna.answer import BYTES, FLOATS, INTEGERS, Kind, from_unsigned, scaled_of, varchar
 from fauna.errors import error
-from fauna.shard.operations import Ours
-from fauna.shard.typed import Const, Op, Typed, runtime_scale
-from fauna.sql import ast
+from fauna.ir.expressions import Const, Op, Typed, runtime_scale
+from fauna.ir.operations import Ours
+from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import (
     exact_number,
@@ -32,6 +31,7 @@ from fauna.sql.bind.merge import NOT_FIXED, value_type
 from fauna.sql.functions.registry import Arg, ArgInfo
 from fauna.sql.functions.results import DateText
 from fauna.sql.functions.temporal_format import GET_FORMATS
+from fauna.sqltypes import BYTES, FLOATS, INTEGERS, Kind, from_unsigned, scaled_of, varchar
 
 DATE_SUMS: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD"})
 

@@ -6,13 +6,12 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from fauna.answer import BLOBS, BYTES, FLOATS, INTEGERS, NUMERIC, TEXTS, Kind, SqlType, Stored, integer_range
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import has_own_text, implicit_default
 from fauna.errors import SqlError, error
+from fauna.ir.expressions import Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
+from fauna.ir.operations import SAME, Converted, Native, NeverNull, Ours
 from fauna.plan.context import current
-from fauna.shard.operations import SAME, Converted, Native, NeverNull, Ours
-from fauna.shard.typed import Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
 from fauna.sql.bind.coerce import hex_to_store, is_hex, mapped, retyped, to_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import in_bytes
@@ -22,7 +21,8 @@ from fauna.sql.bind.instants import instant_to_store
 from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown, store_timestamp
-from fauna.sql.declared import TEXTUAL, checked
+from fauna.sql.runtime.declared import TEXTUAL, checked
+from fauna.sqltypes import BLOBS, BYTES, FLOATS, INTEGERS, NUMERIC, TEXTS, Kind, SqlType, Stored, integer_range
 
 
 def stored(context: BindContext, node: Typed, table: Table, column: Column, *, insert: bool = False) -> Typed:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Protocol
 
-from fauna.answer import Stored
-from fauna.shard.typed import BoundQuery, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import BoundQuery, Typed
+from fauna.parser import ast
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.select_names import SelectNames
+from fauna.sqltypes import Stored
 
 BindQuery = Callable[[ast.Query, Scope | None], BoundQuery]
 

@@ -6,9 +6,9 @@ from collections.abc import Callable, Container, Iterator
 from dataclasses import fields, is_dataclass, replace
 from typing import Any, Final
 
-from fauna.answer import SqlType
 from fauna.catalog.schema import Table
-from fauna.shard.typed import AggregateOp, ColumnRef, Op, QueryOp, Typed, WindowOp
+from fauna.ir.expressions import AggregateOp, ColumnRef, Op, QueryOp, Typed, WindowOp
+from fauna.sqltypes import SqlType
 
 NOT_PARTS: Final = ("table", "column", "type", "convert", "past", "operation")
 """The fields of a bound query that contain neither expressions nor queries."""

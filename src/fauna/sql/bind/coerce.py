@@ -13,7 +13,32 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from fauna.answer import (
+from fauna.catalog.charsets import charset_of, string_codec
+from fauna.errors import SqlError
+from fauna.ir.expressions import Const, Convert, Op, QueryOp, RawText, SessionValue, Slot, Typed, extra_scale, runtime_scale
+from fauna.ir.operations import (
+    SAME,
+    Cast,
+    Converted,
+    Followed,
+    NotZero,
+    Operation,
+    Ours,
+    Real,
+    Rescaled,
+    RescaledUnsigned,
+    Searched,
+)
+from fauna.parser.raw_text import raw
+from fauna.plan.context import DateModes, SessionCalls, StatementContext, current, using
+from fauna.sql.bind.extracted import has_json_number, is_json_typed, read_as_number, unquoted
+from fauna.sql.bind.long_decimals import with_all_decimals
+from fauna.sql.bind.merge import LITERAL, coercibility, display_length, precision_of, value_type
+from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
+from fauna.sql.convert import Mode, conversion, spec
+from fauna.sql.convert.operand import read_text
+from fauna.sql.runtime.narrow import NarrowOverflow, narrow
+from fauna.sqltypes import (
     BIGINT_TYPE,
     BOOL_TYPE,
     BYTES,
@@ -40,42 +65,6 @@ from fauna.answer import (
     to_unsigned,
     to_wide,
 )
-from fauna.catalog.charsets import charset_of, string_codec
-from fauna.errors import SqlError
-from fauna.plan.context import DateModes, SessionCalls, StatementContext, current, using
-from fauna.shard.operations import (
-    SAME,
-    Cast,
-    Converted,
-    Followed,
-    NotZero,
-    Operation,
-    Ours,
-    Real,
-    Rescaled,
-    RescaledUnsigned,
-    Searched,
-)
-from fauna.shard.typed import (
-    Const,
-    Convert,
-    Op,
-    QueryOp,
-    RawText,
-    SessionValue,
-    Slot,
-    Typed,
-    extra_scale,
-    runtime_scale,
-)
-from fauna.sql.bind.extracted import has_json_number, is_json_typed, read_as_number, unquoted
-from fauna.sql.bind.long_decimals import with_all_decimals
-from fauna.sql.bind.merge import LITERAL, coercibility, display_length, precision_of, value_type
-from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
-from fauna.sql.convert import Mode, conversion, spec
-from fauna.sql.convert.operand import read_text
-from fauna.sql.narrow import NarrowOverflow, narrow
-from fauna.sql.parse.raw_text import raw
 
 Constant = (Slot, Const, SessionValue)
 

@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from fauna.access.readers import Reader
-from fauna.answer import DEFAULT_COLLATION, ResultColumn, SqlType, Stored
+from fauna.access.subjects import Reader
 from fauna.catalog.schema import Catalog, Table
+from fauna.parser import ast
 from fauna.plan.compiler import Compiler
 from fauna.plan.program_functions import ProgramFunction
-from fauna.sql import ast
 from fauna.sql.bind.locking_parts import LockingParts
-from fauna.sql.bind.needed import Needed
+from fauna.sql.bind.required_privileges import Needed
 from fauna.sql.bind.searched_columns import SearchedColumns
 from fauna.sql.bind.times import Times
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
 from fauna.sql.functions.settings import DEFAULT_SETTINGS, FunctionSettings
+from fauna.sqltypes import DEFAULT_COLLATION, ResultColumn, SqlType, Stored
 
 
 @dataclass(frozen=True, slots=True)

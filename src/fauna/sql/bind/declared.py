@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from fauna.answer import BYTES, CHARS, Kind, SqlType
 from fauna.errors import error
-from fauna.shard.operations import SAME, Ours
-from fauna.shard.typed import Const, Op, Slot, Typed
+from fauna.ir.expressions import Const, Op, Slot, Typed
+from fauna.ir.operations import SAME, Ours
 from fauna.sql.bind.coerce import mapped, retyped
 from fauna.sql.bind.forms import form_of, is_column
-from fauna.sql.declared import BYTES_IN, DECLARED, TEXTUAL, compared
+from fauna.sql.runtime.declared import BYTES_IN, DECLARED, TEXTUAL, compared
+from fauna.sqltypes import BYTES, CHARS, Kind, SqlType
 
 
 def in_declared_form(nodes: list[Typed]) -> list[Typed]:

@@ -2,34 +2,34 @@
 
 from __future__ import annotations
 
-from fauna.answer import ResultColumn
 from fauna.errors import error
+from fauna.ir.expressions import BoundSelect, DerivedSource, OutputColumn, Source, TableSource, Typed, has_query
+from fauna.ir.row_statements import DeleteRow
+from fauna.ir.statements import Delete, Matching
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.plan.plan import Plan
 from fauna.plan.query import accesses
 from fauna.plan.writing import DeletePlan, RowwiseDeletePlan, TargetDelete
-from fauna.shard.row_statements import DeleteRow
-from fauna.shard.statements import Delete, Matching
-from fauna.shard.typed import BoundSelect, DerivedSource, OutputColumn, Source, TableSource, Typed, has_query
-from fauna.sql import ast
 from fauna.sql.bind.access import access_rules
-from fauna.sql.bind.asked_last import asked_last
-from fauna.sql.bind.barrier import fenced, is_silent_over
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.distribute import distribute
+from fauna.sql.bind.deferred_predicates import asked_last
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
-from fauna.sql.bind.place import spread_of
 from fauna.sql.bind.point import point_delete
 from fauna.sql.bind.query import QueryBinder
-from fauna.sql.bind.references import children_of
 from fauna.sql.bind.returning import returned_columns, unqualified
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
+from fauna.sql.bind.security_barrier import fenced, is_silent_over
 from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
 from fauna.sql.bind.triggers import matching_alone, meets_triggers
 from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
-from fauna.sql.parse.trees import walk
+from fauna.sql.distribute.place import spread_of
+from fauna.sql.distribute.pushdown import distribute
+from fauna.sql.distribute.references import children_of
+from fauna.sqltypes import ResultColumn
 
 
 def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:

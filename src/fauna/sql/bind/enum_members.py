@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import lru_cache, partial
 
-from fauna.answer import BIGINT_TYPE, CHARS, DEFAULT_COLLATION, Kind, SqlType, Stored
-from fauna.shard.operations import SAME
-from fauna.shard.typed import ColumnRef, Const, Slot, Typed
+from fauna.ir.expressions import ColumnRef, Const, Slot, Typed
+from fauna.ir.operations import SAME
 from fauna.sql.bind.coerce import mapped
 from fauna.sql.bind.merge import LITERAL, aggregate_collation, coercibility
-from fauna.sql.collation import sort_key
+from fauna.sql.runtime.collation import sort_key
+from fauna.sqltypes import BIGINT_TYPE, CHARS, DEFAULT_COLLATION, Kind, SqlType, Stored
 
 _Positions = dict[bytes, list[int]]
 

@@ -6,12 +6,12 @@ from collections.abc import Callable
 from fractions import Fraction
 from typing import Final
 
-from fauna.answer import CHARS, FLOATS, INTEGERS, Kind, SqlType, Stored, decimal_type, from_unsigned, scaled_of
-from fauna.shard.operations import SAME
-from fauna.shard.typed import Convert, Typed, runtime_scale
+from fauna.ir.expressions import Convert, Typed, runtime_scale
+from fauna.ir.operations import SAME
 from fauna.sql.bind.coerce import mapped
 from fauna.sql.convert import Mode, conversion
-from fauna.sql.index_bounds import Rounding, number_form, stored_number
+from fauna.sql.runtime.index_bounds import Rounding, number_form, stored_number
+from fauna.sqltypes import CHARS, FLOATS, INTEGERS, Kind, SqlType, Stored, decimal_type, from_unsigned, scaled_of
 
 _WHOLE: Final = INTEGERS | {Kind.YEAR, Kind.BIT}
 _TEXT_SCALE: Final = 30  # a string is read as a DECIMAL(65,30)

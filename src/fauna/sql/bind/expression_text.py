@@ -11,16 +11,16 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.answer import BYTES, CHARS, SqlType, Stored
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError
-from fauna.shard.operations import Arithmetic
-from fauna.shard.typed import ColumnRef, Op, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import ColumnRef, Op, Typed
+from fauna.ir.operations import Arithmetic
+from fauna.parser import ast
+from fauna.parser.deparse import deparse, quote_string
+from fauna.parser.trees import replaced
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope
-from fauna.sql.parse.deparse import deparse, quote_string
-from fauna.sql.parse.trees import replaced
+from fauna.sqltypes import BYTES, CHARS, SqlType, Stored
 
 LENGTH_MAX: Final = 400  # MariaDB cuts its messages at 512 bytes
 CALL_LENGTH_MAX: Final = 64

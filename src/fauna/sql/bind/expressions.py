@@ -6,11 +6,11 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.answer import Kind, Stored
 from fauna.catalog.schema import Column, Table
 from fauna.errors import error, unsupported
-from fauna.shard.typed import ColumnRef, Const, Typed
-from fauna.sql import ast, parameter_substitution
+from fauna.ir.expressions import ColumnRef, Const, Typed
+from fauna.parser import ast
+from fauna.sql import parameter_substitution
 from fauna.sql.bind import functions as core
 from fauna.sql.bind.assignment import stored
 from fauna.sql.bind.binder import Binder, BindQuery
@@ -32,6 +32,7 @@ from fauna.sql.bind.sequences import next_value, set_value
 from fauna.sql.bind.subqueries import exists, in_query, quantified, subquery
 from fauna.sql.bind.variables import assign_variable, body_variable, system_variable, user_variable
 from fauna.sql.bind.windows import aggregate, window
+from fauna.sqltypes import Kind, Stored
 
 
 class ExpressionBinder:

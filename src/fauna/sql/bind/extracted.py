@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from fauna.answer import BIGINT_TYPE, CHARS, DOUBLE_TYPE, FLOATS, INTEGERS, SqlType
-from fauna.shard.operations import SAME, Ours
-from fauna.shard.typed import BoundSelect, ColumnRef, Op, OutputColumn, Typed
+from fauna.ir.expressions import BoundSelect, ColumnRef, Op, OutputColumn, Typed
+from fauna.ir.operations import SAME, Ours
 from fauna.sql.bind.forms import EXTRACTED, JSON_TYPED, exact_form, output_form
 from fauna.sql.convert import Mode
+from fauna.sqltypes import BIGINT_TYPE, CHARS, DOUBLE_TYPE, FLOATS, INTEGERS, SqlType
 
 
 def json_typed(node: Typed) -> Typed:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from fauna.answer import FLOATS, STRINGS, Kind, SqlType
-from fauna.shard.operations import Ours
-from fauna.shard.typed import ColumnRef, Typed, is_constant
+from fauna.ir.expressions import ColumnRef, Typed, is_constant
+from fauna.ir.operations import Ours
 from fauna.sql.bind.coerce import mapped, shown, to_real
 from fauna.sql.bind.merge import NOT_FIXED, decimals_of
-from fauna.sql.value_callbacks import snapped
+from fauna.sql.runtime.value_callbacks import snapped
+from fauna.sqltypes import FLOATS, STRINGS, Kind, SqlType
 
 _WHOLE_CHARACTERS: Final = 17
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from fauna.answer import CHARS, Kind, SqlType
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Table
-from fauna.shard.operations import SAME
-from fauna.shard.typed import AggregateOp, ColumnRef, Op, OutputColumn, QueryOp, Typed, WindowOp
-from fauna.sql import declared
-from fauna.sql.declared import TEXTUAL
+from fauna.ir.expressions import AggregateOp, ColumnRef, Op, OutputColumn, QueryOp, Typed, WindowOp
+from fauna.ir.operations import SAME
 from fauna.sql.functions.results import JSON_RESULTS
 from fauna.sql.functions.shapes import GEOMETRIES
+from fauna.sql.runtime import declared
+from fauna.sql.runtime.declared import TEXTUAL
+from fauna.sqltypes import CHARS, Kind, SqlType
 
 _MADE_BY: Final = {
     "POINT": "point", "UUID": "uuid", "INET4": "inet4", "INET6": "inet6",
@@ -45,7 +45,8 @@ does.  Otherwise it counts as 'json'."""
 
 
 def form_of(node: Typed) -> str:
-    """'json', or the word of a type that is kept as another one ('uuid', 'point' …, see `sql.declared`); '' for neither."""
+    """'json', or the word of a type that is kept as another one ('uuid', 'point' …, see `sql.runtime.declared`); '' for
+    neither."""
     return plain_form(exact_form(node))
 
 

@@ -10,15 +10,15 @@ import re
 from decimal import ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal
 from typing import Final, NamedTuple
 
-from fauna.answer import BIGINT_TYPE, BOOL_TYPE, DATETIMES, DOUBLE_TYPE, FLOATS, INTEGERS, Kind
 from fauna.errors import error, unsupported
-from fauna.shard.operations import PLAIN, Ours
-from fauna.shard.typed import Const, Op, OrderKey, Typed, runtime_scale
-from fauna.sql import ast
+from fauna.ir.expressions import Const, Op, OrderKey, Typed, runtime_scale
+from fauna.ir.operations import PLAIN, Ours
+from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import to_real
 from fauna.sql.bind.operators import all_of
-from fauna.sql.frame_keys import DAY, MONTH
+from fauna.sql.runtime.frame_keys import DAY, MONTH
+from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, DATETIMES, DOUBLE_TYPE, FLOATS, INTEGERS, Kind
 
 _RANKS: Final = {"UNBOUNDED PRECEDING": 0, "PRECEDING": 1, "CURRENT ROW": 2, "FOLLOWING": 3, "UNBOUNDED FOLLOWING": 4}
 _DISTANCE_MAX: Final = 1 << 62

@@ -5,11 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import BIGINT_TYPE, CHARS, DOUBLE_TYPE
 from fauna.catalog.schema import Index, Table
 from fauna.errors import error, unsupported
-from fauna.shard.operations import LibraryAggregate, OneValue, Searched
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     AggregateOp,
     BoundSelect,
     ColumnRef,
@@ -21,13 +19,15 @@ from fauna.shard.typed import (
     QueryOp,
     Typed,
 )
-from fauna.sql import ast
+from fauna.ir.operations import LibraryAggregate, OneValue, Searched
+from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import to_text
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.searched_columns import Origin
 from fauna.sql.bind.terms import conjuncts
 from fauna.sql.fulltext.words import Rules
+from fauna.sqltypes import BIGINT_TYPE, CHARS, DOUBLE_TYPE
 
 _SEARCH_WITHOUT_KEY: Final = frozenset({"MyISAM", "Aria", "MEMORY"})
 """Engines whose tables a search IN BOOLEAN MODE reads row by row, as it does a derived table that is not merged."""

@@ -5,17 +5,17 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fauna.answer import CHARS, Kind
 from fauna.catalog.expressions import names_in, rename_columns, with_bare_columns
-from fauna.shard.operations import Collated, Ours
-from fauna.shard.typed import ColumnRef, Op, Typed, extra_scale
-from fauna.sql import ast
+from fauna.ir.expressions import ColumnRef, Op, Typed, extra_scale
+from fauna.ir.operations import Collated, Ours
+from fauna.parser import ast
+from fauna.parser.deparse import deparse
+from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.merge import EXPLICIT, NOT_FIXED, coercibility
 from fauna.sql.bind.scope import ScopeSource
-from fauna.sql.parse.deparse import deparse
-from fauna.sql.parse.trees import walk
+from fauna.sqltypes import CHARS, Kind
 
 SEARCHING_CLAUSES: Final = frozenset({"WHERE", "ON", "ORDER"})
 _LEAVES: Final = (ast.Name, ast.Literal, ast.Marker)

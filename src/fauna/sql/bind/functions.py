@@ -10,38 +10,14 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import (
-    BIGINT_TYPE,
-    BOOL_TYPE,
-    BYTES,
-    CHARS,
-    DATE_TYPE,
-    DATETIMES,
-    DECIMAL_SCALE_MAX,
-    DOUBLE_TYPE,
-    FLOATS,
-    INTEGERS,
-    NARROW_DIGITS,
-    NUMERIC,
-    STRINGS,
-    TEMPORAL,
-    TEXTS,
-    UBIGINT_TYPE,
-    Kind,
-    SqlType,
-    datetime_type,
-    decimal_type,
-    time_type,
-    varchar,
-)
 from fauna.catalog.charsets import charset_of, in_charset, string_codec
 from fauna.catalog.charsets import must_charset as charset_named
 from fauna.catalog.charsets import must_collation as collation_named
 from fauna.catalog.collation_revisions import current_revision, public_name
 from fauna.catalog.literals import NAME_MAX, quote_name
 from fauna.errors import error, unsupported
-from fauna.plan.context import current
-from fauna.shard.operations import (
+from fauna.ir.expressions import ColumnRef, Const, Op, SessionValue, Slot, Typed, extra_scale, is_volatile_call, runtime_scale
+from fauna.ir.operations import (
     SAME,
     Arithmetic,
     Collated,
@@ -56,8 +32,8 @@ from fauna.shard.operations import (
     Rounded,
     Window,
 )
-from fauna.shard.typed import ColumnRef, Const, Op, SessionValue, Slot, Typed, extra_scale, is_volatile_call, runtime_scale
-from fauna.sql import ast
+from fauna.parser import ast
+from fauna.plan.context import current
 from fauna.sql.bind.arguments import argument, info_of, is_date_sum, json_operand, must_not_be_rows
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
@@ -112,12 +88,36 @@ from fauna.sql.bind.zero_dates import without_zero_dates
 from fauna.sql.collation_clause import resolve
 from fauna.sql.convert import Mode, spec
 from fauna.sql.convert.rounding import ROUNDED_KINDS
-from fauna.sql.declared import DECLARED
 from fauna.sql.functions import load
 from fauna.sql.functions.letters import letters_of
 from fauna.sql.functions.registry import Arg, Function
 from fauna.sql.functions.results import fraction_of, width
 from fauna.sql.functions.settings import DEFAULT_SETTINGS
+from fauna.sql.runtime.declared import DECLARED
+from fauna.sqltypes import (
+    BIGINT_TYPE,
+    BOOL_TYPE,
+    BYTES,
+    CHARS,
+    DATE_TYPE,
+    DATETIMES,
+    DECIMAL_SCALE_MAX,
+    DOUBLE_TYPE,
+    FLOATS,
+    INTEGERS,
+    NARROW_DIGITS,
+    NUMERIC,
+    STRINGS,
+    TEMPORAL,
+    TEXTS,
+    UBIGINT_TYPE,
+    Kind,
+    SqlType,
+    datetime_type,
+    decimal_type,
+    time_type,
+    varchar,
+)
 
 FUNCTIONS = load()
 CHARACTERS = CHARS | {Kind.ENUM, Kind.SET}

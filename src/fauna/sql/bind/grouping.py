@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.answer import Kind, SqlType
 from fauna.errors import error
-from fauna.shard.operations import Ours
-from fauna.shard.typed import BoundSelect, Op, QueryOp, Typed, has_window, same_value
-from fauna.sql import ast
+from fauna.ir.expressions import BoundSelect, Op, QueryOp, Typed, has_window, same_value
+from fauna.ir.operations import Ours
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, everything, rewritten
 from fauna.sql.bind.context import SlotTypes
-from fauna.sql.parse.trees import walk
+from fauna.sqltypes import Kind, SqlType
 
 
 def with_shared_literals(select: ast.Select, slots: SlotTypes) -> ast.Select:

@@ -15,27 +15,16 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from fauna.answer import BOOL_TYPE, CHARS, Kind, Stored
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError, unsupported
-from fauna.shard.operations import NOT, Ours
-from fauna.shard.typed import (
-    AggregateOp,
-    BoundQuery,
-    BoundSelect,
-    ColumnRef,
-    Const,
-    Op,
-    SessionValue,
-    Slot,
-    Typed,
-    WindowOp,
-)
+from fauna.ir.expressions import AggregateOp, BoundQuery, BoundSelect, ColumnRef, Const, Op, SessionValue, Slot, Typed, WindowOp
+from fauna.ir.operations import NOT, Ours
 from fauna.sql.bind.coerce import shown, to_text
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import HASH, HASHED, IN_FORM, form_of
-from fauna.sql.hashed import hashed
+from fauna.sql.runtime.hashed import hashed
+from fauna.sqltypes import BOOL_TYPE, CHARS, Kind, Stored
 
 _SHOWN: Final = "HASHED"
 _COMPARED: Final = "IS HASH OF"

@@ -12,12 +12,11 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
-from fauna.answer import BIGINT_TYPE, BLOBS, BOOL_TYPE, BYTES, CHARS, INTEGERS, TEXTS, Kind, Stored, varchar
 from fauna.catalog.charsets import find_collation
 from fauna.catalog.values import implicit_default
 from fauna.errors import error
-from fauna.plan.parameters import ConstantRefused
-from fauna.shard.operations import (
+from fauna.ir.expressions import BoundSelect, ColumnRef, Const, Op, QueryOp, SessionValue, Slot, Typed, ValueList, runtime_scale
+from fauna.ir.operations import (
     SAME,
     Among,
     AmongRows,
@@ -36,29 +35,19 @@ from fauna.shard.operations import (
     Rescaled,
     RescaledUnsigned,
 )
-from fauna.shard.typed import (
-    BoundSelect,
-    ColumnRef,
-    Const,
-    Op,
-    QueryOp,
-    SessionValue,
-    Slot,
-    Typed,
-    ValueList,
-    runtime_scale,
-)
-from fauna.sql import ast
-from fauna.sql.bind.barrier import is_silent
+from fauna.parser import ast
+from fauna.plan.parameters import ConstantRefused
 from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.coerce import is_utf8, mapped
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.exact_constants import MIRRORED
 from fauna.sql.bind.instants import converted_instant
 from fauna.sql.bind.operators import EXACT_KINDS, all_of, any_of, collation_beside, is_test
+from fauna.sql.bind.security_barrier import is_silent
 from fauna.sql.bind.stored_functions import has_call_with_effects
 from fauna.sql.bind.terms import conjuncts, mentions
-from fauna.sql.index_bounds import FUNCTIONS, HIGH, LOW, like_range, number_form
+from fauna.sql.runtime.index_bounds import FUNCTIONS, HIGH, LOW, like_range, number_form
+from fauna.sqltypes import BIGINT_TYPE, BLOBS, BOOL_TYPE, BYTES, CHARS, INTEGERS, TEXTS, Kind, Stored, varchar
 
 _EQUALITIES: Final = ("=", "<=>")
 _LOWER_BOUNDS: Final = (">", ">=")
@@ -116,7 +105,7 @@ class _Inverse:
     """The way back from a value that a converted column is compared with, to the column's stored values.
 
     suffix    what the conversion appended to the column's text
-    function  gives the bounds, see `sql.index_bounds`; constants: its arguments between the value and the side
+    function  gives the bounds, see `sql.runtime.index_bounds`; constants: its arguments between the value and the side
     exact     the two bounds are one value, and comparing the column with it is the whole test
     discrete  an equal value of the column is one of the two bounds
     """

@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from fauna.answer import BOOL_TYPE
-from fauna.shard.operations import Ours
-from fauna.shard.typed import ColumnRef, InfoSource, JoinSource, Op, Source, Typed, is_constant
+from fauna.ir.expressions import ColumnRef, InfoSource, JoinSource, Op, Source, Typed, is_constant
+from fauna.ir.operations import Ours
 from fauna.sql import fauna_schema
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.terms import conjuncts
-from fauna.sql.information_schema.wanted import COLUMNS, NAMED
+from fauna.sql.information_schema.name_filters import COLUMNS, NAMED
+from fauna.sqltypes import BOOL_TYPE
 
 
 def info_source(name: str, alias: str, columns: tuple[str, ...], definer: str) -> InfoSource:

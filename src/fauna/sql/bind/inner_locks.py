@@ -5,8 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fauna.errors import unsupported
-from fauna.plan.query import SKIP_LOCKED, InnerLock, QueryPlan, accesses
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     BoundCte,
     BoundQuery,
     BoundSelect,
@@ -17,15 +16,16 @@ from fauna.shard.typed import (
     TableSource,
     Typed,
 )
-from fauna.sql import ast
+from fauna.parser import ast
+from fauna.plan.query import SKIP_LOCKED, InnerLock, QueryPlan, accesses
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.distribute import distribute, mentions_of
 from fauna.sql.bind.locked_rows import check_names, locked_rows, passing_over, row_numbers
 from fauna.sql.bind.locked_tables import has_untold_rows, locked_tables
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.terms import conjuncts
+from fauna.sql.distribute.pushdown import distribute, mentions_of
 
 
 def inner_locks(context: BindContext) -> tuple[InnerLock, ...]:

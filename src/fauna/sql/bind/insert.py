@@ -5,18 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from fauna.answer import CHARS, NULL_TYPE, Kind, ResultColumn
 from fauna.catalog.schema import Column, Index, Table
 from fauna.catalog.values import implicit_default
 from fauna.errors import SqlError, error
-from fauna.plan.parameters import ShardStatement, parameters
-from fauna.plan.placement import SpreadKey
-from fauna.plan.query import accesses
-from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, SelectedRows, TargetUpdate, Upsert, UpsertByRow
-from fauna.shard import statements
-from fauna.shard.operations import Ours
-from fauna.shard.row_statements import DeleteDuplicates, Insert, ReadKey, ReadReturned, UpdateRow
-from fauna.shard.typed import (
+from fauna.ir import statements
+from fauna.ir.expressions import (
     BoundQuery,
     BoundSelect,
     ColumnRef,
@@ -32,14 +25,20 @@ from fauna.shard.typed import (
     has_query,
     is_volatile_call,
 )
-from fauna.sql import ast
-from fauna.sql.ast.triggers import RowEvent
+from fauna.ir.operations import Ours
+from fauna.ir.row_statements import DeleteDuplicates, Insert, ReadKey, ReadReturned, UpdateRow
+from fauna.parser import ast
+from fauna.parser.ast.triggers import RowEvent
+from fauna.parser.trees import walk
+from fauna.plan.parameters import ShardStatement, parameters
+from fauna.plan.placement import SpreadKey
+from fauna.plan.query import accesses
+from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, SelectedRows, TargetUpdate, Upsert, UpsertByRow
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import as_selected, assigned, holds_numbers, stored, with_on_update
 from fauna.sql.bind.bound_trees import everything, rewritten
 from fauna.sql.bind.coerce import hex_to_store, is_hex
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.forms import HASH, HASHED, column_value, exact_form, in_form, output_form, read_as_column
 from fauna.sql.bind.hashed import as_hash, carried, kept
@@ -48,11 +47,8 @@ from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
 from fauna.sql.bind.merge import is_coercible
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.new_rows import Given, assigns_twice, checked_changes, checked_row, only_into, with_new_values
-from fauna.sql.bind.other_shards import set_keys, set_references, sets_shard_key
-from fauna.sql.bind.place import keys_in_order, row_move, row_place, spread_keys
 from fauna.sql.bind.point import point_insert
 from fauna.sql.bind.query import QueryBinder
-from fauna.sql.bind.references import children_of, parents_of
 from fauna.sql.bind.returning import returned_columns, unqualified
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default, reads_row, with_row_defaults
 from fauna.sql.bind.row_queries import generated_query, row_query, row_value
@@ -62,7 +58,11 @@ from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.bind.triggers import as_given, meets_triggers, with_assigned
 from fauna.sql.bind.volatile import AssignedValues, any_volatile
-from fauna.sql.parse.trees import walk
+from fauna.sql.distribute.other_shards import set_keys, set_references, sets_shard_key
+from fauna.sql.distribute.place import keys_in_order, row_move, row_place, spread_keys
+from fauna.sql.distribute.pushdown import distribute
+from fauna.sql.distribute.references import children_of, parents_of
+from fauna.sqltypes import CHARS, NULL_TYPE, Kind, ResultColumn
 
 Constant = (Slot, Const, SessionValue)
 

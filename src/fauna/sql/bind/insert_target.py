@@ -7,8 +7,8 @@ from dataclasses import replace
 
 from fauna.catalog.schema import Column, Table, is_reserved
 from fauna.errors import error
-from fauna.shard.typed import ColumnRef, DerivedSource, JoinSource, Source, TableSource, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import ColumnRef, DerivedSource, JoinSource, Source, TableSource, Typed
+from fauna.parser import ast
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.scope import Scope, ScopeSource

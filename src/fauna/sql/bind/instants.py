@@ -13,9 +13,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from fauna.answer import CHARS, Kind, SqlType
-from fauna.shard.operations import Ours
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     AggregateOp,
     BoundQuery,
     BoundSelect,
@@ -32,11 +30,13 @@ from fauna.shard.typed import (
     WindowOp,
     has_window,
 )
+from fauna.ir.operations import Ours
 from fauna.sql.bind.bound_trees import rewritten, with_outer
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.selectors import value_places
 from fauna.sql.convert.timestamp import shown_timestamp
+from fauna.sqltypes import CHARS, Kind, SqlType
 
 INSTANT: Final = "instant"
 """The form of a derived table's TIMESTAMP column that holds UTC, as a base table's does."""

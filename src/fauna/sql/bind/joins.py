@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fauna.errors import error
-from fauna.shard.typed import Typed
-from fauna.sql import ast
+from fauna.ir.expressions import Typed
+from fauna.parser import ast
 from fauna.sql.bind.scope import Place, Scope, ScopeSource, visible_columns
 
 

@@ -8,14 +8,14 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import CHARS, FLOATS, INTEGERS, TEMPORAL, Kind
-from fauna.shard.operations import SAME, Ours
-from fauna.shard.typed import BoundSelect, Op, OrderKey, Typed, has_window
+from fauna.ir.expressions import BoundSelect, Op, OrderKey, Typed, has_window
+from fauna.ir.operations import SAME, Ours
 from fauna.sql.bind.coerce import retyped, to_text
 from fauna.sql.bind.extracted import is_json_typed, without_json_type
 from fauna.sql.bind.forms import JSON_TYPED, form_of
 from fauna.sql.bind.ordering import sorted_by
 from fauna.sql.functions.letters import letters_of
+from fauna.sqltypes import CHARS, FLOATS, INTEGERS, TEMPORAL, Kind
 
 _BY_VALUE: Final = frozenset({"=", "<=>", "<>", "<", "<=", ">", ">=", "IN"})  # MySQL's BETWEEN converts to SQL values
 _SCALARS: Final = CHARS | INTEGERS | FLOATS | {Kind.DECIMAL, Kind.ENUM, Kind.SET, Kind.NULL}

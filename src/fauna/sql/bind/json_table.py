@@ -1,4 +1,4 @@
-"""JSON_TABLE: its columns and their types, and the call that makes its rows (see `sql.json_table`)."""
+"""JSON_TABLE: its columns and their types, and the call that makes its rows (see `sql.runtime.json_table`)."""
 
 from __future__ import annotations
 
@@ -6,11 +6,10 @@ import json
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import BYTES, BYTES_MAX, STRINGS, Kind, SqlType
 from fauna.errors import error, unsupported
-from fauna.shard.operations import Named, Ours
-from fauna.shard.typed import Op, OutputColumn, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import Op, OutputColumn, Typed
+from fauna.ir.operations import Named, Ours
+from fauna.parser import ast
 from fauna.sql.bind.arguments import argument
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import BindContext
@@ -18,9 +17,10 @@ from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.lateral import PACKED_TYPE
 from fauna.sql.column_types import column_type
 from fauna.sql.convert import Mode, StoreLabel, spec
-from fauna.sql.declared import DECLARED, TEXTUAL
 from fauna.sql.functions.registry import Arg
-from fauna.sql.json_table import checked_path
+from fauna.sql.runtime.declared import DECLARED, TEXTUAL
+from fauna.sql.runtime.json_table import checked_path
+from fauna.sqltypes import BYTES, BYTES_MAX, STRINGS, Kind, SqlType
 
 _TEXT: Final = SqlType(Kind.LONGTEXT, BYTES_MAX[Kind.LONGTEXT], collation="utf8mb4_bin")
 _ORDINAL: Final = SqlType(Kind.INT, 11)

@@ -11,12 +11,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
-from fauna.answer import STRINGS
 from fauna.catalog.schema import Column, Table, View
 from fauna.errors import error
-from fauna.sql import ast
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.bind.context import BindContext
-from fauna.sql.parse.trees import walk
+from fauna.sqltypes import STRINGS
 
 _RANGES: Final = frozenset({"=", "<=>", "<", "<=", ">", ">="})
 _RANDOM: Final = frozenset({"RAND", "UUID", "UUID_SHORT", "SYS_GUID", "RANDOM_BYTES"})

@@ -1,6 +1,6 @@
 """Lateral row sources, which name the sources before them in FROM: LATERAL derived tables and JSON_TABLE.
 
-Each is a derived table whose query gives all its rows as one value, see `sql.packed_rows`.
+Each is a derived table whose query gives all its rows as one value, see `sql.runtime.packed_rows`.
 """
 
 from __future__ import annotations
@@ -8,10 +8,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import BYTES_MAX, Kind, SqlType
 from fauna.errors import error, unsupported
-from fauna.shard.operations import Case, LibraryAggregate, OneValue
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     UNPACKED_WIDTHS,
     AggregateOp,
     BoundQuery,
@@ -27,12 +25,14 @@ from fauna.shard.typed import (
     has_lateral,
     is_associative,
 )
-from fauna.sql import ast
-from fauna.sql.bind.barrier import allowed_or_none
+from fauna.ir.operations import Case, LibraryAggregate, OneValue
+from fauna.parser import ast
 from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.scope import Scope
+from fauna.sql.bind.security_barrier import allowed_or_none
+from fauna.sqltypes import BYTES_MAX, Kind, SqlType
 
 PACKED_TYPE: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB], collation="binary")
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from fauna.answer import Kind, SqlType, decimal_type
-from fauna.sql import ast
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast
+from fauna.parser.trees import walk
+from fauna.sqltypes import Kind, SqlType, decimal_type
 
 _STRING_LENGTH_MAX: Final = 1 << 30  # the largest max_allowed_packet
 _INT32_MAX: Final = (1 << 31) - 1
@@ -43,7 +43,7 @@ def _value_literals(tree: object) -> set[int]:
 
 
 def widest_type(node: ast.Literal, exact: SqlType) -> SqlType:
-    """Return the type that holds every literal of this literal's class (see `sql.shape`)."""
+    """Return the type that holds every literal of this literal's class (see `parser.normalize`)."""
     if node.kind is ast.LiteralKind.INTEGER:
         if exact.kind is Kind.DECIMAL or exact.unsigned:
             return exact

@@ -6,7 +6,24 @@ import re
 import sys
 from collections.abc import Callable
 
-from fauna.answer import (
+from fauna.catalog.charsets import charset_of, must_charset, string_codec
+from fauna.errors import error
+from fauna.ir.expressions import Const, Convert, Op, RawText, Slot, Typed
+from fauna.ir.operations import SAME
+from fauna.parser import ast
+from fauna.parser.raw_text import as_text, is_text, kept, raw
+from fauna.parser.temporal_literals import has_parts_of
+from fauna.plan.context import StatementContext, current, using
+from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.context import ListOutOfPlace, SessionScope
+from fauna.sql.bind.forms import column_value
+from fauna.sql.bind.instants import in_session_zone
+from fauna.sql.bind.literal_widths import widest_type
+from fauna.sql.bind.long_decimals import LongDecimal
+from fauna.sql.convert import Mode, conversion
+from fauna.sql.convert.operand import read_text
+from fauna.sql.runtime.declared import TEXTUAL, word_of_variable
+from fauna.sqltypes import (
     BOOL_TYPE,
     DECIMAL_DIGITS_MAX,
     DECIMAL_LARGEST,
@@ -27,23 +44,6 @@ from fauna.answer import (
     to_wide,
     varbinary,
 )
-from fauna.catalog.charsets import charset_of, must_charset, string_codec
-from fauna.errors import error
-from fauna.plan.context import StatementContext, current, using
-from fauna.shard.operations import SAME
-from fauna.shard.typed import Const, Convert, Op, RawText, Slot, Typed
-from fauna.sql import ast
-from fauna.sql.bind.binder import Binder
-from fauna.sql.bind.context import ListOutOfPlace, SessionScope
-from fauna.sql.bind.forms import column_value
-from fauna.sql.bind.instants import in_session_zone
-from fauna.sql.bind.literal_widths import widest_type
-from fauna.sql.bind.long_decimals import LongDecimal
-from fauna.sql.convert import Mode, conversion
-from fauna.sql.convert.operand import read_text
-from fauna.sql.declared import TEXTUAL, word_of_variable
-from fauna.sql.parse.raw_text import as_text, is_text, kept, raw
-from fauna.sql.parse.temporal_literals import has_parts_of
 
 _BYTE_LITERALS = frozenset({ast.LiteralKind.HEX, ast.LiteralKind.BIT, ast.LiteralKind.BYTES})
 _EXTRA_DIGITS = re.compile(r"(?<=\.\d{6})\d+(?=\s*$)")

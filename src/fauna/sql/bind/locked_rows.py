@@ -5,15 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from fauna.answer import BIGINT_TYPE
 from fauna.errors import error
+from fauna.ir.expressions import BoundSelect, Op, OutputColumn, TableSource, Typed
+from fauna.ir.operations import Free, RowsOfAll
+from fauna.ir.statements import Matching
 from fauna.plan.distribution import Distribution
 from fauna.plan.query import LockedRows
-from fauna.shard.operations import Free, RowsOfAll
-from fauna.shard.statements import Matching
-from fauna.shard.typed import BoundSelect, Op, OutputColumn, TableSource, Typed
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.locked_tables import (
     Names,
     has_untold_rows,
@@ -23,8 +21,10 @@ from fauna.sql.bind.locked_tables import (
     with_rowid,
     with_rows_tested,
 )
-from fauna.sql.bind.place import is_spread
 from fauna.sql.bind.target_rows import rowid_of
+from fauna.sql.distribute.place import is_spread
+from fauna.sql.distribute.pushdown import distribute
+from fauna.sqltypes import BIGINT_TYPE
 
 
 def passing_over(select: BoundSelect, of: Names) -> BoundSelect:

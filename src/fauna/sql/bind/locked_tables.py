@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from fauna.answer import BIGINT_TYPE, BOOL_TYPE
-from fauna.shard.operations import AND
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     BoundQuery,
     BoundSelect,
     ColumnRef,
@@ -20,6 +18,8 @@ from fauna.shard.typed import (
     Typed,
     has_window,
 )
+from fauna.ir.operations import AND
+from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE
 
 RowTest = Callable[[TableSource], Typed]
 Names = tuple[str, ...]

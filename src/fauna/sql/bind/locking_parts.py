@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
-from fauna.answer import BIGINT_TYPE, BOOL_TYPE, NULL_TYPE
+from fauna.ir.expressions import BoundCte, BoundSelect, ColumnRef, Op, SessionValue, TableSource, Typed, ValueList
+from fauna.ir.operations import AMONG
+from fauna.parser import ast
 from fauna.plan.query import SKIP_LOCKED, TAKEN
-from fauna.shard.operations import AMONG
-from fauna.shard.typed import BoundCte, BoundSelect, ColumnRef, Op, SessionValue, TableSource, Typed, ValueList
-from fauna.sql import ast
 from fauna.sql.bind.locked_tables import has_untold_rows, locked_tables, with_rows_tested
+from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, NULL_TYPE
 
 
 @dataclass(slots=True)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from fauna.answer import DOUBLE_TYPE
-from fauna.shard.typed import Const, Op, Typed
+from fauna.ir.expressions import Const, Op, Typed
+from fauna.sqltypes import DOUBLE_TYPE
 
 
 @dataclass(frozen=True, slots=True)

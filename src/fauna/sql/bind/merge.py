@@ -9,7 +9,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import (
+from fauna.catalog.charsets import charset_of
+from fauna.catalog.collation_revisions import is_outdated, public_name
+from fauna.errors import SqlError, error
+from fauna.ir.expressions import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, SessionValue, Slot, Typed, WindowOp
+from fauna.ir.operations import Named, Ours
+from fauna.sql.bind.forms import is_column
+from fauna.sqltypes import (
     BLOBS,
     BYTES,
     BYTES_MAX,
@@ -29,12 +35,6 @@ from fauna.answer import (
     decimal_type,
     time_type,
 )
-from fauna.catalog.charsets import charset_of
-from fauna.catalog.collation_revisions import is_outdated, public_name
-from fauna.errors import SqlError, error
-from fauna.shard.operations import Named, Ours
-from fauna.shard.typed import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, SessionValue, Slot, Typed, WindowOp
-from fauna.sql.bind.forms import is_column
 
 _TEXT_ORDER = (Kind.VARCHAR, Kind.TINYTEXT, Kind.TEXT, Kind.MEDIUMTEXT, Kind.LONGTEXT)
 _BLOB_ORDER = (Kind.TINYBLOB, Kind.BLOB, Kind.MEDIUMBLOB)

@@ -6,7 +6,7 @@ The columns of a merged query are its expressions; those of any other are values
 from __future__ import annotations
 
 from fauna.catalog.schema import View
-from fauna.shard.typed import BoundSelect, has_window
+from fauna.ir.expressions import BoundSelect, has_window
 
 
 def is_merged(query: object, view: View | None) -> bool:

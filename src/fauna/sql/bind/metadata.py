@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from fauna.answer import ResultColumn
 from fauna.catalog.schema import Column, Table
-from fauna.shard.typed import ColumnRef, Op, OutputColumn, Typed
+from fauna.ir.expressions import ColumnRef, Op, OutputColumn, Typed
 from fauna.sql.bind.forms import output_form, plain_form
+from fauna.sqltypes import ResultColumn
 
 NAME_LENGTH_MAX: Final = 255
 """An expression without an alias is called by its own text."""

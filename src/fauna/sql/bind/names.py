@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.answer import NULL_TYPE, Kind
-from fauna.shard.typed import ColumnRef, Const, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import ColumnRef, Const, Typed
+from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.hashed import exposed, refused
 from fauna.sql.bind.instants import column_in_session_zone, instant_of
 from fauna.sql.bind.quotients import read_column
+from fauna.sqltypes import NULL_TYPE, Kind
 
 
 def name(binder: Binder, node: ast.Name) -> Typed:

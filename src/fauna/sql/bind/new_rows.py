@@ -10,13 +10,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import BIGINT_TYPE, BOOL_TYPE, SqlType
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.triggers import of
 from fauna.errors import unsupported
-from fauna.shard.operations import Case, Exists, Ours
-from fauna.shard.row_statements import is_on_update
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     BoundSelect,
     ColumnRef,
     Const,
@@ -30,18 +27,21 @@ from fauna.shard.typed import (
     Typed,
     has_query,
 )
+from fauna.ir.operations import Case, Exists, Ours
+from fauna.ir.row_statements import is_on_update
+from fauna.parser.trees import walk
 from fauna.sql.bind.context import BindContext, DeferredCheck
 from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.operators import all_of, any_of, compare, is_test
 from fauna.sql.bind.partitions import in_partitions
-from fauna.sql.bind.place import spread_of
 from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import Command, allowed, may_be_written, may_differ
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.bind.system_time import generated_value
-from fauna.sql.parse.trees import walk
+from fauna.sql.distribute.place import spread_of
 from fauna.sql.routines.triggers import assigned_columns
+from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
 
 ROW: Final = "row"
 CHANGE: Final = "change"

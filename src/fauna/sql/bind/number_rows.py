@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from fauna.answer import BIGINT_TYPE, INT64_MAX, UBIGINT_TYPE, UINT64_MAX, to_unsigned
 from fauna.catalog.number_table import ENGINE, numbers_of
 from fauna.errors import error
-from fauna.shard.operations import Arithmetic, Comparison, NumberAfter
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     RECURSIVE,
     BoundCte,
     BoundQuery,
@@ -21,7 +19,9 @@ from fauna.shard.typed import (
     OutputColumn,
     Typed,
 )
+from fauna.ir.operations import Arithmetic, Comparison, NumberAfter
 from fauna.sql.bind.context import BindContext
+from fauna.sqltypes import BIGINT_TYPE, INT64_MAX, UBIGINT_TYPE, UINT64_MAX, to_unsigned
 
 
 def number_rows(context: BindContext, schema: str, name: str) -> BoundQuery | None:

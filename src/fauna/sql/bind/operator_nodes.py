@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from fauna.answer import CHARS, INT64_MAX, Kind, decimal_type, to_wide, varbinary
 from fauna.catalog.charsets import charset_of
 from fauna.errors import unsupported
-from fauna.shard.operations import SAME, Case
-from fauna.shard.typed import Const, Op, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import Const, Op, Typed
+from fauna.ir.operations import SAME, Case
+from fauna.parser import ast
 from fauna.sql.bind import functions as core
 from fauna.sql.bind.arguments import must_not_be_rows
 from fauna.sql.bind.binder import Binder
@@ -35,6 +34,7 @@ from fauna.sql.bind.row_values import row_comparison
 from fauna.sql.bind.unify import unified_unrounded
 from fauna.sql.bind.volatile import evaluated_once
 from fauna.sql.bind.years import as_plain_number
+from fauna.sqltypes import CHARS, INT64_MAX, Kind, decimal_type, to_wide, varbinary
 
 _ARITHMETIC = frozenset({"+", "-", "*", "/", "DIV", "%"})
 _COMPARISON = frozenset({"=", "<=>", "<>", "<", "<=", ">", ">="})

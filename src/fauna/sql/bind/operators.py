@@ -10,30 +10,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fauna.answer import (
-    BIGINT_TYPE,
-    BOOL_TYPE,
-    BYTES,
-    CHARS,
-    FLOATS,
-    INT64_MAX,
-    INTEGERS,
-    NULL_TYPE,
-    NUMERIC,
-    STRINGS,
-    TEMPORAL,
-    UBIGINT_TYPE,
-    Kind,
-    SqlType,
-    Stored,
-    datetime_type,
-    decimal_type,
-    from_unsigned,
-    time_type,
-    to_wide,
-)
 from fauna.errors import error
-from fauna.shard.operations import (
+from fauna.ir.expressions import ColumnRef, Const, Convert, Op, Slot, Typed, ValueList, runtime_scale
+from fauna.ir.operations import (
     AND,
     NOT,
     OR,
@@ -51,7 +30,7 @@ from fauna.shard.operations import (
     Quotient,
     WideProduct,
 )
-from fauna.shard.typed import ColumnRef, Const, Convert, Op, Slot, Typed, ValueList, runtime_scale
+from fauna.parser.long_lists import LISTED_MIN
 from fauna.sql.bind import extracted
 from fauna.sql.bind.coerce import (
     Constant,
@@ -90,7 +69,28 @@ from fauna.sql.bind.ordering import compared_by
 from fauna.sql.bind.years import with_years
 from fauna.sql.convert import Mode, conversion
 from fauna.sql.convert.temporal import zero_datetime
-from fauna.sql.long_lists import LISTED_MIN
+from fauna.sqltypes import (
+    BIGINT_TYPE,
+    BOOL_TYPE,
+    BYTES,
+    CHARS,
+    FLOATS,
+    INT64_MAX,
+    INTEGERS,
+    NULL_TYPE,
+    NUMERIC,
+    STRINGS,
+    TEMPORAL,
+    UBIGINT_TYPE,
+    Kind,
+    SqlType,
+    Stored,
+    datetime_type,
+    decimal_type,
+    from_unsigned,
+    time_type,
+    to_wide,
+)
 
 SMALL_INTS = frozenset({Kind.TINYINT, Kind.SMALLINT, Kind.MEDIUMINT, Kind.INT, Kind.YEAR})
 EXACT_KINDS = INTEGERS | {Kind.DECIMAL, Kind.YEAR, Kind.BIT}

@@ -9,14 +9,14 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from fauna.answer import CHARS, Kind, varbinary
-from fauna.shard.operations import Ours
-from fauna.shard.typed import Op, OrderKey, QueryOp, Typed, WindowOp
+from fauna.ir.expressions import Op, OrderKey, QueryOp, Typed, WindowOp
+from fauna.ir.operations import Ours
 from fauna.sql.bind.coerce import mapped, to_text
 from fauna.sql.bind.declared import declared_word
 from fauna.sql.bind.extracted import is_json_typed
 from fauna.sql.bind.forms import form_of
-from fauna.sql.declared import BYTES_IN, order_key
+from fauna.sql.runtime.declared import BYTES_IN, order_key
+from fauna.sqltypes import CHARS, Kind, varbinary
 
 _ORDERINGS: Final = frozenset({"<", "<=", ">", ">=", "BETWEEN"})
 _COMPARISONS: Final = _ORDERINGS | {"=", "<=>", "<>", "IN"}

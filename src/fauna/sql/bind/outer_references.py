@@ -11,10 +11,8 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.answer import BOOL_TYPE
 from fauna.errors import error
-from fauna.shard.operations import Native
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     AggregateOp,
     BoundSelect,
     ColumnRef,
@@ -28,10 +26,12 @@ from fauna.shard.typed import (
     WindowOp,
     has_aggregate,
 )
+from fauna.ir.operations import Native
 from fauna.sql.bind.bound_trees import contains, rewritten, sources_read, with_outer
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.quotients import item_quotient
 from fauna.sql.bind.scope import Scope, SelectState
+from fauna.sqltypes import BOOL_TYPE
 
 _AFTER_GROUPING: Final = frozenset({"SELECT", "HAVING", "ORDER", "WINDOW"})
 

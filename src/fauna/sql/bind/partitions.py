@@ -6,17 +6,17 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import NoReturn
 
-from fauna.answer import DEFAULT_COLLATION
 from fauna.catalog.partitions import condition_of_places
 from fauna.catalog.schema import Table
 from fauna.errors import error
-from fauna.shard.typed import Typed
-from fauna.sql import ast
+from fauna.ir.expressions import Typed
+from fauna.parser import ast
 from fauna.sql.bind.coerce import to_boolean
 from fauna.sql.bind.context import BindContext, SlotTypes
 from fauna.sql.bind.expressions import ExpressionBinder
-from fauna.sql.bind.needed import Needed
+from fauna.sql.bind.required_privileges import Needed
 from fauna.sql.bind.scope import Scope, ScopeSource
+from fauna.sqltypes import DEFAULT_COLLATION
 
 
 def in_partitions(

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
-from fauna.answer import Stored
 from fauna.catalog.schema import Catalog, Column, Table
+from fauna.ir.expressions import BoundSelect, Const, ParamSource, SessionValue, Slot, TableSource, Typed
+from fauna.ir.row_statements import DeleteRow, SetValues
+from fauna.ir.statements import ChangedRow, Named, Sets
 from fauna.plan.parameters import ShardStatement, value_of
 from fauna.plan.writing import PointWrite
-from fauna.shard.row_statements import DeleteRow, SetValues
-from fauna.shard.statements import ChangedRow, Named, Sets
-from fauna.shard.typed import BoundSelect, Const, ParamSource, SessionValue, Slot, TableSource, Typed
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.place import is_spread, placed_by, row_place
+from fauna.sql.distribute.place import is_spread, placed_by, row_place
+from fauna.sqltypes import Stored
 
 
 def point_insert(

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from fauna.answer import BIGINT_TYPE
 from fauna.catalog.schema import Column, Table
+from fauna.ir.expressions import BoundSelect, Const, OutputColumn, TableSource
 from fauna.plan.plan import Plan
 from fauna.plan.writing import InsertPlan, RowQuery, RowwiseUpdatePlan, TargetUpdate
-from fauna.shard.typed import BoundSelect, Const, OutputColumn, TableSource
 from fauna.sql.bind.context import BindContext, DeferredCheck
-from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.new_rows import asked_of_new, refusing, with_new_values, with_row_check
 from fauna.sql.bind.row_queries import row_query, row_value
+from fauna.sql.distribute.pushdown import distribute
+from fauna.sqltypes import BIGINT_TYPE
 
 
 def with_deferred_checks(context: BindContext, plan: Plan) -> Plan:

@@ -7,11 +7,9 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
 
-from fauna.answer import BIGINT_TYPE, CHARS, INT64_MAX, Kind, SqlType, Stored
 from fauna.catalog.schema import Catalog, Sequence, Table, View
 from fauna.errors import SqlError, error, unsupported
-from fauna.shard.operations import Named
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     AggregateOp,
     BoundCte,
     BoundQuery,
@@ -37,13 +35,13 @@ from fauna.shard.typed import (
     has_window_call,
     same_value,
 )
-from fauna.sql import ast
-from fauna.sql.bind.asked_last import asked_last
-from fauna.sql.bind.barrier import after_grouping, allowed_or_none, among_allowed, behind, fenced, is_silent_over, reads_computed
+from fauna.ir.operations import Named
+from fauna.parser import ast
 from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, common_word
+from fauna.sql.bind.deferred_predicates import asked_last
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.extracted import merged_form
 from fauna.sql.bind.forms import JSON_TYPED, common_form, output_form
@@ -70,6 +68,15 @@ from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, has_hidden_row
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
 from fauna.sql.bind.secrets.conditions import view_on_authority
 from fauna.sql.bind.security import in_view, past_of_table, past_of_view
+from fauna.sql.bind.security_barrier import (
+    after_grouping,
+    allowed_or_none,
+    among_allowed,
+    behind,
+    fenced,
+    is_silent_over,
+    reads_computed,
+)
 from fauna.sql.bind.select_names import HavingNames, SelectNames
 from fauna.sql.bind.select_stages import in_stages
 from fauna.sql.bind.sequences import sequence_row
@@ -82,9 +89,10 @@ from fauna.sql.bind.unify import unified
 from fauna.sql.bind.union_types import as_member, union_type
 from fauna.sql.bind.volatile import has_random_column
 from fauna.sql.bind.windows import named_windows
-from fauna.sql.declared import DECLARED, TEXTUAL
 from fauna.sql.functions.letters import is_merged_boolean
 from fauna.sql.information_schema.performance_schema import no_rows
+from fauna.sql.runtime.declared import DECLARED, TEXTUAL
+from fauna.sqltypes import BIGINT_TYPE, CHARS, INT64_MAX, Kind, SqlType, Stored
 
 VIEW_DEPTH_MAX: Final = 32
 NON_UNIQ: Final = 1052

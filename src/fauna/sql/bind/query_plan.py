@@ -4,11 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.answer import BIGINT_TYPE, Kind, ResultColumn
-from fauna.plan.parameters import value_of
-from fauna.plan.query import INSIDE, SKIP_LOCKED, LockedRows, QueryPlan, accesses
-from fauna.shard.operations import Count
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     AggregateOp,
     BoundQuery,
     BoundSelect,
@@ -19,22 +15,26 @@ from fauna.shard.typed import (
     SessionValue,
     Slot,
 )
-from fauna.sql import ast
+from fauna.ir.operations import Count
+from fauna.parser import ast
+from fauna.parser.query import counts_found_rows
+from fauna.plan.parameters import value_of
+from fauna.plan.query import INSIDE, SKIP_LOCKED, LockedRows, QueryPlan, accesses
 from fauna.sql.bind.access import access_rules
+from fauna.sql.bind.analyze import measured
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.distribute import distribute
-from fauna.sql.bind.in_c import may_run_in_c
+from fauna.sql.bind.fastpath_eligibility import may_run_in_c
 from fauna.sql.bind.inner_locks import inner_locks
 from fauna.sql.bind.instants import INSTANT, with_instants
 from fauna.sql.bind.locked_rows import check_names, locked_rows, passing_over
 from fauna.sql.bind.locked_tables import has_untold_rows, locked_tables
-from fauna.sql.bind.measured import measured
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.secret_values import check_result
 from fauna.sql.bind.short_sort import short_sort
 from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
-from fauna.sql.parse.query import counts_found_rows
+from fauna.sql.distribute.pushdown import distribute
+from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn
 
 
 def _is_for_client(context: BindContext) -> bool:

@@ -8,13 +8,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import SqlType
 from fauna.catalog.schema import View
-from fauna.shard.operations import SAME
-from fauna.shard.typed import BoundQuery, BoundSelect, ColumnRef, Op, OutputColumn, Typed, has_aggregate
-from fauna.sql import ast
+from fauna.ir.expressions import BoundQuery, BoundSelect, ColumnRef, Op, OutputColumn, Typed, has_aggregate
+from fauna.ir.operations import SAME
+from fauna.parser import ast
 from fauna.sql.bind.coerce import SHOWN, unrounded
 from fauna.sql.bind.merged_queries import is_merged
+from fauna.sqltypes import SqlType
 
 QUOTIENT: Final = "QUOTIENT"
 _STORED: Final = "STORED ITEM"

@@ -11,10 +11,8 @@ from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
 from typing import Final, Protocol
 
-from fauna.answer import BIGINT_TYPE, BOOL_TYPE, FLOATS, INTEGERS, Kind, integer_range, varchar
 from fauna.errors import error, unsupported
-from fauna.shard.operations import OR, PLAIN, Arithmetic, Cast, Converted, Named, Ours
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     ANY_DEPTH,
     RECURSIVE,
     BoundCte,
@@ -33,7 +31,9 @@ from fauna.shard.typed import (
     Typed,
     has_window,
 )
-from fauna.sql import ast
+from fauna.ir.operations import OR, PLAIN, Arithmetic, Cast, Converted, Named, Ours
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext
@@ -45,7 +45,7 @@ from fauna.sql.bind.quotients import before_rounding
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.unify import unify
 from fauna.sql.convert import Mode, StoreLabel, spec
-from fauna.sql.parse.trees import walk
+from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, FLOATS, INTEGERS, Kind, integer_range, varchar
 
 DEPTH: Final = "depth"
 """The column in which each row of a recursion has how many iterations it took, as a text; by its collation all are equal."""

@@ -5,16 +5,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import cast
 
-from fauna.answer import ResultColumn, SqlType
 from fauna.catalog.schema import Column, Table
-from fauna.shard.typed import ColumnRef, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import ColumnRef, Typed
+from fauna.parser import ast
+from fauna.parser.trees import rebuilt
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder, pin_all
 from fauna.sql.bind.scope import Scope, ScopeSource
-from fauna.sql.parse.trees import rebuilt
+from fauna.sqltypes import ResultColumn, SqlType
 
 
 def unqualified(values: tuple[Typed, ...]) -> tuple[Typed, ...]:

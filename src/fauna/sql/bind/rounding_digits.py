@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from fauna.answer import DECIMAL_SCALE_MAX
 from fauna.errors import SqlError
-from fauna.shard.operations import Ours
-from fauna.shard.typed import BoundSelect, Const, Op, QueryOp, SessionValue, Slot, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import BoundSelect, Const, Op, QueryOp, SessionValue, Slot, Typed
+from fauna.ir.operations import Ours
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
-from fauna.sql.parse.trees import walk
+from fauna.sqltypes import DECIMAL_SCALE_MAX
 
 
 def constant_digits(binder: Binder, syntax: ast.Expr, bound: Typed) -> int | None:

@@ -7,13 +7,13 @@ from dataclasses import replace
 
 from fauna.catalog.schema import Column, Table
 from fauna.errors import error
-from fauna.shard.typed import BoundSelect, ColumnRef, DerivedSource, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, Typed
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import default_value
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.new_rows import Given, as_column, columns_of, of_derived
-from fauna.sql.parse.trees import walk
 
 
 def is_strict(context: BindContext, *, ignore: bool) -> bool:

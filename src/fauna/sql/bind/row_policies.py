@@ -11,13 +11,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, Literal
 
-from fauna.access.readers import Reader
-from fauna.answer import BOOL_TYPE
+from fauna.access.subjects import Reader
 from fauna.catalog.policies import Policy
 from fauna.catalog.schema import Column, Table
 from fauna.errors import CONDITIONS, SqlError, error
-from fauna.shard.typed import ColumnRef, Const, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import ColumnRef, Const, Typed
+from fauna.parser import ast
+from fauna.parser.trees import replaced, walk
 from fauna.sql.bind.binder import BindQuery
 from fauna.sql.bind.coerce import to_boolean
 from fauna.sql.bind.context import BindContext
@@ -28,7 +28,7 @@ from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secrets.conditions import policy_on_authority
 from fauna.sql.bind.security import in_policy
 from fauna.sql.bind.system_time import in_later_type, known_to_policies
-from fauna.sql.parse.trees import replaced, walk
+from fauna.sqltypes import BOOL_TYPE
 
 Command = Literal["SELECT", "INSERT", "UPDATE", "DELETE"]
 Columns = Sequence[tuple[str, Typed]]

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fauna.answer import BOOL_TYPE, SqlType
 from fauna.catalog.schema import Column, Table
+from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, Op, OutputColumn, SessionValue, Source, TableSource, Typed
+from fauna.ir.operations import EQUAL, Case
 from fauna.plan.context import ROW_VALUE
 from fauna.plan.writing import RowQuery
-from fauna.shard.operations import EQUAL, Case
-from fauna.shard.typed import BoundSelect, ColumnRef, DerivedSource, Op, OutputColumn, SessionValue, Source, TableSource, Typed
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.distribute import distribute
 from fauna.sql.bind.new_rows import as_column, columns_of, of_derived
 from fauna.sql.bind.operators import all_of, is_test
 from fauna.sql.bind.target_rows import rowid_of
+from fauna.sql.distribute.pushdown import distribute
+from fauna.sqltypes import BOOL_TYPE, SqlType
 
 
 def row_value(sql_type: SqlType, index: int) -> SessionValue:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from functools import partial
 from typing import Final, TypeAlias
 
-from fauna.answer import BIGINT_TYPE, INTEGERS, NULL_TYPE
 from fauna.errors import error
-from fauna.shard.operations import Native
-from fauna.shard.typed import BoundQuery, BoundSelect, BoundSetOperation, BoundValues, Const, Op, Slot, Typed, is_volatile_call
-from fauna.sql import ast
+from fauna.ir.expressions import BoundQuery, BoundSelect, BoundSetOperation, BoundValues, Const, Op, Slot, Typed, is_volatile_call
+from fauna.ir.operations import Native
+from fauna.parser import ast
+from fauna.parser.long_lists import LISTED_MIN
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
@@ -20,7 +20,7 @@ from fauna.sql.bind.operators import all_of, any_of, compare, in_lifted_list, in
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.subqueries import columns_of, row_of, value_over
 from fauna.sql.bind.volatile import all_evaluated_once, evaluated_once
-from fauna.sql.long_lists import LISTED_MIN
+from fauna.sqltypes import BIGINT_TYPE, INTEGERS, NULL_TYPE
 
 _QUERIES: Final = (BoundSelect, BoundSetOperation, BoundValues)
 Row: TypeAlias = "Typed | list[Row]"

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, replace
 from typing import Final, Literal, NamedTuple
 
 from fauna.errors import error
-from fauna.shard.typed import ColumnRef, OutputColumn, Typed, has_aggregate
-from fauna.sql import ast
+from fauna.ir.expressions import ColumnRef, OutputColumn, Typed, has_aggregate
+from fauna.parser import ast
 from fauna.sql.bind.bound_trees import with_outer
 from fauna.sql.bind.stages import Stage
 

@@ -10,9 +10,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
-from fauna.answer import BIGINT_TYPE
 from fauna.catalog.schema import Table
-from fauna.shard.typed import BoundQuery, BoundSelect, ColumnRef, JoinSource, OutputColumn, Source, TableSource, Typed
+from fauna.ir.expressions import BoundQuery, BoundSelect, ColumnRef, JoinSource, OutputColumn, Source, TableSource, Typed
+from fauna.sqltypes import BIGINT_TYPE
 
 _ROWID: Final = "_rowid_"
 

@@ -10,10 +10,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
 from fauna.access.privileges import Need
-from fauna.answer import BOOL_TYPE
 from fauna.catalog.schema import Column, Table
-from fauna.shard.operations import Among, Between, Comparison, Count, Is, Like, Logic, NotZero, OneValue, OnlyValue
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     AggregateOp,
     BoundQuery,
     BoundSelect,
@@ -29,8 +27,10 @@ from fauna.shard.typed import (
     Typed,
     WindowOp,
 )
+from fauna.ir.operations import Among, Between, Comparison, Count, Is, Like, Logic, NotZero, OneValue, OnlyValue
+from fauna.parser.privilege_words import DECRYPT
 from fauna.sql.bind.context import BindContext
-from fauna.sql.parse.privilege_words import DECRYPT
+from fauna.sqltypes import BOOL_TYPE
 
 Found = Mapping[tuple[str, str, str], Table]
 """Database, table and name of columns, with the table."""

@@ -7,14 +7,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.access.past_rights import need_of_past
+from fauna.access.history_privileges import need_of_past
 from fauna.access.privileges import Need
-from fauna.answer import DEFAULT_COLLATION
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.schema import Table, View
-from fauna.shard.typed import of_definer
+from fauna.ir.expressions import of_definer
 from fauna.sql.bind.context import BindContext, RowPolicies, SlotTypes
 from fauna.sql.bind.times import Period
+from fauna.sqltypes import DEFAULT_COLLATION
 
 
 def in_view(context: BindContext, view: View, period: Period | None) -> BindContext:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 
 from fauna.errors import error
-from fauna.shard.typed import ColumnRef, Op, OutputColumn, Typed, has_aggregate
+from fauna.ir.expressions import ColumnRef, Op, OutputColumn, Typed, has_aggregate
 from fauna.sql.bind.quotients import QUOTIENT, item_quotient
 from fauna.sql.bind.scope import clause_name
 

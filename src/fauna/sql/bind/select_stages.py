@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from fauna.shard.typed import BoundSelect, ColumnRef, DerivedSource
+from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.grouping import needs_finished_totals

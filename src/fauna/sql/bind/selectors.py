@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from fauna.shard.operations import Case
-from fauna.shard.typed import AggregateOp, Op
+from fauna.ir.expressions import AggregateOp, Op
+from fauna.ir.operations import Case
 
 _ANY_ARGUMENT: Final = frozenset({"MIN", "MAX", "ANY_VALUE", "COALESCE", "IFNULL", "GREATEST", "LEAST", "CONVERT", "VALUE"})
 _ROW_VALUES: Final = frozenset({"FIRST_VALUE", "LAST_VALUE", "NTH_VALUE", "LAG", "LEAD"})

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from fauna.answer import BIGINT_TYPE
 from fauna.catalog.schema import Sequence
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.errors import error
-from fauna.shard.operations import Ours
-from fauna.shard.typed import BoundQuery, BoundSelect, Const, Op, OutputColumn, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import BoundQuery, BoundSelect, Const, Op, OutputColumn, Typed
+from fauna.ir.operations import Ours
+from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import converted
+from fauna.sqltypes import BIGINT_TYPE
 
 
 def next_value(binder: Binder, node: ast.NextValue) -> Typed:

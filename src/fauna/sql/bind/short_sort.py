@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fauna import native
-from fauna.answer import CHARS
+from fauna.ir.expressions import BoundQuery, BoundSelect, ColumnRef, Typed, indexed, place_of
 from fauna.plan.query import ShortSort, SortKey
-from fauna.shard.typed import BoundQuery, BoundSelect, ColumnRef, Typed, indexed, place_of
 from fauna.sql.bind.context import BindContext
-from fauna.sql.collation import is_supported, levels_of, sort_keys
-from fauna.sql.collation_in_c import collation_in_c
+from fauna.sql.runtime.collation import is_supported, levels_of, sort_keys
+from fauna.sql.runtime.collation_in_c import collation_in_c
+from fauna.sqltypes import CHARS
 
 
 def short_sort(context: BindContext, query: BoundQuery) -> ShortSort | None:

@@ -8,9 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.answer import BOOL_TYPE
-from fauna.shard.operations import Among, Comparison
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     BoundSelect,
     ColumnRef,
     Const,
@@ -22,9 +20,11 @@ from fauna.shard.typed import (
     Typed,
     is_volatile_call,
 )
+from fauna.ir.operations import Among, Comparison
 from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.instants import ordered_by_instants
+from fauna.sqltypes import BOOL_TYPE
 
 
 def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = False) -> BoundSelect:

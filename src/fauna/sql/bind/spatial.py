@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import BIGINT_TYPE, BOOL_TYPE
-from fauna.shard.operations import Near, NotZero, Same
-from fauna.shard.typed import BoundSelect, ColumnRef, Op, Typed, is_constant
+from fauna.ir.expressions import BoundSelect, ColumnRef, Op, Typed, is_constant
+from fauna.ir.operations import Near, NotZero, Same
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.terms import conjuncts
+from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE
 
 _MEETING: Final = frozenset(
     """ST_CONTAINS ST_WITHIN ST_INTERSECTS ST_EQUALS ST_TOUCHES ST_OVERLAPS ST_CROSSES MBRCONTAINS MBRWITHIN MBRINTERSECTS

@@ -10,9 +10,7 @@ from collections.abc import Container, Sequence
 from dataclasses import replace
 from typing import Any
 
-from fauna.answer import BOOL_TYPE
-from fauna.shard.operations import SAME, Near, Searched
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     AggregateOp,
     BoundSelect,
     ColumnRef,
@@ -30,11 +28,13 @@ from fauna.shard.typed import (
     is_random_call,
     same_value,
 )
+from fauna.ir.operations import SAME, Near, Searched
 from fauna.sql.bind.bound_trees import contains, rewritten, with_outer, with_parts
 from fauna.sql.bind.forms import exact_form, output_form
 from fauna.sql.bind.hashed import hidden
 from fauna.sql.bind.instants import converted_instant
 from fauna.sql.bind.sorted_first import compares_ciphertext
+from fauna.sqltypes import BOOL_TYPE
 
 
 class Stage:

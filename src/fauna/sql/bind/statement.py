@@ -6,11 +6,12 @@ from dataclasses import replace
 
 from fauna.catalog.schema import is_reserved
 from fauna.errors import error, unsupported
+from fauna.parser import ast
+from fauna.parser.ast.routines import LocalName
+from fauna.parser.core import DEPTH_MAX
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
-from fauna.sql import ast
-from fauna.sql.ast.routines import LocalName
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.delete import bind_delete
 from fauna.sql.bind.inner_locks import inner_locks
@@ -20,7 +21,6 @@ from fauna.sql.bind.policy_checks import with_deferred_checks
 from fauna.sql.bind.query_plan import bind_query_plan
 from fauna.sql.bind.update import bind_update
 from fauna.sql.convert.specs import PLAN_ROUNDS_FRACTIONS
-from fauna.sql.parse.core import DEPTH_MAX
 
 
 def bind_statement(context: BindContext, statement: ast.Statement) -> Plan:

@@ -7,22 +7,22 @@ from collections.abc import Sequence
 from itertools import zip_longest
 from typing import Final, NamedTuple
 
-from fauna.answer import BYTES_MAX, NUMERIC, Kind, SqlType
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.errors import error
+from fauna.ir.expressions import AggregateOp, Op, Typed
+from fauna.ir.operations import LibraryAggregate, Ours
+from fauna.parser import ast
 from fauna.plan.program_functions import ProgramFunction
-from fauna.shard.operations import LibraryAggregate, Ours
-from fauna.shard.typed import AggregateOp, Op, Typed
-from fauna.sql import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import exact_number, hex_to_store, is_hex, shown, to_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expression_text import call_text
 from fauna.sql.bind.instants import in_session_zone, instant_for_variable
 from fauna.sql.bind.variables import type_key
-from fauna.sql.declared import IN_VARIABLES
 from fauna.sql.routines.code import Target
 from fauna.sql.routines.stored import has_effects, is_aggregate, reads_tables, sets_user_variables
+from fauna.sql.runtime.declared import IN_VARIABLES
+from fauna.sqltypes import BYTES_MAX, NUMERIC, Kind, SqlType
 
 _GROUP: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB], collation="binary")
 

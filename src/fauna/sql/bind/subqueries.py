@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.answer import BOOL_TYPE
 from fauna.errors import error, unsupported
-from fauna.shard.operations import Among, AmongRows, AnyRow, Case, Comparison, Exists, Extreme, OneValue, OnlyValue
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     AggregateOp,
     BoundQuery,
     BoundSelect,
@@ -24,7 +22,8 @@ from fauna.shard.typed import (
     is_random_call,
     is_volatile_call,
 )
-from fauna.sql import ast
+from fauna.ir.operations import Among, AmongRows, AnyRow, Case, Comparison, Exists, Extreme, OneValue, OnlyValue
+from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, everything
 from fauna.sql.bind.coerce import unrounded
@@ -39,6 +38,7 @@ from fauna.sql.bind.quotients import as_quotient, before_rounding, keeps_digits
 from fauna.sql.bind.stored_functions import has_call_with_effects
 from fauna.sql.bind.terms import conjuncts, mentions
 from fauna.sql.bind.volatile import evaluated_once
+from fauna.sqltypes import BOOL_TYPE
 
 _SWAPPED = {"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 

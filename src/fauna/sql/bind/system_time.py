@@ -6,29 +6,29 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NoReturn
 
-from fauna.answer import BIGINT_TYPE, CHARS, Kind, SqlType, datetime_type
 from fauna.catalog.lineage import continues
 from fauna.catalog.placement import placement_of
-from fauna.catalog.row_versions import ROW_END, ROW_START, Layout
 from fauna.catalog.schema import Catalog, Column, Table
-from fauna.catalog.sqlite_schema import ROWID
+from fauna.catalog.sqlite.columns import ROWID
+from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, Layout
 from fauna.catalog.values import implicit_default, keeps_values
 from fauna.errors import SqlError, error, unsupported
+from fauna.ir.expressions import ColumnRef, Const, Op, PastRows, PastVersions, SessionValue, Slot, Typed, has_query
+from fauna.ir.operations import Generated, Ours, TimeOf
+from fauna.ir.statements import Computed
+from fauna.parser import ast
 from fauna.plan.parameters import value_of
 from fauna.plan.plan import Moment, MomentKind
-from fauna.shard.operations import Generated, Ours, TimeOf
-from fauna.shard.statements import Computed
-from fauna.shard.typed import ColumnRef, Const, Op, PastRows, PastVersions, SessionValue, Slot, Typed, has_query
-from fauna.sql import ast
 from fauna.sql.bind.binder import BindQuery
 from fauna.sql.bind.coerce import converted, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.instants import instant_or_datetime
-from fauna.sql.bind.needed import PSEUDO_NUMBER, Needed
+from fauna.sql.bind.required_privileges import PSEUDO_NUMBER, Needed
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.bind.times import PastReader, Period
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
+from fauna.sqltypes import BIGINT_TYPE, CHARS, Kind, SqlType, datetime_type
 
 IDS_MAX: Final = 64
 """So many earlier ids of a table are followed."""

@@ -5,27 +5,27 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Literal
 
-from fauna.answer import BIGINT_TYPE
 from fauna.catalog.placement import placement_of
+from fauna.ir.expressions import ColumnRef, JoinSource, OrderKey, OutputColumn, Source, TableSource, Typed
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.plan.distribution import Route
 from fauna.plan.placement import RowPlace
-from fauna.shard.typed import ColumnRef, JoinSource, OrderKey, OutputColumn, Source, TableSource, Typed
-from fauna.sql import ast
-from fauna.sql.bind.barrier import allowed_or_none, among_allowed
 from fauna.sql.bind.coerce import to_boolean
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.index_conditions import with_index_conditions
 from fauna.sql.bind.instants import instant_keys
-from fauna.sql.bind.place import found_place, spread_of
 from fauna.sql.bind.query import QueryBinder, subqueries
-from fauna.sql.bind.routes import route_of
 from fauna.sql.bind.row_policies import allowed
 from fauna.sql.bind.scope import Allowed, Scope
+from fauna.sql.bind.security_barrier import allowed_or_none, among_allowed
 from fauna.sql.bind.select_names import SelectNames
 from fauna.sql.bind.terms import conjuncts
 from fauna.sql.bind.volatile import any_volatile
-from fauna.sql.parse.trees import walk
+from fauna.sql.distribute.place import found_place, spread_of
+from fauna.sql.distribute.shard_pruning import route_of
+from fauna.sqltypes import BIGINT_TYPE
 
 
 def differs_by_copy(context: BindContext, source: Source, where: Typed | None) -> bool:

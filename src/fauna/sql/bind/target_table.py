@@ -5,8 +5,8 @@ from __future__ import annotations
 from fauna.catalog.number_table import is_fixed, numbers_of
 from fauna.catalog.schema import Sequence, Table, View
 from fauna.errors import SqlError, error
-from fauna.shard.typed import JoinSource, Source, TableSource
-from fauna.sql import ast
+from fauna.ir.expressions import JoinSource, Source, TableSource
+from fauna.parser import ast
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.query import find_relation
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fauna.shard.typed import AggregateOp, ColumnRef, Op, QueryOp, Typed, WindowOp
+from fauna.ir.expressions import AggregateOp, ColumnRef, Op, QueryOp, Typed, WindowOp
 
 
 def conjuncts(node: Typed) -> list[Typed]:

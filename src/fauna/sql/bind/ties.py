@@ -7,10 +7,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.answer import BOOL_TYPE, Kind, SqlType
 from fauna.errors import error, unsupported
-from fauna.shard.operations import Tied, Window
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     BoundQuery,
     BoundSelect,
     ColumnRef,
@@ -22,10 +20,12 @@ from fauna.shard.typed import (
     Typed,
     WindowOp,
 )
+from fauna.ir.operations import Tied, Window
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import HASH
 from fauna.sql.bind.hashed import refused
 from fauna.sql.bind.sorted_first import already_decrypted
+from fauna.sqltypes import BOOL_TYPE, Kind, SqlType
 
 _NUMBER = SqlType(Kind.BIGINT, 21)
 

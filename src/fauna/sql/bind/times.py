@@ -7,11 +7,11 @@ from dataclasses import dataclass, field
 from typing import Literal, Protocol
 
 from fauna.catalog.lineage import Fate
-from fauna.catalog.row_versions import Layout
 from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.sqlite.row_versions import Layout
+from fauna.ir.expressions import SessionValue
 from fauna.plan.plan import Moment
-from fauna.shard.typed import SessionValue
-from fauna.sql.bind.needed import Needed
+from fauna.sql.bind.required_privileges import Needed
 
 
 class PastReader(Protocol):

@@ -6,11 +6,11 @@ from dataclasses import replace
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.triggers import of
+from fauna.ir.expressions import ColumnRef, Source, TableSource, Typed, has_query, is_random_call
+from fauna.ir.statements import Matching
+from fauna.parser import ast
+from fauna.parser.ast.triggers import RowEvent
 from fauna.plan.parameters import ShardStatement
-from fauna.shard.statements import Matching
-from fauna.shard.typed import ColumnRef, Source, TableSource, Typed, has_query, is_random_call
-from fauna.sql import ast
-from fauna.sql.ast.triggers import RowEvent
 from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.context import BindContext
 from fauna.sql.routines.triggers import assigned_columns

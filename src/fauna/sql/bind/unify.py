@@ -2,7 +2,15 @@
 
 from __future__ import annotations
 
-from fauna.answer import (
+from fauna.catalog.charsets import charset_of
+from fauna.ir.expressions import Typed, extra_scale, runtime_scale
+from fauna.sql.bind.coerce import coercible_as_text, converted, rescaled, retyped, shown, to_bytes, to_text
+from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.declared import as_declared, common_word, compared_word
+from fauna.sql.bind.forms import form_of
+from fauna.sql.bind.merge import aggregate_collation, merge_types, value_type
+from fauna.sql.runtime.declared import DECLARED
+from fauna.sqltypes import (
     BYTES,
     BYTES_MAX,
     CHARS,
@@ -16,14 +24,6 @@ from fauna.answer import (
     SqlType,
     decimal_type,
 )
-from fauna.catalog.charsets import charset_of
-from fauna.shard.typed import Typed, extra_scale, runtime_scale
-from fauna.sql.bind.coerce import coercible_as_text, converted, rescaled, retyped, shown, to_bytes, to_text
-from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.declared import as_declared, common_word, compared_word
-from fauna.sql.bind.forms import form_of
-from fauna.sql.bind.merge import aggregate_collation, merge_types, value_type
-from fauna.sql.declared import DECLARED
 
 _LARGER_TEXT = {Kind.TINYTEXT: Kind.TEXT, Kind.TEXT: Kind.MEDIUMTEXT, Kind.MEDIUMTEXT: Kind.LONGTEXT}
 

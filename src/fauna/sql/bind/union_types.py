@@ -10,7 +10,13 @@ from collections.abc import Sequence
 from functools import reduce
 from typing import Final
 
-from fauna.answer import (
+from fauna.ir.expressions import Typed
+from fauna.sql.bind.coerce import converted, read_as, retyped, to_bytes, unrounded
+from fauna.sql.bind.merge import display_length, merge_types, precision_of
+from fauna.sql.bind.quotients import before_rounding
+from fauna.sql.bind.unify import unify
+from fauna.sql.convert import Mode
+from fauna.sqltypes import (
     BLOBS,
     BYTES,
     BYTES_MAX,
@@ -26,12 +32,6 @@ from fauna.answer import (
     SqlType,
     decimal_type,
 )
-from fauna.shard.typed import Typed
-from fauna.sql.bind.coerce import converted, read_as, retyped, to_bytes, unrounded
-from fauna.sql.bind.merge import display_length, merge_types, precision_of
-from fauna.sql.bind.quotients import before_rounding
-from fauna.sql.bind.unify import unify
-from fauna.sql.convert import Mode
 
 _FIXED: Final = frozenset({Kind.CHAR, Kind.BINARY})
 _SHORT_NUMBERS: Final = frozenset({Kind.TINYINT, Kind.SMALLINT, Kind.MEDIUMINT, Kind.YEAR, Kind.FLOAT})

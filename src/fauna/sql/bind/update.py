@@ -8,13 +8,7 @@ from itertools import combinations
 from fauna.catalog.schema import Column
 from fauna.catalog.values import implicit_default
 from fauna.errors import error
-from fauna.plan.parameters import ShardStatement
-from fauna.plan.plan import Plan
-from fauna.plan.query import accesses
-from fauna.plan.writing import RowwiseUpdatePlan, TargetUpdate, UpdatePlan
-from fauna.shard.row_statements import UpdateRow
-from fauna.shard.statements import Matching, NewValues, Sets, Update
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     BoundSelect,
     ColumnRef,
     Const,
@@ -28,21 +22,24 @@ from fauna.shard.typed import (
     has_query,
     has_window_call,
 )
-from fauna.sql import ast
-from fauna.sql.ast.routines import NoArgument
+from fauna.ir.row_statements import UpdateRow
+from fauna.ir.statements import Matching, NewValues, Sets, Update
+from fauna.parser import ast
+from fauna.parser.ast.routines import NoArgument
+from fauna.parser.trees import walk
+from fauna.plan.parameters import ShardStatement
+from fauna.plan.plan import Plan
+from fauna.plan.query import accesses
+from fauna.plan.writing import RowwiseUpdatePlan, TargetUpdate, UpdatePlan
 from fauna.sql.bind.access import access_rules
-from fauna.sql.bind.asked_last import asked_last
 from fauna.sql.bind.assignment import assigned, with_on_update
-from fauna.sql.bind.barrier import fenced, is_silent, is_silent_over
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.distribute import distribute
+from fauna.sql.bind.deferred_predicates import asked_last
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.new_rows import Given, assigns_twice, checked_sets, staying_in, with_new_values
-from fauna.sql.bind.other_shards import may_move, set_keys, set_references, sets_shard_key
-from fauna.sql.bind.place import row_move, spread_of
 from fauna.sql.bind.point import point_update
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default
@@ -50,6 +47,7 @@ from fauna.sql.bind.row_queries import if_present, row_query
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secret_values import check_written
+from fauna.sql.bind.security_barrier import fenced, is_silent, is_silent_over
 from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.stored_functions import calls_have_effects, calls_read_tables
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
@@ -57,7 +55,9 @@ from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sou
 from fauna.sql.bind.triggers import as_given, matching_alone, meets_triggers, with_assigned
 from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
 from fauna.sql.bind.volatile import AssignedValues, any_volatile
-from fauna.sql.parse.trees import walk
+from fauna.sql.distribute.other_shards import may_move, set_keys, set_references, sets_shard_key
+from fauna.sql.distribute.place import row_move, spread_of
+from fauna.sql.distribute.pushdown import distribute
 
 PREVIEW_ROWS_MAX = 10_000
 

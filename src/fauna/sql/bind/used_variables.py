@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from fauna.answer import SqlType
-from fauna.sql import ast
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast
+from fauna.parser.trees import walk
+from fauna.sqltypes import SqlType
 
 VariableRead = tuple[str, str | None]
 """A system variable's name and scope."""

@@ -5,11 +5,10 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Final
 
-from fauna.answer import BIGINT_TYPE, DECIMAL_DIGITS_MAX, FLOATS, UBIGINT_TYPE, Kind, SqlType, decimal_type, to_unsigned
 from fauna.errors import SqlError
-from fauna.shard.operations import Ours
-from fauna.shard.typed import ColumnRef, Const, Op, SessionValue, Typed
-from fauna.sql import ast
+from fauna.ir.expressions import ColumnRef, Const, Op, SessionValue, Typed
+from fauna.ir.operations import Ours
+from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.coerce import shown, to_text, unrounded
@@ -18,6 +17,7 @@ from fauna.sql.bind.literals import marker
 from fauna.sql.bind.merge import with_implicit_collation
 from fauna.sql.bind.secret_values import check_assigned
 from fauna.sql.user_variables import UNDEFINED, assignment_type, type_in_variable
+from fauna.sqltypes import BIGINT_TYPE, DECIMAL_DIGITS_MAX, FLOATS, UBIGINT_TYPE, Kind, SqlType, decimal_type, to_unsigned
 
 _GROWING_SCALE: Final = 20
 _MOVING = frozenset(

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from fauna.answer import Kind, SqlType
-from fauna.shard.operations import SAME, Native
-from fauna.shard.typed import Const, Op, Typed
+from fauna.ir.expressions import Const, Op, Typed
+from fauna.ir.operations import SAME, Native
+from fauna.sqltypes import Kind, SqlType
 
 _NAME: Final = "VARYING FRACTION"
 _ZERO_FRACTION: Final = Const(SqlType(Kind.VARCHAR, 8, collation="utf8mb4_bin"), False, ".000000$")

@@ -15,23 +15,23 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeVar, cast
 
-from fauna.answer import BIGINT_TYPE, SqlType
 from fauna.catalog.schema import Column, Table, View
 from fauna.errors import error, unsupported
+from fauna.ir.expressions import BoundSelect, ColumnRef, Const, DerivedSource, JoinSource, OrderKey, Source, TableSource, Typed
+from fauna.parser.trees import rebuilt, walk
 from fauna.plan.writing import ViewCheck
-from fauna.shard.typed import BoundSelect, ColumnRef, Const, DerivedSource, JoinSource, OrderKey, Source, TableSource, Typed
-from fauna.sql.bind.barrier import behind
 from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.names import loaded
-from fauna.sql.bind.needed import Needed
 from fauna.sql.bind.operators import all_of
+from fauna.sql.bind.required_privileges import Needed
 from fauna.sql.bind.row_queries import if_present, row_query
 from fauna.sql.bind.security import policies_in
+from fauna.sql.bind.security_barrier import behind
 from fauna.sql.bind.target_rows import may_change
 from fauna.sql.bind.target_table import table_sources
-from fauna.sql.parse.trees import rebuilt, walk
 from fauna.sql.updatable_views import is_updatable, reads_own_table
+from fauna.sqltypes import BIGINT_TYPE, SqlType
 
 _LEAVES: Final = (Table, Column, SqlType)
 Tree = TypeVar("Tree")

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
-from fauna.answer import BOOL_TYPE
 from fauna.catalog.schema import Column, Table
-from fauna.shard.operations import Case, Ours
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     BoundQuery,
     BoundSelect,
     BoundSetOperation,
@@ -17,9 +15,11 @@ from fauna.shard.typed import (
     is_random_call,
     is_volatile_call,
 )
+from fauna.ir.operations import Case, Ours
 from fauna.sql.bind.bound_trees import contains, everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import HASH, HASHED, IN_FORM, form_of, read_as_column
+from fauna.sqltypes import BOOL_TYPE
 
 
 def evaluated_once(context: BindContext, operand: Typed, build: Callable[[Typed], Typed]) -> Typed:

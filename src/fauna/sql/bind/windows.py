@@ -6,11 +6,11 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
-from fauna.answer import CHARS, NUMERIC, Kind, SqlType
 from fauna.errors import error, unsupported
-from fauna.shard.operations import Case, LibraryAggregate
-from fauna.shard.typed import AggregateOp, Op, OrderKey, Typed, WindowOp, has_window_call, is_volatile_call
-from fauna.sql import ast
+from fauna.ir.expressions import AggregateOp, Op, OrderKey, Typed, WindowOp, has_window_call, is_volatile_call
+from fauna.ir.operations import Case, LibraryAggregate
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.bind import functions as core
 from fauna.sql.bind.aggregates import bind_aggregate
 from fauna.sql.bind.binder import Binder
@@ -22,7 +22,7 @@ from fauna.sql.bind.json_comparison import distinct_value
 from fauna.sql.bind.ordering import sorted_by
 from fauna.sql.bind.outer_references import anchored, as_outer_aggregate, in_aggregate
 from fauna.sql.bind.select_names import SelectNames
-from fauna.sql.parse.trees import walk
+from fauna.sqltypes import CHARS, NUMERIC, Kind, SqlType
 
 _PERCENTILES: Final = frozenset({"PERCENTILE_CONT", "PERCENTILE_DISC"})
 _WHOLE_PARTITION: Final = "ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING"

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from fauna.answer import BIGINT_TYPE, CHARS, DATETIMES, INTEGERS, Kind
-from fauna.shard.operations import SAME, Ours
-from fauna.shard.typed import Op, Typed, is_constant
+from fauna.ir.expressions import Op, Typed, is_constant
+from fauna.ir.operations import SAME, Ours
 from fauna.sql.bind.coerce import mapped
 from fauna.sql.bind.forms import is_column
-from fauna.sql.value_callbacks import full_year, year_of_date
+from fauna.sql.runtime.value_callbacks import full_year, year_of_date
+from fauna.sqltypes import BIGINT_TYPE, CHARS, DATETIMES, INTEGERS, Kind
 
 
 def with_years(operands: list[Typed]) -> list[Typed]:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fauna.answer import DATETIMES, TEMPORAL
-from fauna.shard.operations import Ours
-from fauna.shard.typed import Op, Typed
+from fauna.ir.expressions import Op, Typed
+from fauna.ir.operations import Ours
 from fauna.sql.bind.context import BindContext
+from fauna.sqltypes import DATETIMES, TEMPORAL
 
 
 def without_zero_dates(context: BindContext, result: Typed, sources: Sequence[Typed]) -> Typed:

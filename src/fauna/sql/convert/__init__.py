@@ -11,7 +11,7 @@ Invariants: DECIMALs are exact everywhere, Python integers with a scale; a conve
 warns (and while a strict statement stores, a warning is an error); a store either gives a value that fits the column
 or raises SqlError, the latter only under strict mode.  NULL stays NULL.
 
-    >>> from fauna.answer import BIGINT_TYPE, Kind, SqlType, decimal_type
+    >>> from fauna.sqltypes import BIGINT_TYPE, Kind, SqlType, decimal_type
     >>> conversion(decimal_type(5, 2), BIGINT_TYPE, Mode.IMPLICIT)(150)
     2
     >>> store_conversion(BIGINT_TYPE, SqlType(Kind.TINYINT), StoreLabel("shop", "orders", "n"))(300)

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from enum import Enum
 from typing import Any, Final
 
-from fauna.answer import EXACT, FLOATS, INT64_MIN, Kind, SqlType, from_unsigned, scaled_of
+from fauna.sqltypes import EXACT, FLOATS, INT64_MIN, Kind, SqlType, from_unsigned, scaled_of
 
 _NUMBER: Final = re.compile(r"[ \t\n\v\f\r]*([+-]?)(?:(\d+)(?:\.(\d*))?|\.(\d+))(?:[eE]([+-]?\d+))?", re.ASCII)
 _INTEGER: Final = re.compile(r"[ \t\n\v\f\r]*([+-]?\d+)", re.ASCII)

@@ -10,24 +10,10 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
 
-from fauna.answer import (
-    BYTES,
-    CHARS,
-    DATETIMES,
-    FLOATS,
-    INT64_MAX,
-    INT64_MIN,
-    INTEGERS,
-    STRINGS,
-    UINT64_MAX,
-    Kind,
-    SqlType,
-    to_unsigned,
-    to_wide,
-)
 from fauna.catalog.charsets import Charset, charset_of, string_codec
 from fauna.catalog.values import format_double, format_scaled, single, text_of
 from fauna.errors import error
+from fauna.parser.raw_text import raw
 from fauna.plan.context import DateModes, current
 from fauna.sql.convert.modes import Mode, note, report, shown
 from fauna.sql.convert.numbers import (
@@ -57,7 +43,21 @@ from fauna.sql.convert.temporal import (
     zero_datetime,
 )
 from fauna.sql.functions.temporal_parse import Fields
-from fauna.sql.parse.raw_text import raw
+from fauna.sqltypes import (
+    BYTES,
+    CHARS,
+    DATETIMES,
+    FLOATS,
+    INT64_MAX,
+    INT64_MIN,
+    INTEGERS,
+    STRINGS,
+    UINT64_MAX,
+    Kind,
+    SqlType,
+    to_unsigned,
+    to_wide,
+)
 
 Converter = Callable[[Any], Any]
 SCALE_NOT_FIXED: Final = 31

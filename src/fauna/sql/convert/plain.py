@@ -10,11 +10,11 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final
 
-from fauna.answer import BLOBS, BYTES_MAX, INT64_MAX, INTEGERS, TEXTS, Kind, SqlType, integer_range, to_unsigned
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Column
 from fauna.sql.convert.operand import SCALE_NOT_FIXED
 from fauna.sql.convert.timestamp import is_utc, plain_utc
+from fauna.sqltypes import BLOBS, BYTES_MAX, INT64_MAX, INTEGERS, TEXTS, Kind, SqlType, integer_range, to_unsigned
 
 Members = dict[str, int | bytes] | Callable[[str], str | None] | None
 PlainStore = tuple[int, int, int, int, int, int, Members]

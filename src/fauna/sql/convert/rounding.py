@@ -6,10 +6,10 @@ import datetime
 from collections.abc import Callable
 from typing import Any, Final
 
-from fauna.answer import Kind, SqlType
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.temporal import SECOND_US, cut_time, message_text, with_digits
 from fauna.sql.functions.temporal_parse import HALF_A_MICROSECOND, TIME_MAX_US, fields_of
+from fauna.sqltypes import Kind, SqlType
 
 Converter = Callable[[Any], Any]
 ROUNDED_KINDS: Final = frozenset({Kind.TIME, Kind.DATETIME, Kind.TIMESTAMP})

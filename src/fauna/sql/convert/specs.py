@@ -18,12 +18,12 @@ from urllib.parse import quote, unquote
 import apsw
 
 from fauna import native
-from fauna.answer import INT_BYTES, TEMPORAL, Kind, SqlType, Stored
 from fauna.plan.context import current
 from fauna.sql.convert.modes import NO_LABEL, Mode, StoreLabel
 from fauna.sql.convert.operand import Converter, operand_conversion
 from fauna.sql.convert.rounding import ROUNDED_KINDS, rounding
 from fauna.sql.convert.store import store_converter
+from fauna.sqltypes import INT_BYTES, TEMPORAL, Kind, SqlType, Stored
 
 SPECS_MAX: Final = 10_000
 PLAN_ROUNDS_FRACTIONS: Final[ContextVar[bool]] = ContextVar("plan_rounds_fractions")

@@ -5,12 +5,12 @@ What does not fit is an error under strict mode; else the nearest value that doe
 
 from __future__ import annotations
 
-from fauna.answer import BYTES, CHARS, DATETIMES, FLOATS, INTEGERS, Kind, SqlType
 from fauna.sql.convert.modes import Reporter, StoreLabel
 from fauna.sql.convert.operand import Converter
 from fauna.sql.convert.store_numbers import store_bit, store_decimal, store_float, store_integer, store_year
 from fauna.sql.convert.store_strings import store_bytes, store_enum, store_set, store_text
 from fauna.sql.convert.store_temporal import store_datetime, store_time
+from fauna.sqltypes import BYTES, CHARS, DATETIMES, FLOATS, INTEGERS, Kind, SqlType
 
 
 def store_converter(source: SqlType, target: SqlType, label: StoreLabel) -> Converter | None:

@@ -6,19 +6,8 @@ import math
 from collections.abc import Callable
 from typing import Any, Final
 
-from fauna.answer import (
-    DATETIMES,
-    INT64_MAX,
-    INT64_MIN,
-    INTEGERS,
-    UINT64_MAX,
-    Kind,
-    SqlType,
-    integer_range,
-    to_unsigned,
-    to_wide,
-)
 from fauna.catalog.values import single
+from fauna.parser.raw_text import raw
 from fauna.plan.context import current
 from fauna.sql.convert.modes import Reporter
 from fauna.sql.convert.numbers import (
@@ -41,7 +30,18 @@ from fauna.sql.convert.temporal import (
     message_text,
     text_reader,
 )
-from fauna.sql.parse.raw_text import raw
+from fauna.sqltypes import (
+    DATETIMES,
+    INT64_MAX,
+    INT64_MIN,
+    INTEGERS,
+    UINT64_MAX,
+    Kind,
+    SqlType,
+    integer_range,
+    to_unsigned,
+    to_wide,
+)
 
 FLOAT_MAX: Final = 3.4028234663852886e38
 YEAR_MIN: Final = 1901

@@ -5,7 +5,23 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from fauna.answer import (
+from fauna.catalog.charsets import SHOWN_BYTES, charset_of, string_codec, unfit_bytes
+from fauna.catalog.values import format_double
+from fauna.parser.raw_text import as_text, is_text, kept, raw
+from fauna.sql.convert.modes import Reporter
+from fauna.sql.convert.numbers import (
+    as_int64,
+    cut,
+    exact_reader,
+    is_exact,
+    is_float,
+)
+from fauna.sql.convert.operand import Converter, text_form
+from fauna.sql.convert.temporal import (
+    text_reader,
+)
+from fauna.sql.runtime import collation as collations
+from fauna.sqltypes import (
     BLOBS,
     BYTES,
     BYTES_MAX,
@@ -20,22 +36,6 @@ from fauna.answer import (
     from_unsigned,
     to_unsigned,
 )
-from fauna.catalog.charsets import SHOWN_BYTES, charset_of, string_codec, unfit_bytes
-from fauna.catalog.values import format_double
-from fauna.sql import collation as collations
-from fauna.sql.convert.modes import Reporter
-from fauna.sql.convert.numbers import (
-    as_int64,
-    cut,
-    exact_reader,
-    is_exact,
-    is_float,
-)
-from fauna.sql.convert.operand import Converter, text_form
-from fauna.sql.convert.temporal import (
-    text_reader,
-)
-from fauna.sql.parse.raw_text import as_text, is_text, kept, raw
 
 # ── ENUM, SET ─────────────────────────────────────────────────────────────────────────────────────────────────────
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from fauna.answer import DATETIMES, Kind, SqlType
 from fauna.plan.context import current
 from fauna.sql.convert.modes import Reporter
 from fauna.sql.convert.numbers import (
@@ -27,6 +26,7 @@ from fauna.sql.convert.temporal import (
     zero_datetime,
 )
 from fauna.sql.functions.temporal_parse import month_days
+from fauna.sqltypes import DATETIMES, Kind, SqlType
 
 # ── temporal ──────────────────────────────────────────────────────────────────────────────────────────────────────
 

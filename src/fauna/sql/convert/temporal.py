@@ -12,7 +12,6 @@ import re
 from collections.abc import Callable
 from typing import Any, Final
 
-from fauna.answer import BYTES, Kind, SqlType, from_unsigned
 from fauna.catalog.values import format_double, format_scaled, format_time, member_text, set_text
 from fauna.plan.context import current
 from fauna.sql.convert.numbers import exact_of_double, exact_reader, is_exact, is_float, text_of_bytes
@@ -26,6 +25,7 @@ from fauna.sql.functions.temporal_parse import (
     time_fields,
     time_from_number,
 )
+from fauna.sqltypes import BYTES, Kind, SqlType, from_unsigned
 
 ZERO_DATE: Final = "0000-00-00"
 ZERO_DATETIME: Final = "0000-00-00 00:00:00"

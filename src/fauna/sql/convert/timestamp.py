@@ -13,10 +13,10 @@ from functools import lru_cache
 from typing import Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
-from fauna.answer import Kind, SqlType, Stored, datetime_type
 from fauna.errors import error
 from fauna.plan.context import current
 from fauna.sql.convert.modes import StoreLabel
+from fauna.sqltypes import Kind, SqlType, Stored, datetime_type
 
 TIMESTAMP_MIN: Final = "1970-01-01 00:00:01"
 TIMESTAMP_MAX: Final = "2038-01-19 03:14:07"

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fauna.answer import Stored
 from fauna.errors import error
 from fauna.plan.context import current
+from fauna.sqltypes import Stored
 
 _INTEGER: Final = re.compile(r"\s*([-+]?\d+)?", re.ASCII)
 

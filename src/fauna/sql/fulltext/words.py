@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from functools import cache, lru_cache
 from typing import Final
 
-from fauna.sql.collation import character_weights
+from fauna.sql.runtime.collation import character_weights
 
 MARK: Final = "-"
 """Before what only phrases find: stop words, and words too short or too long."""

@@ -9,17 +9,17 @@ from collections import deque
 from collections.abc import Sequence
 from typing import Any, Final
 
-from fauna.answer import FLOATS, INT_WIDTHS, INTEGERS, STRINGS, Kind, SqlType, decimal_type, from_wide, to_wide
 from fauna.plan.context import current
-from fauna.sql.collation import casefold_key
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.timestamp import timestamp_from_utc
-from fauna.sql.declared import order_key
 from fauna.sql.functions.json import from_sql
 from fauna.sql.functions.json_text import dump, escape
 from fauna.sql.functions.json_values import json_key
 from fauna.sql.functions.registry import Aggregate, Arg, ArgInfo, register_aggregate
 from fauna.sql.functions.results import NOT_FIXED, bigint_type, collation_of, fixed, width
+from fauna.sql.runtime.collation import casefold_key
+from fauna.sql.runtime.declared import order_key
+from fauna.sqltypes import FLOATS, INT_WIDTHS, INTEGERS, STRINGS, Kind, SqlType, decimal_type, from_wide, to_wide
 
 GROUP_CONCAT_CHARS: Final = 4_194_304
 _ALL_BITS: Final = (1 << 64) - 1

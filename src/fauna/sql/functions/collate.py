@@ -11,7 +11,7 @@ import unicodedata
 from functools import cache
 from typing import Final
 
-from fauna.sql.collation import language_fold, translated
+from fauna.sql.runtime.collation import language_fold, translated
 
 _SPECIAL: Final = {"ß": "S", "ſ": "S", "ı": "I", "ẞ": "S"}
 

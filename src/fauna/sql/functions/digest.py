@@ -11,13 +11,13 @@ from typing import Any, Final
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
-from fauna.answer import STRINGS, Kind, SqlType
 from fauna.chain.unpacking import CannotUnpack, TooLarge, unpack_zlib
 from fauna.plan.context import current
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.numeric import Random
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, register
 from fauna.sql.functions.results import BLOB_WIDTH, bytes_of, bytes_per_char, constant_int, fixed, string_type, text_of, width
+from fauna.sqltypes import STRINGS, Kind, SqlType
 
 _B: Final = (Arg.BYTES,)
 _SHA2: Final = {0: hashlib.sha256, 224: hashlib.sha224, 256: hashlib.sha256, 384: hashlib.sha384, 512: hashlib.sha512}

@@ -10,7 +10,6 @@ import struct
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fauna.answer import BYTES_MAX, Kind, SqlType
 from fauna.catalog.values import format_double
 from fauna.errors import error
 from fauna.sql.functions.figures import DEPTH_MAX, POINT, figure_of
@@ -18,6 +17,7 @@ from fauna.sql.functions.measures import box_of
 from fauna.sql.functions.registry import Arg, Function
 from fauna.sql.functions.registry import register_of_shapes as register
 from fauna.sql.functions.results import BLOB_WIDTH, fixed, text_of
+from fauna.sqltypes import BYTES_MAX, Kind, SqlType
 
 COORDINATES_MAX: Final = 1_000_000
 _TYPES: Final = {

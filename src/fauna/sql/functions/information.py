@@ -8,12 +8,12 @@ import time
 import uuid
 from typing import Any, Final
 
-from fauna.answer import Kind, MustMove, SqlType
 from fauna.errors import error
 from fauna.plan.context import current
 from fauna.sql.functions.registry import Arg, Function, TypeRule, register
 from fauna.sql.functions.results import BLOB_WIDTH, bigint_type, bytes_of, fixed, string_type, text_of
 from fauna.sql.functions.user_locks import LOCKS, POLL_S
+from fauna.sqltypes import Kind, MustMove, SqlType
 
 _FLAG: Final = fixed(SqlType(Kind.INT, 1))
 _USER_CHARS: Final = 384

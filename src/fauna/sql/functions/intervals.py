@@ -7,7 +7,6 @@ from decimal import ROUND_HALF_UP, Decimal
 from itertools import islice
 from typing import Any, Final
 
-from fauna.answer import INT64_MAX, INT64_MIN
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.calendar import (
     US_PER_DAY,
@@ -17,6 +16,7 @@ from fauna.sql.functions.calendar import (
 )
 from fauna.sql.functions.temporal_arguments import as_text
 from fauna.sql.functions.temporal_parse import TIME_MAX_US, Fields
+from fauna.sqltypes import INT64_MAX, INT64_MIN
 
 # unit -> microseconds of each of its parts, in the order they are written
 _DAY, _HOUR, _MINUTE, _SECOND, _US = US_PER_DAY, 3_600_000_000, 60_000_000, 1_000_000, 1

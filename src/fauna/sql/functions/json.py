@@ -6,10 +6,8 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from fauna.answer import STRINGS, TEMPORAL, Kind, SqlType, from_unsigned
 from fauna.catalog.values import format_double, format_time
 from fauna.errors import error
-from fauna.sql.collation import like
 from fauna.sql.convert.modes import report
 from fauna.sql.functions import json_text
 from fauna.sql.functions.collate import fold
@@ -34,6 +32,8 @@ from fauna.sql.functions.json_text import (
 from fauna.sql.functions.limits import bounded, fits, size_of, when_affordable
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, TypeRule, register
 from fauna.sql.functions.results import BLOB_WIDTH, fixed, int_type, same_width, string_type, text_of, width
+from fauna.sql.runtime.collation import like
+from fauna.sqltypes import STRINGS, TEMPORAL, Kind, SqlType, from_unsigned
 
 _J: Final = (Arg.JSON,)
 _OBJECT_STEPS: Final = 8  # for each object of a document and each character of what JSON_CONTAINS looks for

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import sys
 
-from fauna.answer import INT64_MAX, INT64_MIN
 from fauna.sql.convert.numbers import double_prefix, integer_prefix
 from fauna.sql.functions.json_text import parse
+from fauna.sqltypes import INT64_MAX, INT64_MIN
 
 
 def number_text(json: str | None) -> str | None:

@@ -12,13 +12,13 @@ from decimal import Decimal, InvalidOperation
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
+from fauna.long_strings import PIECE, by_pieces, pieces_of, run_end
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.json_shape import is_plainly_json, nests_below
 from fauna.sql.functions.limits import fits
-from fauna.sql.pieces import PIECE, by_pieces, pieces_of, run_end
 
 DEPTH_MAX: Final = 32
-JSON_COST: Final = 4  # work for each byte of a document, relative to other functions: see `shard.pace`
+JSON_COST: Final = 4  # work for each byte of a document, relative to other functions: see `shard.work_meter`
 
 
 class Num(str):

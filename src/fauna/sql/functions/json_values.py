@@ -5,7 +5,6 @@ from __future__ import annotations
 from decimal import Decimal, InvalidOperation
 from typing import Any, Final
 
-from fauna.answer import Kind, SqlType
 from fauna.errors import SqlError, error
 from fauna.plan.context import StatementContext, current, using
 from fauna.sql.convert import conversion_of
@@ -14,6 +13,7 @@ from fauna.sql.functions.json import from_sql
 from fauna.sql.functions.json_text import JsonError, Num, Obj, dump, find_all, parse, parse_path
 from fauna.sql.functions.registry import Arg, Function, register
 from fauna.sql.functions.results import fixed
+from fauna.sqltypes import Kind, SqlType
 
 _EXPONENT_BIAS: Final = 1 << 63
 _INVERTED: Final = bytes(range(255, -1, -1))

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fauna.answer import CHARS, Kind
 from fauna.catalog.schema import View
-from fauna.shard.typed import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, Typed
+from fauna.ir.expressions import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, Typed
 from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.merged_queries import is_merged
 from fauna.sql.bind.selectors import value_places
 from fauna.sql.functions.results import type_letter
+from fauna.sqltypes import CHARS, Kind
 
 _PREDICATES: Final = frozenset({
     "=", "<=>", "<>", "<", "<=", ">", ">=", "AND", "OR", "XOR", "NOT", "IN", "NOT IN", "LIKE", "NOT LIKE", "BETWEEN",

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, Final, TypeVar
 
+from fauna.long_strings import PIECE, pieces_of
 from fauna.plan.context import current
+from fauna.shard.interrupt import Watch
 from fauna.shard.supervisor import supervised
-from fauna.shard.watch import Watch
 from fauna.sql.convert.modes import report
-from fauna.sql.pieces import PIECE, pieces_of
 
 Result = TypeVar("Result")
 _STEPS_MAX: Final = 1 << 22

@@ -14,7 +14,6 @@ from fractions import Fraction
 from itertools import pairwise
 from typing import Any, Final
 
-from fauna.answer import BYTES_MAX, Kind, SqlType
 from fauna.errors import error
 from fauna.sql.functions.figures import (
     COLLECTION,
@@ -35,6 +34,7 @@ from fauna.sql.functions.figures import (
 from fauna.sql.functions.registry import Arg, Function
 from fauna.sql.functions.registry import register_of_shapes as register
 from fauna.sql.functions.results import fixed, int_type
+from fauna.sqltypes import BYTES_MAX, Kind, SqlType
 
 EARTH_RADIUS_M: Final = 6370986.0
 GEOMETRY: Final = fixed(SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB]))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fauna.shard.operations import SAME, Native
+from fauna.ir.operations import SAME, Native
 from fauna.sql.functions.registry import Arg, Function, register
 from fauna.sql.functions.results import text_of
 

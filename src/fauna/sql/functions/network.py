@@ -5,10 +5,10 @@ from __future__ import annotations
 import ipaddress
 from typing import Final
 
-from fauna.answer import Kind, SqlType
 from fauna.plan.context import current
 from fauna.sql.functions.registry import Arg, Function, register
 from fauna.sql.functions.results import bytes_of, fixed, text_of
+from fauna.sqltypes import Kind, SqlType
 
 _S: Final = (Arg.STRING,)
 _FLAG: Final = fixed(SqlType(Kind.INT, 1))

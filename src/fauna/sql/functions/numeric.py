@@ -9,13 +9,13 @@ from collections.abc import Callable, Sequence
 from decimal import Decimal
 from typing import Any, Final
 
-from fauna.answer import INTEGERS, Kind, SqlType
 from fauna.errors import error
+from fauna.ir.operations import Native, Operation, Ours
 from fauna.plan.context import current
-from fauna.shard.operations import Native, Operation, Ours
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.registry import Arg, Function, register
 from fauna.sql.functions.results import double_rule, fixed, int_type, text_of
+from fauna.sqltypes import INTEGERS, Kind, SqlType
 
 _R: Final = (Arg.REAL,)
 _UINT64: Final = 0xFFFF_FFFF_FFFF_FFFF

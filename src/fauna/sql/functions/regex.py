@@ -15,7 +15,6 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, Final, TypeVar
 
-from fauna.answer import Kind, SqlType
 from fauna.errors import error
 from fauna.plan.context import current
 from fauna.sql.convert.modes import report
@@ -25,6 +24,7 @@ from fauna.sql.functions.regex_helpers import outcome_in_helper
 from fauna.sql.functions.regex_matching import MATCH_LIMIT, Outcome, compiled, outcome
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, register
 from fauna.sql.functions.results import BLOB_WIDTH, collation_of, fixed, int_type, same_width, string_type
+from fauna.sqltypes import Kind, SqlType
 
 Text = str | bytes
 Result = TypeVar("Result")

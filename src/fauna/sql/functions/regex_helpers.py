@@ -17,7 +17,7 @@ from collections import deque
 from typing import Any, BinaryIO, Final, cast
 
 from fauna.errors import error
-from fauna.shard.watch import Watch
+from fauna.shard.interrupt import Watch
 from fauna.sql.functions import regex_matching
 from fauna.sql.functions.regex_matching import IDLE_S, Outcome, read_message, write_message
 

@@ -14,8 +14,8 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from typing import Any, Final
 
-from fauna.answer import SqlType
-from fauna.shard.operations import Operation
+from fauna.ir.operations import Operation
+from fauna.sqltypes import SqlType
 
 
 class Arg(Enum):
@@ -73,7 +73,7 @@ class Function:
                      b boolean, d DECIMAL, r float, s string, x bytes, j JSON, D date, T datetime, t time, n NULL.  For ANY and
                      TEMPORAL arguments, whose values alone do not tell; there a DECIMAL arrives as its text.
     blocking         may wait on purpose (SLEEP, GET_LOCK): the statement must not run on the event loop
-    cost             work for each byte of its arguments, relative to the usual: see `shard.pace`
+    cost             work for each byte of its arguments, relative to the usual: see `shard.work_meter`
     of_shapes        its BYTES arguments are geometries: a text or a number there is error 4079
     own_bytes        what it gives for a character string depends on the bytes of that in its own character set (HEX, LENGTH): it
                      arrives as them, unless they are UTF-8, which `call` and `native` do themselves

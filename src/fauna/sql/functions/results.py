@@ -10,20 +10,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from fauna.answer import (
-    BYTES,
-    BYTES_MAX,
-    CHARS,
-    DATE_TYPE,
-    INT_WIDTHS,
-    INTEGERS,
-    STRINGS,
-    Kind,
-    SqlType,
-    decimal_type,
-)
 from fauna.catalog.charsets import charset_of
 from fauna.sql.functions.registry import ArgInfo, TypeRule
+from fauna.sqltypes import BYTES, BYTES_MAX, CHARS, DATE_TYPE, INT_WIDTHS, INTEGERS, STRINGS, Kind, SqlType, decimal_type
 
 BLOB_WIDTH: Final = 16_777_216  # MariaDB's MAX_BLOB_WIDTH: "as long as it gets"
 FRACTION_MAX: Final = 6

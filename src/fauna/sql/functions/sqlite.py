@@ -3,7 +3,7 @@
 
 The wrappers stand between SQLite's values and the plain values that functions take: NULL in, NULL out; a BIGINT
 UNSIGNED may arrive as 8 bytes and leaves so; a DECIMAL arrives as text.  They also count large arguments and results
-(`shard.pace`), and have long calls supervised.
+(`shard.work_meter`), and have long calls supervised.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.answer import INT64_MAX, scaled_of
 from fauna.catalog.values import format_scaled
-from fauna.shard.pace import SLICE_BYTES, SMALL_BYTES, Pace, pace_of
 from fauna.shard.supervisor import supervised
+from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, Pace, pace_of
 from fauna.sql.functions.limits import Deferred
 from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS, Aggregate, Arg, Function
+from fauna.sqltypes import INT64_MAX, scaled_of
 
 Call = Callable[..., Any]
 Values = tuple[Any, ...]

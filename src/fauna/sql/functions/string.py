@@ -14,12 +14,11 @@ from collections.abc import Callable, Iterator, Sequence
 from decimal import ROUND_HALF_EVEN, ROUND_HALF_UP, Context, Decimal
 from typing import Any, Final
 
-from fauna.answer import FLOATS, STRINGS, TEMPORAL, Kind, SqlType
 from fauna.catalog.charsets import CHARSETS, Charset, find_charset
 from fauna.catalog.values import format_time
+from fauna.ir.operations import Joined, Native
+from fauna.long_strings import PIECE, by_pieces, replaced
 from fauna.plan.context import current
-from fauna.shard.operations import Joined, Native
-from fauna.sql.collation import compare, is_supported, translated, weight_string
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.collate import compare_key, fold
 from fauna.sql.functions.intervals import integer_of
@@ -40,7 +39,8 @@ from fauna.sql.functions.results import (
     text_of,
     width,
 )
-from fauna.sql.pieces import PIECE, by_pieces, replaced
+from fauna.sql.runtime.collation import compare, is_supported, translated, weight_string
+from fauna.sqltypes import FLOATS, STRINGS, TEMPORAL, Kind, SqlType
 
 Text = str | bytes
 _S: Final = (Arg.STRING,)

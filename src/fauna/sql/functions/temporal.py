@@ -8,11 +8,10 @@ from datetime import date, datetime, timedelta
 from decimal import ROUND_HALF_UP, Decimal
 from typing import Any, Final
 
-from fauna.answer import CHARS, DATE_TYPE, INT64_MAX, STRINGS, TEMPORAL, Kind, SqlType, datetime_type, time_type
 from fauna.catalog.values import format_time
 from fauna.errors import error
+from fauna.ir.operations import SAME, Native, Operation
 from fauna.plan.context import current
-from fauna.shard.operations import SAME, Native, Operation
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.temporal import TIME_NUMBER_MAX
 from fauna.sql.functions.calendar import (
@@ -75,6 +74,7 @@ from fauna.sql.functions.time_zone import (
     utc_now_fields,
     zone_of,
 )
+from fauna.sqltypes import CHARS, DATE_TYPE, INT64_MAX, STRINGS, TEMPORAL, Kind, SqlType, datetime_type, time_type
 
 _PLAIN_MAX: Final = 10_000_000  # interval quantities that Python's dates take without a thought
 FRACTION_UNITS: Final = (1_000_000, 100_000, 10_000, 1_000, 100, 10, 1)  # microseconds of the last digit of DATETIME(n)

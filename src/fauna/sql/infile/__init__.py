@@ -2,7 +2,8 @@
 
 What it is for: `FileText` makes text of a file's bytes and bytes of that text again; `Layout` is what the FIELDS and LINES
 clauses say; `records` gives the fields of one line after another.
-What it is not for: columns and their types (`session.loaded_values`), inserting (`session.load_data`), where the bytes come from.
+What it is not for: columns and their types (`session.statements.loaded_values`), inserting (`session.statements.load_data`),
+where the bytes come from.
 
 Invariants
   - No byte is taken for another: what is no character of the file's set stays as it is, for BLOB columns and for messages.

@@ -2,7 +2,7 @@
 
 For: `TABLES`, every table of MariaDB's information_schema with its columns, and its rows as a function of an
 `InfoContext`; whoever runs a query over one loads the rows it needs.  `find` looks a table up in any case.
-Not for: SHOW (sql/show.py is built on this), deciding what a user may see.
+Not for: SHOW (sql/show/listings.py is built on this), deciding what a user may see.
 
 Invariants
 - Column names, types and nullability are MariaDB 10.11's, recorded in definitions.json.
@@ -20,7 +20,6 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from fauna.answer import ResultColumn, Row
 from fauna.sql.information_schema import (
     constraints,
     definitions,
@@ -38,6 +37,7 @@ from fauna.sql.information_schema.info_context import (
     SystemVariable,
     TableStatistics,
 )
+from fauna.sqltypes import ResultColumn, Row
 
 __all__ = ["MYSQL_TABLES", "SCHEMA", "TABLES", "InfoContext", "InfoTable", "Process", "SystemVariable", "TableStatistics", "find"]
 

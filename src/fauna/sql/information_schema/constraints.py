@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fauna.answer import Row
 from fauna.catalog.schema import ForeignKey, Table
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.objects import CATALOG, relations
+from fauna.sqltypes import Row
 
 
 def _tables(context: InfoContext) -> Iterator[Table]:

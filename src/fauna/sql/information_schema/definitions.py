@@ -8,7 +8,7 @@ import re
 from importlib import resources
 from typing import Final
 
-from fauna.answer import BYTES_MAX, Kind, ResultColumn, SqlType, decimal_type
+from fauna.sqltypes import BYTES_MAX, Kind, ResultColumn, SqlType, decimal_type
 
 SCHEMA: Final = "information_schema"
 COLLATION: Final = "utf8mb3_general_ci"

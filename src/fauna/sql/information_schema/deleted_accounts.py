@@ -9,8 +9,8 @@ from collections.abc import Callable, Hashable, Mapping
 from dataclasses import replace
 from typing import Final, TypeVar
 
+from fauna.access.acl import Name, Roster
 from fauna.access.privileges import Grants
-from fauna.access.roster import Name, Roster
 from fauna.sql.information_schema.dumped_accounts import Values, holder
 
 Key = TypeVar("Key", bound=Hashable)

@@ -11,10 +11,10 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
+from fauna.access.acl import Document, Name, Option, Roster, StoredAccount
 from fauna.access.granting import SERVER, Level, granted, held, revoked
 from fauna.access.passwords import NOBODY_S, PLUGINS, is_stored_password
 from fauna.access.privileges import GRANT_OPTION
-from fauna.access.roster import Document, Name, Option, Roster, StoredAccount
 from fauna.sql.information_schema.mysql_tables import (
     BITS,
     ON_COLUMN,

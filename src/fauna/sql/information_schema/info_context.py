@@ -6,14 +6,14 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final
 
+from fauna.access.acl import NOBODY, Roster
 from fauna.access.privileges import Need, Rights
-from fauna.access.roster import NOBODY, Roster
-from fauna.access.sight import on_column, sees_all_tables, sees_column, sees_constraints
-from fauna.answer import SqlType, Stored
+from fauna.access.visibility import on_column, sees_all_tables, sees_column, sees_constraints
 from fauna.catalog.events import Event
 from fauna.catalog.schema import Catalog, Procedure, Table, View
+from fauna.sql.information_schema.name_filters import ALL, Names, Wanted
 from fauna.sql.information_schema.open_transactions import OpenTransaction
-from fauna.sql.information_schema.wanted import ALL, Names, Wanted
+from fauna.sqltypes import SqlType, Stored
 
 COUNTED: Final = frozenset({"TABLE_ROWS", "AVG_ROW_LENGTH", "DATA_LENGTH", "INDEX_LENGTH", "CARDINALITY"})
 """The columns that are told from the tables' own rows."""

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from fauna.answer import Row
 from fauna.errors import error
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.open_transactions import OpenTransaction
+from fauna.sqltypes import Row
 
 QUERY_MAX: Final = 1024
 _LINE: Final = "-" * 12

@@ -10,12 +10,12 @@ import json
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
+from fauna.access.acl import StoredAccount
 from fauna.access.privileges import GRANT_OPTION, Grants, Privileges
-from fauna.access.roster import StoredAccount
-from fauna.answer import BIGINT_TYPE, BYTES_MAX, Kind, ResultColumn, Row, SqlType, Stored, decimal_type, varchar
+from fauna.parser.privilege_words import MARIADB
 from fauna.sql.information_schema import definitions
 from fauna.sql.information_schema.info_context import InfoContext
-from fauna.sql.parse.privilege_words import MARIADB
+from fauna.sqltypes import BIGINT_TYPE, BYTES_MAX, Kind, ResultColumn, Row, SqlType, Stored, decimal_type, varchar
 
 SCHEMA: Final = "mysql"
 NEVER: Final = "0000-00-00 00:00:00"

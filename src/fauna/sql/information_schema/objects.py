@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from fauna.access.sight import sees_all_tables
-from fauna.answer import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, Kind, ResultColumn, Row, SqlType
+from fauna.access.visibility import sees_all_tables
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.literals import quote_name
@@ -16,13 +15,14 @@ from fauna.catalog.schema import Column, Database, Index, Relation, Sequence, Ta
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.catalog.values import column_type_text
 from fauna.sql import fauna_schema
-from fauna.sql.declared import GEOMETRIES
 from fauna.sql.information_schema import mysql_tables
+from fauna.sql.information_schema.creation_context import made_under
 from fauna.sql.information_schema.definitions import COLLATION, SCHEMA
 from fauna.sql.information_schema.info_context import ALL_ON_COLUMN, InfoContext, TableStatistics
-from fauna.sql.information_schema.surroundings import made_under
-from fauna.sql.information_schema.wanted import users_databases
-from fauna.sql.show_create import on_update_text, view_text
+from fauna.sql.information_schema.name_filters import users_databases
+from fauna.sql.runtime.declared import GEOMETRIES
+from fauna.sql.show.create import on_update_text, view_text
+from fauna.sqltypes import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, Kind, ResultColumn, Row, SqlType
 
 CATALOG: Final = "def"
 _INTEGER_DIGITS: Final = {Kind.TINYINT: 3, Kind.SMALLINT: 5, Kind.MEDIUMINT: 7, Kind.INT: 10}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from fauna.answer import Row
+from fauna.sqltypes import Row
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,9 +8,9 @@ from __future__ import annotations
 from functools import cache
 from typing import Final
 
-from fauna.answer import BOOL_TYPE, ResultColumn, varchar
-from fauna.shard.typed import BoundSelect, Const, OutputColumn
+from fauna.ir.expressions import BoundSelect, Const, OutputColumn
 from fauna.sql.information_schema import definitions
+from fauna.sqltypes import BOOL_TYPE, ResultColumn, varchar
 
 SCHEMA: Final = "performance_schema"
 # mysqldump 8 asks for MySQL's histograms, of which there are none.

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from fauna.access.acl import Document, Name
 from fauna.access.privileges import GRANT_OPTION, Privileges
-from fauna.access.roster import Document, Name
-from fauna.answer import Row
+from fauna.parser.privilege_words import PRIVILEGES
 from fauna.sql.information_schema.info_context import InfoContext
-from fauna.sql.parse.privilege_words import PRIVILEGES
+from fauna.sqltypes import Row
 
 _CATALOG = "def"
 

@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from fauna.answer import Row
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Parameter, Procedure
-from fauna.sql.ast import TableName
-from fauna.sql.declared import DECLARED
+from fauna.parser import parse_flags_of, parse_row_type
+from fauna.parser.ast import TableName
+from fauna.sql.information_schema.creation_context import database_collation, made_under
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.objects import CATALOG, column_row, databases
-from fauna.sql.information_schema.surroundings import database_collation, made_under
-from fauna.sql.parse import parse_flags_of, parse_row_type
 from fauna.sql.routines.stored import is_aggregate
-from fauna.sql.show_routines import parameters_text, returns_text
+from fauna.sql.runtime.declared import DECLARED
+from fauna.sql.show.routines import parameters_text, returns_text
 from fauna.sql.sql_modes import bits_of, in_order
+from fauna.sqltypes import Row
 
 
 def _all(context: InfoContext) -> Iterator[Procedure]:

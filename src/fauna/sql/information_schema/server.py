@@ -6,13 +6,13 @@ from collections.abc import Callable, Iterator
 from decimal import Decimal
 from typing import Final
 
-from fauna.answer import BYTES, CHARS, DEFAULT_COLLATION, Kind, Row, SqlType, Stored
 from fauna.catalog.charsets import CHARSETS, COLLATIONS, charset_of
 from fauna.sql.convert import Mode, conversion
 from fauna.sql.fulltext.words import STOP_WORDS
 from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS
 from fauna.sql.information_schema.info_context import InfoContext
-from fauna.sql.information_schema.words import KEYWORDS
+from fauna.sql.information_schema.keywords import KEYWORDS
+from fauna.sqltypes import BYTES, CHARS, DEFAULT_COLLATION, Kind, Row, SqlType, Stored
 
 # Names that CREATE TABLE takes; all of them are the one engine underneath.
 ENGINES: Final[tuple[Row, ...]] = (

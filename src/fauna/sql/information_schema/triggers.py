@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from typing import Final
 
 from fauna.access.privileges import Need
-from fauna.answer import Row
 from fauna.catalog.events import Event
 from fauna.catalog.schema import Table
 from fauna.catalog.triggers import in_turn
@@ -15,6 +14,7 @@ from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.mysql_tables import COLUMNS
 from fauna.sql.information_schema.objects import CATALOG, databases, relations
 from fauna.sql.sql_modes import bits_of
+from fauna.sqltypes import Row
 
 _MEMBERS: Final = {column.name: column.sql_type.members for column in COLUMNS["event"]}
 _UNITS: Final = _MEMBERS["interval_field"]

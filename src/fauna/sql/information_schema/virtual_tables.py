@@ -11,11 +11,11 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.answer import Row
 from fauna.sql.information_schema import MYSQL_TABLES, TABLES, InfoTable
 from fauna.sql.information_schema.definitions import COLLATION
 from fauna.sql.information_schema.info_context import COUNTED, NUMBERED, InfoContext
-from fauna.sql.information_schema.wanted import Condition, How, said_by
+from fauna.sql.information_schema.name_filters import Condition, How, said_by
+from fauna.sqltypes import Row
 
 _EQUAL: Final = apsw.SQLITE_INDEX_CONSTRAINT_EQ
 _FUNCTIONS: Final[Mapping[str, int]] = {"is_named": 150, "is_like": 151}

@@ -7,12 +7,12 @@ from typing import Final, NamedTuple
 from typing import Literal as OneOf
 
 from fauna.errors import error
-from fauna.sql import ast
-from fauna.sql.ast import accounts as account_ast
-from fauna.sql.ast import routines as tree
-from fauna.sql.ast.events import AlterEvent, CreateEvent, DropEvent
-from fauna.sql.ast.triggers import CreateTrigger, DropTrigger
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast
+from fauna.parser.ast import accounts as account_ast
+from fauna.parser.ast import routines as tree
+from fauna.parser.ast.events import AlterEvent, CreateEvent, DropEvent
+from fauna.parser.ast.triggers import CreateTrigger, DropTrigger
+from fauna.parser.trees import walk
 
 _OF_BODIES: Final = tuple([each for each in vars(tree).values() if isinstance(each, type) and each.__module__ == tree.__name__])
 

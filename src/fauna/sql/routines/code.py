@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from fauna.errors import SqlError
-from fauna.sql import ast
-from fauna.sql.ast.routines import Condition, VariableType
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast
+from fauna.parser.ast.routines import Condition, VariableType
+from fauna.parser.trees import walk
 
 Target = int | str
 """A slot, or a user variable's name."""

@@ -7,9 +7,9 @@ from dataclasses import replace
 from typing import Any, Final
 
 from fauna.errors import error
-from fauna.sql import ast
-from fauna.sql.ast import routines as tree
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast
+from fauna.parser.ast import routines as tree
+from fauna.parser.trees import walk
 from fauna.sql.routines import code as to
 from fauna.sql.routines.allowed import Place, must_be_allowed
 from fauna.sql.routines.code import Code, Expression, Handler, Handlers, Instruction, Row, Target

@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import Any, Final
 
 from fauna.errors import error
-from fauna.sql import ast
-from fauna.sql.parse.trees import replaced, walk
+from fauna.parser import ast
+from fauna.parser.trees import replaced, walk
 from fauna.sql.routines.code import Target
 from fauna.sql.routines.names import Names
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from fauna.errors import error
-from fauna.sql.ast import Expr, Name
-from fauna.sql.ast.routines import Condition, DeclareCursor
+from fauna.parser.ast import Expr, Name
+from fauna.parser.ast.routines import Condition, DeclareCursor
 from fauna.sql.routines.code import Code, Row
 
 

@@ -7,9 +7,8 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Catalog, Procedure
-from fauna.sql import ast
-from fauna.sql.parse import parse_body, parse_flags_of, parse_row_type
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast, parse_body, parse_flags_of, parse_row_type
+from fauna.parser.trees import walk
 from fauna.sql.routines.allowed import Place
 from fauna.sql.routines.code import Code
 from fauna.sql.routines.compiling import compile_body

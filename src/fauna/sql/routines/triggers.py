@@ -9,10 +9,9 @@ from typing import Final, NamedTuple
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.triggers import Trigger, of
 from fauna.errors import SqlError, error, unsupported
-from fauna.sql import ast
-from fauna.sql.ast.triggers import RowEvent, Time
-from fauna.sql.parse import parse_body, parse_flags_of
-from fauna.sql.parse.trees import walk
+from fauna.parser import ast, parse_body, parse_flags_of
+from fauna.parser.ast.triggers import RowEvent, Time
+from fauna.parser.trees import walk
 from fauna.sql.routines import code
 from fauna.sql.routines.allowed import Place
 from fauna.sql.routines.code import Code, Row

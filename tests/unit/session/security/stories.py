@@ -12,12 +12,12 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from fauna.access.roster import Name
-from fauna.answer.result import Result
+from fauna.access.acl import Name
 from fauna.errors import SqlError
+from fauna.result import Result
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
-from fauna.session.node import Node
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from fauna.settings import Settings
 

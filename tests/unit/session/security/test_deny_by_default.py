@@ -9,15 +9,14 @@ from dataclasses import dataclass, fields, is_dataclass
 import pytest
 
 from fauna.errors import SqlError
-from fauna.session import show_needs
+from fauna.parser import ast, parse
+from fauna.parser.ast import policies, routines
+from fauna.parser.trees import walk
 from fauna.session.call import system_procedures
-from fauna.session.privileges import clauses
+from fauna.session.privileges import clauses, required_show
 from fauna.session.session import CACHED
-from fauna.session.statements import KINDS
-from fauna.sql import ast, show
-from fauna.sql.ast import policies, routines
-from fauna.sql.parse import parse
-from fauna.sql.parse.trees import walk
+from fauna.session.statements.dispatch import KINDS
+from fauna.sql.show import listings
 from tests.unit.session.security.stories import Story
 
 MODULES = [ast, *[importlib.import_module(f"{ast.__name__}.{each.name}") for each in pkgutil.iter_modules(ast.__path__)]]
@@ -90,7 +89,7 @@ def test_what_is_undeclared_is_refused(story: Story, monkeypatch: pytest.MonkeyP
     with pytest.raises(SqlError, match="NewStatement"):
         story.session("ann").run_statement(NewStatement(), (), False)
     monkeypatch.delitem(clauses.CLAUSES, ast.AddColumn)
-    monkeypatch.setattr(show_needs, "_PUBLIC", frozenset())
+    monkeypatch.setattr(required_show, "_PUBLIC", frozenset())
     monkeypatch.setitem(system_procedures._PROCEDURES, "new", system_procedures._Procedure("", (), print))
     story.tell("""
         CREATE TABLE t (a INT)
@@ -101,8 +100,8 @@ def test_what_is_undeclared_is_refused(story: Story, monkeypatch: pytest.MonkeyP
 
 
 def test_every_show_is_declared(story: Story) -> None:
-    for what in show.ANSWERED:
-        list(show_needs.show(story.session("ann"), ast.Show(what, ast.TableName("t"))))
+    for what in listings.ANSWERED:
+        list(required_show.show(story.session("ann"), ast.Show(what, ast.TableName("t"))))
 
 
 def test_system_procedures_are_refused_without_privileges(story: Story) -> None:

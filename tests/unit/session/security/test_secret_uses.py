@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.hashed_text import Cost
+from fauna.access.secrets.hashed_text import Cost
 from fauna.errors import SqlError
 from tests.unit.session.security.stories import Story
 

@@ -8,11 +8,11 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from fauna.access.roster import Name
+from fauna.access.acl import Name
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
-from fauna.session.event_scheduler import EventScheduler
-from fauna.session.node import Node
+from fauna.session.events.scheduler import EventScheduler
+from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on

@@ -10,7 +10,17 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Any
 
-from fauna.answer import (
+from fauna.catalog.values import format_scaled, text_of
+from fauna.errors import error
+from fauna.parser import ast, parse
+from fauna.plan.context import SessionCalls, StatementContext, using
+from fauna.sql.convert import Mode, conversion
+from fauna.sql.functions import load
+from fauna.sql.functions.registry import Arg, ArgInfo, Function
+from fauna.sql.functions.results import JSON_RESULTS, type_letter
+from fauna.sql.functions.sqlite import wrapped
+from fauna.sql.functions.temporal_parse import datetime_fields, time_fields
+from fauna.sqltypes import (
     BOOL_TYPE,
     BYTES,
     DATE_TYPE,
@@ -30,17 +40,6 @@ from fauna.answer import (
     varbinary,
     varchar,
 )
-from fauna.catalog.values import format_scaled, text_of
-from fauna.errors import error
-from fauna.plan.context import SessionCalls, StatementContext, using
-from fauna.sql import ast
-from fauna.sql.convert import Mode, conversion
-from fauna.sql.functions import load
-from fauna.sql.functions.registry import Arg, ArgInfo, Function
-from fauna.sql.functions.results import JSON_RESULTS, type_letter
-from fauna.sql.functions.sqlite import wrapped
-from fauna.sql.functions.temporal_parse import datetime_fields, time_fields
-from fauna.sql.parse import parse
 
 COLLATION = "utf8mb4_general_ci"
 SESSION: dict[str, Any] = {

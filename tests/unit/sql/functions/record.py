@@ -12,7 +12,7 @@ from typing import Any
 import pymysql
 import pymysql.converters
 
-from tests.servers import NotAvailable, Server, mariadb
+from tests.harness import NotAvailable, Server, mariadb
 
 ZONES = ("UTC", "GMT", "MET", "Europe/Berlin", "America/New_York", "Asia/Tokyo")
 DATA = Path(__file__).parent / "data"

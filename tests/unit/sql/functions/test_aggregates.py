@@ -8,11 +8,11 @@ from typing import Any
 import apsw
 import pytest
 
-from fauna.answer import SqlType, from_wide, to_wide
 from fauna.plan.context import SizeLimits, StatementContext, using
 from fauna.sql.functions.aggregates import divide_rounded
 from fauna.sql.functions.registry import AGGREGATES, ArgInfo
 from fauna.sql.functions.sqlite import register_all
+from fauna.sqltypes import SqlType, from_wide, to_wide
 
 
 @pytest.fixture
@@ -126,7 +126,7 @@ def test_halves_round_away_from_zero(number: int, divisor: int, expected: int) -
 
 
 def test_every_aggregate_has_a_type() -> None:
-    from fauna.answer import Kind
+    from fauna.sqltypes import Kind
 
     for aggregate in AGGREGATES.values():
         infos = [ArgInfo(SqlType(Kind.INT, 11), True, lambda: None)] * len(aggregate.args)

@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from fauna.answer import Kind, SqlType
 from fauna.errors import SqlError
 from fauna.plan.context import SizeLimits, StatementContext, using
 from fauna.sql.functions import load
 from fauna.sql.functions.registry import Arg, ArgInfo, Function
 from fauna.sql.functions.sqlite import wrapped
+from fauna.sqltypes import Kind, SqlType
 from tests.unit.sql.functions.evaluate import COLLATION, SESSION
 
 ROUNDS = 1500

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from fauna.answer import DATE_TYPE, STRINGS, Kind, SqlType
 from fauna.errors import SqlError
 from fauna.sql.functions.results import width
-from tests.servers import NotAvailable, Server, mariadb
+from fauna.sqltypes import DATE_TYPE, STRINGS, Kind, SqlType
+from tests.harness import NotAvailable, Server, mariadb
 from tests.unit.sql.functions import known_differences, record
 from tests.unit.sql.functions.evaluate import evaluate
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from fauna.answer import BOOL_TYPE, DATE_TYPE, NULL_TYPE, Kind, SqlType, decimal_type, time_type, varchar
 from fauna.catalog.schema import Column
-from fauna.shard.typed import ColumnRef, Const, Op, Slot
+from fauna.ir.expressions import ColumnRef, Const, Op, Slot
 from fauna.sql.functions import load
 from fauna.sql.functions.letters import letters_of
+from fauna.sqltypes import BOOL_TYPE, DATE_TYPE, NULL_TYPE, Kind, SqlType, decimal_type, time_type, varchar
 
 load()
 ONE = SqlType(Kind.INT, 1)

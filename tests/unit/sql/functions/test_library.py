@@ -11,7 +11,7 @@ import pytest
 
 from fauna.errors import SqlError, error
 from fauna.plan.context import SessionCalls, SizeLimits, StatementContext, using
-from fauna.shard.engines.sqlite.compile.table import expression
+from fauna.shard.sqlite.compile.table import expression
 from fauna.sql.functions import load
 from fauna.sql.functions.regex import compile_pattern, regexp_like
 from fauna.sql.functions.sqlite import register_all

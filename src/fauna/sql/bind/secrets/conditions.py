@@ -15,10 +15,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, Final, NamedTuple, cast
 
-from fauna.answer import CHARS, STRINGS
 from fauna.catalog.schema import Column
-from fauna.shard.operations import Among, Between, Case, Collated, Comparison, Is, Like, Ours, Same
-from fauna.shard.typed import (
+from fauna.ir.expressions import (
     BoundQuery,
     BoundSelect,
     BoundSetOperation,
@@ -33,8 +31,10 @@ from fauna.shard.typed import (
     TableSource,
     Typed,
 )
+from fauna.ir.operations import Among, Between, Case, Collated, Comparison, Is, Like, Ours, Same
 from fauna.sql.bind.bound_trees import everything, rewritten, with_parts
 from fauna.sql.bind.context import BindContext
+from fauna.sqltypes import CHARS, STRINGS
 
 NOBODY: Final = "-"
 _COPY_SHIFT: Final = 44  # the numbers of copies are beyond those of all other columns of a table of the past

@@ -1,0 +1,184 @@
+"""Accounts and roles as the statements that make them: SHOW GRANTS and SHOW CREATE USER, in MariaDB's form."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import Final
+
+from fauna.access.acl import PUBLIC, Document, Name, Option, Roster, StoredAccount
+from fauna.access.blocked_accounts import UNBOUNDED
+from fauna.access.granting import SERVER, Level, held
+from fauna.access.passwords import MYSQL_NATIVE_PASSWORD, NOBODY_S
+from fauna.access.privileges import GRANT_OPTION, Grants, Privileges, says
+from fauna.parser.accounts import LIMITS
+from fauna.parser.privilege_words import DECRYPT, PRIVILEGES
+
+_ESCAPES: Final = str.maketrans({"\\": "\\\\", "'": "\\'", "\n": "\\n", "\r": "\\r", "\x1a": "\\Z", "\0": "\\0"})
+Columns = Mapping[str, list[str]]
+"""Of one table: those that each privilege has been granted on."""
+
+
+Quick = Callable[[StoredAccount], str]
+"""The stored form of mysql_native_password of an account that has another, or "" """
+
+
+def grants_of(roster: Roster, name: Name, quick: Quick) -> list[str]:
+    """What has been granted to an account, or to a role and those that it has."""
+    document = roster.document(name)
+    assert document is not None
+    lines = _roles(document, name)
+    lines += _granted(document.grants, name, _proof(roster, name, quick))
+    if not name.host:
+        for each in roster.reached(document):
+            lines += [*_roles(roster.roles[each], Name(each)), *_granted(roster.roles[each].grants, Name(each))]
+    for proxied, may_grant in document.proxies.items():
+        lines.append(f"GRANT PROXY ON {_to(proxied)} TO {_to(name)}" + (" WITH GRANT OPTION" if may_grant else ""))
+    if document.default_role:
+        lines.append(f"SET DEFAULT ROLE {_quoted(document.default_role)} FOR {_to(name)}")
+    return lines
+
+
+def _roles(document: Document, name: Name) -> list[str]:
+    granted = document.roles.items()
+    return [f"GRANT {_quoted(each)} TO {_to(name)}" + (" WITH ADMIN OPTION" if admin else "") for each, admin in granted]
+
+
+def _granted(grants: Grants, name: Name, proof: tuple[str, str] = ("", "")) -> Iterator[str]:
+    """proof: how an account proves who it is, and what it may use."""
+    to = _to(name)
+    if name != Name(PUBLIC) or grants.server:
+        yield from _lines(grants.server, SERVER, to, proof=proof)
+    for database in sorted(grants.databases, key=says, reverse=True):
+        yield from _lines(grants.databases[database], Level(database), to)
+    by_table: dict[tuple[str, str], dict[str, list[str]]] = {table: {} for table in grants.tables}
+    for (database, table, column), privileges in grants.columns.items():
+        for privilege in privileges:
+            by_table.setdefault((database, table), {}).setdefault(privilege, []).append(column)
+    for (database, table), columns in by_table.items():
+        level = Level(database, table)
+        yield from _lines(held(grants, level), level, to, columns)
+    for (database, routine, procedure), privileges in grants.routines.items():
+        yield from _lines(privileges, Level(database, procedure, routine), to)
+
+
+def _lines(
+    privileges: Privileges, level: Level, to: str, columns: Columns | None = None, proof: tuple[str, str] = ("", "")
+) -> Iterator[str]:
+    """What MariaDB has too, and for DECRYPT a line of its own, in a comment that MariaDB passes over: programs take these lines
+    apart at their commas."""
+    granted = _listed(privileges, level, columns or {})
+    ours = [each for each in granted if each.startswith(DECRYPT)]
+    theirs = ", ".join([each for each in granted if not each.startswith(DECRYPT)])
+    options = (" GRANT OPTION" if GRANT_OPTION in privileges else "") + proof[1]
+    if theirs or options or not ours or level == SERVER:
+        yield f"GRANT {theirs or 'USAGE'} ON {_on(level)} TO {to}{proof[0]}" + (f" WITH{options}" if options else "")
+    if ours:
+        yield f"/*!999999 GRANT {', '.join(ours)} ON {_on(level)} TO {to} */"
+
+
+def _listed(privileges: Privileges, level: Level, columns: Columns) -> list[str]:
+    if privileges >= level.all and not level.routine:
+        return ["ALL PRIVILEGES"]
+    parts: list[str] = []
+    for name in PRIVILEGES:
+        if name in privileges:
+            parts.append(name)
+        if name in columns:
+            parts.append(f"{name} ({', '.join(map(_quoted, columns[name]))})")
+    return parts
+
+
+def _on(level: Level) -> str:
+    if level == SERVER:
+        return "*.*"
+    kind = f"{level.routine} " if level.routine else ""
+    return f"{kind}{_quoted(level.database)}.{_quoted(level.table) if level.table else '*'}"
+
+
+def create_user(account: StoredAccount, quick: Quick) -> str:
+    """One statement says that a password is expired or how long it is good.  MariaDB has a second one for that, with which
+    `mariadb-dump --insert-ignore` makes no statement: ours is in the comment."""
+    options = account.document.options
+    limits = _limits(options)
+    text = f"CREATE USER {_to(account.name)}{_identified(account, quick)}{_required(options)}"
+    text += (f" WITH{limits}" if limits else "") + (" ACCOUNT LOCK" if options.get("account_locked") else "")
+    if options.get("password_last_changed", 1) == 0:
+        return text + " PASSWORD EXPIRE" + _comment(_lifetime(options) + _mysql_s_rules(options))
+    return text + _lifetime(options) + _comment(_mysql_s_rules(options))
+
+
+def _proof(roster: Roster, name: Name, quick: Quick) -> tuple[str, str]:
+    account = roster.accounts.get(name) if name.host else None
+    if account is None:
+        return "", ""
+    options = account.document.options
+    return _identified(account, quick) + _required(options), _limits(options)
+
+
+def _identified(account: StoredAccount, quick: Quick) -> str:
+    """MariaDB 10.11 knows mysql_native_password alone: it gets that form, or a password that no text is, and passes over the
+    comment in which the true one stands."""
+    stored = account.authentication_string
+    if not stored:
+        return ""
+    if account.plugin == MYSQL_NATIVE_PASSWORD:
+        return f" IDENTIFIED BY PASSWORD '{stored}'"
+    ours = _text(stored).replace("/", "\\/")  # or it could end the comment
+    known = quick(account) or NOBODY_S
+    return f" IDENTIFIED VIA {MYSQL_NATIVE_PASSWORD} USING '{known}' /*!999999 OR {account.plugin} USING {ours} */"
+
+
+def _required(options: Mapping[str, Option]) -> str:
+    wanted = int(options.get("ssl_type", 0))
+    if wanted < 3:
+        return ("", " REQUIRE SSL", " REQUIRE X509")[wanted]
+    parts = [("ISSUER", "x509_issuer"), ("SUBJECT", "x509_subject"), ("CIPHER", "ssl_cipher")]
+    return " REQUIRE" + "".join([f" {word} {_text(str(options[key]))}" for word, key in parts if options.get(key)])
+
+
+def _limits(options: Mapping[str, Option]) -> str:
+    found = [(word, options.get(key, 0)) for word, key in LIMITS.items()]
+    shown = [(word, f"{limit:.6f}" if word == "MAX_STATEMENT_TIME" else limit) for word, limit in found if limit]
+    return "".join([f" {word} {limit}" for word, limit in shown])
+
+
+def _lifetime(options: Mapping[str, Option]) -> str:
+    days = options.get("password_lifetime", -1)
+    return "" if days == -1 else f" PASSWORD EXPIRE INTERVAL {days} DAY" if days else " PASSWORD EXPIRE NEVER"
+
+
+def _mysql_s_rules(options: Mapping[str, Option]) -> str:
+    ours = ""
+    if options.get("password_history", -1) != -1:
+        ours += f" PASSWORD HISTORY {options['password_history']}"
+    if options.get("password_reuse_days", -1) != -1:
+        ours += f" PASSWORD REUSE INTERVAL {options['password_reuse_days']} DAY"
+    if options.get("password_require_current"):
+        ours += " PASSWORD REQUIRE CURRENT"
+    if options.get("failed_login_attempts"):
+        ours += f" FAILED_LOGIN_ATTEMPTS {options['failed_login_attempts']}"
+    if options.get("password_lock_time_days"):
+        days = options["password_lock_time_days"]
+        ours += f" PASSWORD_LOCK_TIME {'UNBOUNDED' if days == UNBOUNDED else days}"
+    if options.get("attribute"):
+        ours += f" ATTRIBUTE {_text(str(options['attribute']))}".replace("*/", "*\\/")  # or it could end the comment
+    return ours
+
+
+def _comment(ours: str) -> str:
+    """That MariaDB passes over."""
+    return f" /*!999999{ours} */" if ours else ""
+
+
+def _to(name: Name) -> str:
+    if name == Name(PUBLIC):
+        return PUBLIC
+    return _quoted(name.user) + (f"@{_quoted(name.host)}" if name.host else "")
+
+
+def _quoted(name: str) -> str:
+    return f"`{name.replace('`', '``')}`"
+
+
+def _text(value: str) -> str:
+    return f"'{value.translate(_ESCAPES)}'"

@@ -1,0 +1,33 @@
+"""All accounts and roles as one JSON document: what a cluster's query nodes share.  Passwords are in it as stored."""
+
+from __future__ import annotations
+
+import json
+from typing import Final
+
+from fauna.access.acl import Name, Roster, StoredAccount
+from fauna.access.stored_documents import document_of, dump
+from fauna.errors import StartError
+
+_FORMAT: Final = 1
+
+
+def roster_json(roster: Roster) -> str:
+    accounts = [
+        [*name, account.plugin, account.authentication_string, json.loads(dump(account.document))]
+        for name, account in sorted(roster.accounts.items())
+    ]
+    roles = {name: json.loads(dump(document)) for name, document in sorted(roster.roles.items())}
+    return json.dumps({"format": _FORMAT, "accounts": accounts, "roles": roles}, ensure_ascii=False, separators=(",", ":"))
+
+
+def roster_of(text: str) -> Roster:
+    """StartError for what a newer version has written."""
+    saved = json.loads(text)
+    if saved["format"] > _FORMAT:
+        raise StartError("The cluster's accounts were written by a newer version", "upgrade this query node")
+    accounts = {
+        Name(user, host): StoredAccount(user, host, plugin, stored, document_of(document))
+        for user, host, plugin, stored, document in saved["accounts"]
+    }
+    return Roster(accounts, {name: document_of(document) for name, document in saved["roles"].items()})

@@ -1,0 +1,1 @@
+"""Column-level secrets: ENCRYPTED and HASHED values, row keys and crypto-shredding."""

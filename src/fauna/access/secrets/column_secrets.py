@@ -1,0 +1,395 @@
+"""What encrypts and decrypts the values of ENCRYPTED columns, as SQLite calls it while it writes and reads rows.
+
+    master key --HKDF--> key of a column --AES key wrap--> random key of a row (or, DETERMINISTIC, of the column) --> value
+"""
+
+from __future__ import annotations
+
+import os
+import threading
+import time
+from collections.abc import Callable, Iterable, Sequence
+from itertools import islice
+from pathlib import Path
+from typing import Any, Final
+
+import apsw
+from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap, aes_key_wrap
+
+from fauna.access.acl import NO_RIGHTS, Roster
+from fauna.access.privileges import Need
+from fauna.access.secrets import key_lines
+from fauna.access.secrets.master_key import MasterKey
+from fauna.access.secrets.row_keys import FILE, RowKeys, WrappedKey
+from fauna.access.secrets.value_ciphers import (
+    CIPHERS,
+    DETERMINISTIC,
+    ID_BYTES,
+    KEY_BYTES,
+    RANDOMISED,
+    Cipher,
+    ColumnCipher,
+    NotOurs,
+    number_of_key,
+    place,
+    unpacked,
+)
+from fauna.catalog.schema import MASK, Catalog
+from fauna.encryption import keyring
+from fauna.errors import StartError, error
+from fauna.sqltypes import Stored
+
+FindMaster = Callable[[], MasterKey | None]
+_KNOWN_MAX: Final = 10_000
+"""Keys that are held unwrapped."""
+_WRAPPED_AT_ONCE: Final = 500
+_TIME_BYTES: Final = 7
+_LOOK_AGAIN_S: Final = 1.0
+
+
+def _new_number() -> bytes:
+    """Of a key: random, behind the time, by which keys that are used together are stored together."""
+    return (time.time_ns() // 1000).to_bytes(_TIME_BYTES, "big") + os.urandom(ID_BYTES - _TIME_BYTES)
+
+
+def _must_be_no_mask(value: object, name: str) -> None:
+    """Who may not see a value has read the row, and writes back what it was shown."""
+    if value == MASK:
+        raise error("MASK_GIVEN", name)
+
+
+class ColumnSecrets:
+    """Of one database.  Any thread may call anything.
+
+    keys  None as long as nothing was ever encrypted"""
+
+    def __init__(self, directory: Path, find_master: FindMaster, fold_of: Callable[[str], Callable[[str], str]]) -> None:
+        """find_master: looks where the master key comes from; fold_of: of a collation, what is equal for equal texts.  StartError
+        when what is there was written with another master key."""
+        self._fold_of = fold_of
+        self._path = directory / FILE
+        self._find_master = find_master
+        self._looked_s = time.monotonic()
+        self._master = find_master()
+        if self._master is not None:
+            keyring.have_secrets(directory)
+        self._former: MasterKey | None = None  # while keys are wrapped anew
+        self._rotating = threading.Lock()
+        self._adding = threading.Lock()
+        self._lock = threading.Lock()  # of what follows
+        self._forgotten = 0  # how often; what was found before is not kept after it
+        self.keys: RowKeys | None = None
+        self._wrapping: dict[tuple[str, str], bytes] = {}  # by master key and column
+        self._by_number: dict[bytes, Cipher | None] = {}  # None: it was destroyed
+        self._by_place: dict[tuple[Any, ...], Cipher] = {}
+        if self._path.exists():
+            self.keys = RowKeys(self._path)
+            try:
+                self._must_be_the_same(self.keys)
+            except BaseException:
+                self.close()
+                raise
+
+    def _must_be_the_same(self, keys: RowKeys) -> None:
+        """Also goes on with wrapping keys anew, if a crash has cut that short: for the master key that is given now."""
+        master = self._master
+        if master is None or not keys.master:
+            return
+        handed_over = keys.handed_over(master.name)
+        if handed_over is not None:
+            self._wrap_anew(keys, master, master.taken(handed_over))
+        elif master.name != keys.master:
+            raise StartError(
+                f"the master key is another one ({master.name}) than encrypted columns were written with ({keys.master})",
+                "give that one; nothing has been changed",
+            )
+
+    def must_be_there(self, catalog: Catalog) -> None:
+        """StartError when the file of keys is lost.  A new one would have other keys: what is equal would not be found."""
+        if self.keys is None and any(column.is_encrypted for table in catalog.tables() for column in table.columns):
+            raise StartError(
+                f"'{self._path}' is missing: without it no ENCRYPTED column can be read",
+                "put it back, or restore a backup; if it is lost for good, an empty file of that name lets the rest be read",
+            )
+
+    # -- the master key
+
+    def must_have_master(self) -> MasterKey:
+        """The one that keys are wrapped with.  Error 3185 when it is not given."""
+        wanted = self.keys.master if self.keys is not None else ""
+        known, former = self._master, self._former
+        for master in (known, former):
+            if master is not None and wanted in ("", master.name):
+                return master
+        if known is None:
+            raise error("CANNOT_FIND_MASTER_KEY")
+        if former is None and time.monotonic() - self._looked_s > _LOOK_AGAIN_S:
+            self._looked_s = time.monotonic()
+            try:
+                found = self._find_master()  # a source has another one now: perhaps it has come here, too
+            except StartError as problem:
+                raise error("UNKNOWN_ERROR", str(problem)) from None
+            with self._lock:
+                if found is not None and self._master is known and found.name == wanted:
+                    self._master = found
+                    return found
+        raise error("ANOTHER_MASTER_KEY", known.name, wanted)
+
+    def rotate(self, new: MasterKey) -> int:
+        """Wrap all keys with a new master key, while others read and write.  How many; after a crash the next start goes on."""
+        with self._rotating:
+            keys, former = self.open(), self.must_have_master()
+            if new.name == former.name:
+                raise error("UNKNOWN_ERROR", f"the master key is {new.name} already: another one was expected")
+            return self._wrap_anew(keys, new, former)
+
+    def _wrap_anew(self, keys: RowKeys, master: MasterKey, former: MasterKey) -> int:
+        with self._adding:  # a new key is wrapped with the one that counts then, and so exchanged below if that is the former
+            self._former, self._master = former, master
+            keys.begin(master.name, {master.name: former.hand_over(master), former.name: master.hand_over(former)})
+        count = done = 0
+        while done < keys.change:  # once more, for those that were changed meanwhile
+            last = keys.change
+            found = (key for key in keys.written(done, last) if self._unwrapped_with(master, key) is None)
+            while batch := list(islice(found, _WRAPPED_AT_ONCE)):
+                keys.exchange([self._wrapped(key.number, key.column, key.row, self._unwrapped(key)) for key in batch])
+                count += len(batch)
+            done = last
+        keys.begin(master.name)
+        self._former = None
+        return count
+
+    def _unwrapped_with(self, master: MasterKey, key: WrappedKey) -> bytes | None:
+        """None: another one has wrapped it."""
+        try:
+            return aes_key_unwrap(self._wrapping_key(master, key.column), key.wrapped)
+        except InvalidUnwrap:
+            return None
+
+    # -- keys
+
+    def open(self) -> RowKeys:
+        """The file of keys, made for the first encrypted column.  Error 3185 without a master key."""
+        master = self.must_have_master()
+        with self._lock:
+            if self.keys is None:
+                self.keys = RowKeys(self._path)
+            if not self.keys.master:
+                self.keys.begin(master.name)
+            return self.keys
+
+    def _wrapping_key(self, master: MasterKey, column: str) -> bytes:
+        key = self._wrapping.get((master.name, column))
+        if key is None:
+            key = self._wrapping[master.name, column] = master.derived(b"column " + column.encode())
+        return key
+
+    def _wrapped(self, number: bytes, column: str, row: bytes, key: bytes) -> WrappedKey:
+        return WrappedKey(number, column, row, aes_key_wrap(self._wrapping_key(self.must_have_master(), column), key))
+
+    def _unwrapped(self, key: WrappedKey) -> bytes:
+        before = self._former
+        for master in (self.must_have_master(), self._former, before):  # they may change meanwhile
+            found = self._unwrapped_with(master, key) if master is not None else None
+            if found is not None:
+                return found
+        again = self.keys.find(key.number) if self.keys is not None else None
+        if again is not None and again.wrapped != key.wrapped:
+            return self._unwrapped(again)
+        raise error("ENCRYPTED_VALUE_DAMAGED", f"the key {key.number.hex()} in {FILE}")
+
+    def _cipher(self, kind: int, column: str, row: tuple[Stored, ...]) -> Cipher:
+        """What encrypts for this row; row empty: for the column."""
+        found = self._by_place.get((column, *row))
+        if found is not None:
+            return found
+        forgotten, keys = self._forgotten, self.open()
+        marked = keys.hash_of_row(place(column.partition(".")[0], row)) if kind == RANDOMISED else b""
+        key = keys.of_row(column, marked)
+        if key is None:
+            with self._adding:
+                key = keys.add(self._wrapped(_new_number(), column, marked, os.urandom(KEY_BYTES[kind])))
+        cipher = CIPHERS[kind](key.number, self._unwrapped(key))
+        self._keep(self._by_place, (column, *row), cipher, forgotten)
+        return cipher
+
+    def _cipher_of(self, stored: bytes) -> Cipher | None:
+        """What decrypts a value; None: its key was destroyed."""
+        number = number_of_key(stored)
+        if number in self._by_number:
+            return self._by_number[number]
+        self.must_have_master()
+        forgotten = self._forgotten
+        key = self.keys.find(number) if self.keys is not None else None
+        if key is None and not (self.keys is not None and self.keys.is_shredded(number)):
+            raise error("ENCRYPTED_VALUE_DAMAGED", f"a value whose key {number.hex()} is not in {FILE}")
+        cipher = CIPHERS[stored[0]](number, self._unwrapped(key)) if key is not None else None
+        self._keep(self._by_number, number, cipher, forgotten)
+        return cipher
+
+    def _keep(self, known: dict[Any, Any], name: object, cipher: Cipher | None, forgotten: int) -> None:
+        with self._lock:
+            if forgotten == self._forgotten:
+                if len(known) >= _KNOWN_MAX:
+                    known.clear()
+                known[name] = cipher
+
+    # -- values
+
+    def encrypt(self, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
+        """For the row with this primary key.  name: of the column, as errors have it."""
+        _must_be_no_mask(value, name)
+        return None if value is None else self._cipher(RANDOMISED, column, row).encrypt(value, place(column, row))
+
+    def encrypt_again(self, before: Any, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
+        """The same for a row that is there, with the key of what the column holds: whoever destroys it destroys all of the row's
+        past."""
+        _must_be_no_mask(value, name)
+        cipher = self._cipher_of(before) if before is not None and value is not None else None
+        return self.encrypt(value, name, column, *row) if cipher is None else cipher.encrypt(value, place(column, row))
+
+    def encrypt_moved(self, before: Any, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
+        """The same for a row that had another primary key."""
+        if before is not None and self._cipher_of(before) is not None:
+            keys = self.open()
+            keys.move(number_of_key(before), keys.hash_of_row(place(column.partition(".")[0], row)))
+            with self._lock:
+                self._by_place.clear()
+        return self.encrypt_again(before, value, name, column, *row)
+
+    def encrypt_same(self, value: Any, name: str, column: str) -> bytes | str | None:
+        """The same for the same value.  column: see `Table.secret_name`."""
+        _must_be_no_mask(value, name)
+        return self._same(value, column)
+
+    def find(self, value: Any, column: str) -> bytes | str | None:
+        """What a DETERMINISTIC column holds for a value; also given what it holds."""
+        if type(value) is bytes or type(value) is str:
+            key = column.partition(" ")[0]
+            if self._column_cipher(key).has_made(value, place(key)):
+                found: bytes | str = value
+                return found
+        return self._same(value, column)
+
+    def _same(self, value: Any, column: str) -> bytes | str | None:
+        if value is None:
+            return None
+        key, _, collation = column.partition(" ")
+        cipher, bound = self._column_cipher(key), place(key)
+        if collation:
+            return cipher.encrypt_text(value, self._fold_of(collation)(value), bound)
+        return cipher.encrypt(0.0 if value == 0 and type(value) is float else value, bound)  # -0.0 is equal to it
+
+    def _column_cipher(self, column: str) -> ColumnCipher:
+        cipher = self._cipher(DETERMINISTIC, column, ())
+        assert isinstance(cipher, ColumnCipher)
+        return cipher
+
+    def refer(self, stored: Any, column: str, other: str) -> bytes | str | None:
+        """What another DETERMINISTIC column holds for the value that `column` holds."""
+        return self.find(self.decrypt(stored, column), other)
+
+    def decrypt(self, stored: Any, column: str, *row: Stored) -> Stored:
+        """NULL when the key was destroyed; an error when it is not what was encrypted for this column and row."""
+        if stored is None:
+            return None
+        try:
+            packed = unpacked(stored)
+            cipher = self._cipher_of(packed)
+            return cipher.decrypt(packed, place(column.partition(" ")[0], row)) if cipher is not None else None
+        except (NotOurs, TypeError):
+            raise error("ENCRYPTED_VALUE_DAMAGED", f"a value of column {column}") from None
+
+    # -- destroying
+
+    def shred(self, table: str, rows: Sequence[tuple[Stored, ...]], values: Sequence[bytes]) -> int:
+        """Destroy the keys of rows, given the first part of the names of their columns and their primary keys, and those of
+        values that they have had.  How many keys."""
+        if self.keys is None:
+            return 0
+        hashes = [self.keys.hash_of_row(place(table, row)) for row in rows]
+        numbers = [number_of_key(value) for value in values if value[:1] == bytes([RANDOMISED])]
+        count = self.keys.shred(hashes, numbers, time.time_ns() // 1000)
+        self._forget()
+        return count
+
+    def _forget(self) -> None:
+        with self._lock:
+            self._forgotten += 1
+            self._by_place.clear()
+            self._by_number.clear()
+
+    # -- following
+
+    def follow(self, lines: Iterable[str], shredded: Sequence[tuple[bytes, int]]) -> None:
+        """Have the keys of the source, and destroy those that it has destroyed.  DamagedKeys."""
+        with self._lock:
+            keys = self.keys = self.keys or RowKeys(self._path)
+        key_lines.take_over(keys, lines)
+        if shredded:
+            keys.destroy(shredded)
+            self._forget()
+        keys.sync()
+
+    # -- the engine
+
+    def register(
+        self, connection: apsw.Connection, may_decrypt: Callable[[str, str, str], bool], may_mask: Callable[[], bool],
+        roster: Callable[[], Roster],
+    ) -> None:  # fmt: skip
+        """Make the functions known to a connection; may_decrypt: whether who runs the statement may see a column,
+        given its database, table and name."""
+
+        def masked(mask: Stored) -> Stored:
+            if not may_mask():
+                raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
+            return mask
+
+        def reveal(stored: Any, mask: Stored, database: str, table: str, name: str, column: str, *row: Stored) -> Stored:
+            if stored is None:
+                return None
+            return self.decrypt(stored, column, *row) if may_decrypt(database, table, name) else masked(mask)
+
+        def show(value: Any, is_text: int, database: str, table: str, name: str) -> Stored:
+            return value if value is None or may_decrypt(database, table, name) else masked(MASK if is_text else None)
+
+        def grant(value: Stored, authority: str, database: str, table: str, name: str) -> Stored:
+            if not may_decrypt(database, table, name):
+                rights = roster().rights_of_definer(authority) if "@" in authority else NO_RIGHTS
+                if rights is not None and rights.lacks(Need("DECRYPT", database, table, (name,))):
+                    raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
+            return value
+
+        functions: tuple[tuple[str, Callable[..., Any], bool], ...] = (
+            ("encrypt_", self.encrypt, False), ("encrypt_again_", self.encrypt_again, False),
+            ("encrypt_moved_", self.encrypt_moved, False),
+            ("encrypt_same_", self.encrypt_same, True), ("find_", self.find, True),
+            ("refer_", self.refer, True),
+            ("decrypt_", self.decrypt, False), ("reveal_", reveal, False),
+            ("shown_", show, False), ("granted_", grant, False),
+        )  # fmt: skip
+        for name, function, fixed in functions:
+            connection.create_scalar_function(name, function, -1, deterministic=fixed)
+        if self._master is not None:
+            connection.set_commit_hook(self._settle)
+
+    def _settle(self) -> bool:
+        """A commit is about to be written."""
+        if self.keys is not None:
+            self.keys.settle()
+        return False
+
+    def is_synced(self) -> bool:
+        """Whether all keys are on disk."""
+        return self.keys is None or self.keys.is_synced()
+
+    def sync(self) -> None:
+        """Put new keys on disk, before what was encrypted with them is acknowledged; OSError."""
+        if self.keys is not None:
+            self.keys.sync()
+
+    def close(self) -> None:
+        """Idempotent."""
+        keyring.have_no_secrets(self._path.parent)
+        if self.keys is not None:
+            self.keys.close()

@@ -1,0 +1,233 @@
+"""What a statement needs hashed: done by a few threads, while the statement holds no lock and no thread waits for it.
+
+A statement first reads all that it is going to hash or to compare, within `Hashes.ahead`.  What is not known then leads out of it
+with `HashesWanted`, and nothing done; when the hashing threads are done with it the statement runs again, and finds it known.
+Where a statement cannot be run again, or meets a text that nobody has foreseen, its own thread does the work.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import secrets
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from functools import partial
+from typing import Final
+
+from fauna.access.secrets.hashed_text import Cost, hash_of, is_hash, is_of
+from fauna.errors import SqlError, error
+from fauna.ticket import OneShot
+
+COMPARED_MAX: Final = 100
+"""Hashes that one statement compares with a text: each costs as much as a login."""
+WANTED_MAX: Final = 10_000
+"""Texts that are hashed before the statement is asked for more."""
+_ROUNDS_MAX: Final = 4
+"""Runs of a statement that hash ahead.  One that wants still more has new texts each time, as of UUID(), and hashes itself."""
+
+_KEY: Final = secrets.token_bytes(32)
+
+
+class HashesWanted(Exception):
+    """Nothing has been done; the statement is to run again when `Hashes.begin` is over."""
+
+
+class Batch:
+    """Work of one statement.
+
+    ticket   of its end
+    problem  why it has ended early
+    """
+
+    __slots__ = ("_left", "_over", "_pieces", "_stopped", "problem", "ticket")
+
+    def __init__(self, work: Sequence[Callable[[], None]], stopped: Callable[[], SqlError | None]) -> None:
+        self.ticket = OneShot()
+        self._left = list(reversed(work))
+        self._pieces = len(work)
+        self._over: list[None] = []  # one for each piece that is done: threads may add to it at once
+        self._stopped = stopped
+        self.problem: SqlError | None = None
+
+    def step(self) -> bool:
+        """Do one piece of it; whether there is more to do."""
+        self.problem = self.problem or self._stopped()
+        if self.problem is None:
+            try:
+                piece = self._left.pop()
+            except IndexError:  # others have the last ones
+                return False
+            try:
+                piece()
+            except Exception as problem:  # noqa: BLE001 (whoever waits is told)
+                self.problem = error("OUT_OF_RESOURCES", f"hashing failed: {problem}")
+        self._over.append(None)
+        if self.problem is None and len(self._over) < self._pieces:
+            return bool(self._left)
+        self.ticket.complete()
+        return False
+
+    def interrupt(self) -> None:
+        self.problem = error("QUERY_INTERRUPTED")
+        self.ticket.complete()
+
+
+class Hashing:
+    """The threads that hash for all sessions.  They take a piece of each statement's work in turn: who logs in does not wait
+    until a thousand rows are written."""
+
+    def __init__(self, cost: Cost, threads: int) -> None:
+        self.cost: Final = cost
+        self._threads: Final = threads
+        self._pool: Final = ThreadPoolExecutor(threads, "fauna-hashing")
+
+    def begin(self, work: Sequence[Callable[[], None]], stopped: Callable[[], SqlError | None]) -> Batch:
+        batch = Batch(work, stopped)
+        for _ in range(min(self._threads, len(work))):
+            self._pool.submit(self._go_on, batch)
+        return batch
+
+    def _go_on(self, batch: Batch) -> None:
+        if batch.step():
+            self._pool.submit(self._go_on, batch)
+
+    def close(self) -> None:
+        self._pool.shutdown(cancel_futures=True)
+
+
+class Hashes:
+    """What is known of the running statement of a session, and forgotten with it.  Texts are keys by their digest alone.
+
+    used      something is known
+    goes_on   the statement was left to be run again: until it is over
+    alone     it cannot be: its thread does the work
+    """
+
+    __slots__ = (
+        "_ahead", "_asked", "_batch", "_hashing", "_made", "_may_take_long", "_same", "_taken", "_wanted", "alone", "goes_on",
+        "_rounds", "_unsure", "used",
+    )  # fmt: skip
+
+    def __init__(self, hashing: Hashing, may_take_long: Callable[[], None]) -> None:
+        """may_take_long: asked before this thread hashes; raises when it is one that must not."""
+        self._hashing = hashing
+        self._may_take_long = may_take_long
+        self.alone = self._ahead = False
+        self.forget()
+
+    def forget(self) -> None:
+        """The statement is over."""
+        self.used = self.goes_on = False
+        self._made: dict[bytes, list[str]] = {}
+        self._taken: dict[bytes, int] = {}
+        self._same: dict[tuple[str, bytes], bool] = {}
+        self._wanted: list[str] = []
+        self._asked: dict[tuple[str, bytes], str] = {}
+        self._batch: Batch | None = None
+        self._unsure = False
+        self._rounds = 0
+
+    @contextmanager
+    def at_once(self) -> Iterator[None]:
+        """For a statement that cannot run again: its own thread hashes, whatever it holds meanwhile."""
+        before, self.alone = self.alone, True
+        self._taken = {}
+        try:
+            yield
+        finally:
+            self.alone = before
+
+    @contextmanager
+    def ahead(self) -> Iterator[None]:
+        """Meanwhile nothing is hashed: what has to be is noted, and leads out with HashesWanted, at the end of the outermost of
+        several.  So does an error that there may be only because something is not known."""
+        if self.alone or self._ahead:
+            yield
+            return
+        self._taken = {}
+        if self._rounds >= _ROUNDS_MAX:
+            with self.at_once():
+                yield
+            return
+        self._wanted, self._asked, self._unsure = [], {}, False
+        self._ahead = True
+        try:
+            yield
+        except SqlError:
+            if not self._asked and not self._unsure:
+                raise
+        finally:
+            self._ahead = False
+        if self._wanted or self._asked:
+            raise HashesWanted
+
+    def begin(self, stopped: Callable[[], SqlError | None]) -> Batch:
+        """Have done what was noted."""
+        made, same, cost = self._made, self._same, self._hashing.cost
+        if len(self._wanted) < WANTED_MAX or any(self._taken.get(key, 0) < len(each) for key, each in made.items()):
+            self._rounds += 1  # a full batch after which all earlier hashes were used is progress
+        work = [partial(_make, made, text, cost) for text in self._wanted]
+        work += [partial(_compare, same, pair, text) for pair, text in self._asked.items()]
+        self._wanted, self._asked = [], {}
+        self._batch = self._hashing.begin(work, stopped)
+        return self._batch
+
+    def of(self, text: str) -> str:
+        """A hash of the text that no other row has."""
+        self._go_on()
+        key = _digest(text)
+        number = self._taken.get(key, 0)
+        self._taken[key] = number + 1
+        made = self._made.get(key, ())
+        if number < len(made):
+            return made[number]
+        if not self._ahead:
+            self._may_take_long()
+            return hash_of(text, self._hashing.cost)
+        self._wanted.append(text)
+        if len(self._wanted) >= WANTED_MAX:
+            raise HashesWanted
+        return ""
+
+    def is_of(self, stored: str, text: str, column: str, advice: str) -> bool | None:
+        """Whether `stored` is a hash of the text, None: not known yet.  Error 1104, with advice, when the statement has asked too
+        often."""
+        if not stored and self._ahead:  # that of a new row, which is not made yet
+            self._unsure = True
+            return None
+        if not is_hash(stored):
+            return False
+        self._go_on()
+        pair = stored, _digest(text)
+        known = self._same.get(pair)
+        if known is not None:
+            return known
+        if pair in self._asked:
+            return None
+        if len(self._same) + len(self._asked) >= COMPARED_MAX:
+            self._asked = {}
+            raise error("TOO_MANY_HASHES", column, COMPARED_MAX, advice)
+        if self._ahead:
+            self._asked[pair] = text
+            return None
+        self._may_take_long()
+        self._same[pair] = same = is_of(stored, text)
+        return same
+
+    def _go_on(self) -> None:
+        self.used = True
+        if self._batch is not None and self._batch.problem is not None:
+            raise self._batch.problem
+
+
+def _make(made: dict[bytes, list[str]], text: str, cost: Cost) -> None:
+    made.setdefault(_digest(text), []).append(hash_of(text, cost))
+
+
+def _compare(same: dict[tuple[str, bytes], bool], pair: tuple[str, bytes], text: str) -> None:
+    same[pair] = is_of(pair[0], text)
+
+
+def _digest(text: str) -> bytes:
+    return hashlib.blake2b(text.encode("utf-8", "surrogatepass"), key=_KEY, digest_size=32).digest()

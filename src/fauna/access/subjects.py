@@ -1,0 +1,89 @@
+"""Who reads and writes rows, as row policies tell accounts apart."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Final
+
+from fauna.access.acl import PUBLIC, Name, Roster
+from fauna.access.privileges import Need, Rights
+
+GOVERNING: Final = ("ALTER", "GRANT OPTION")
+"""The privileges on a table with which one may decide about its policies, and to whom they therefore say nothing."""
+
+
+class Reader:
+    """An account with the role that it has taken.  While no account changes it is the same object each time, which is part of
+    what plans are kept by."""
+
+    def __init__(self, readers: Readers, roster: Roster, name: Name, role: str, rights: Rights | None) -> None:
+        self.name = name
+        self.role = role
+        self.definer = readers.definer
+        self._rights = rights
+        document = roster.document(name)
+        granted = roster.reached(document) if document is not None else []
+        taken = [role, *roster.reached(roster.roles[role])] if role in granted else []
+        if not name.host:  # a role as a definer has the roles that are granted to it
+            taken = granted
+        if PUBLIC in roster.roles:  # every account has the privileges of these roles without taking them
+            taken = [*taken, *roster.reached(roster.roles[PUBLIC])]
+        self._taken = {name, *[Name(each) for each in taken]}
+        self._granted = {*self._taken, *[Name(each) for each in granted]}
+
+    @property
+    def holds_everything(self) -> bool:
+        return self._rights is None
+
+    def passes_by(self, schema: str, table: str, *, forced: bool) -> bool:
+        """Whether no policy of the table is for it: it holds everything; or it may both alter the table and grant on it, and so
+        change the policies, unless they are forced on such accounts, too."""
+        if self._rights is None:
+            return True
+        needs = [Need(privilege, schema, table) for privilege in GOVERNING]
+        return not forced and self._rights.first_lacking(needs) is None
+
+    def is_among(self, names: Iterable[tuple[str, str]], *, restrictive: bool) -> bool:
+        """What allows rows is for who has taken the role, as its privileges are; what forbids them is for all who have been
+        granted it: nobody gets rid of it by taking another."""
+        mine = self._granted if restrictive else self._taken
+        return any(Name(*name) in mine for name in names)
+
+
+class Readers:
+    """Of the accounts that there are now."""
+
+    def __init__(self, roster: Callable[[], Roster]) -> None:
+        self._roster = roster
+        self._known: tuple[Roster, dict[tuple[str, ...], Reader]] = (roster(), {})
+
+    def of(self, name: Name, role: str) -> Reader:
+        """A session's."""
+        return self._find("", *name, role)
+
+    def definer(self, name: str) -> Reader:
+        """Who has made a view or a procedure, `user@host`."""
+        return self._find("definer", name)
+
+    def program(self, name: Name) -> Reader:
+        """Who has the files itself, and all that is in them."""
+        return self._find("program", *name)
+
+    def _find(self, *key: str) -> Reader:
+        roster, (of, known) = self._roster(), self._known
+        if of is not roster:
+            known = {}
+            self._known = (roster, known)
+        found = known.get(key)
+        return found if found is not None else known.setdefault(key, self._made(roster, key))
+
+    def _made(self, roster: Roster, key: tuple[str, ...]) -> Reader:
+        if key[0] == "definer":
+            user, _, host = key[1].rpartition("@")
+            account = roster.definer(key[1])
+            name = account.name if account is not None else Name(user, host)
+            return Reader(self, roster, name, "", roster.rights_of_definer(key[1]))
+        name = Name(key[1], key[2])
+        if key[0] == "program":
+            return Reader(self, roster, name, "", None)
+        return Reader(self, roster, name, key[3], roster.rights(name, key[3]))

@@ -1,0 +1,134 @@
+"""The directory of a new group's first data node, made from a backup."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Final
+
+from fauna.backup.cluster.manifest import CHANGES, File, GroupBackup, Taken, read
+from fauna.backup.container import FileReader
+from fauna.backup.errors import BackupError, Damaged
+from fauna.backup.manifest import shown_utc
+from fauna.backup.progress import Step, Watcher
+from fauna.backup.secrets import Key, Secret
+from fauna.cluster.failover.gtid import furthest
+from fauna.cluster.local.ports import free_ports
+from fauna.cluster.mariadb.clone import RESTORED, replace_with
+from fauna.cluster.mariadb.process import Place
+from fauna.cluster.mariadb.relay_logs import apply_logs
+from fauna.cluster.mariadb.server import Server
+from fauna.directories import sync_directory
+from fauna.progress import shown_bytes
+
+PARTIAL: Final = ".partial"
+_BINLOGS: Final = "binlogs"
+
+
+def restore(source: Path, directory: Path, secret: Secret | None, at_us: int | None, watcher: Watcher) -> Taken:
+    """Make `directory`, which must not exist or be empty; returns the last run that was used.
+
+    at_us  as everything was then, to the second; None: all that the backup has
+    BackupError when it cannot be; Damaged names a file that is not what it was.
+    """
+    backup, key = read(source, secret)
+    runs = backup.until(at_us)
+    if not runs:
+        raise BackupError(f"'{source}' does not have that moment: {_moments(backup)}")
+    if directory.exists() and any(directory.iterdir()):
+        raise BackupError(f"'{directory}' is not empty: a new directory was expected")
+    partial = directory.with_name(directory.name + PARTIAL)
+    shutil.rmtree(partial, ignore_errors=True)
+    partial.mkdir(mode=0o700, parents=True)
+    _must_have_room(partial, runs)
+    server = Server(Place(partial.absolute(), "127.0.0.1", free_ports(1)[0], 1, acknowledges=True, certificates=None))
+    try:
+        replace_with(server.process, content(source, runs[0].files[0], key, watcher))
+        server.start(leads=True)
+        _must_be_whole(server)
+        for run in runs[1:]:
+            _apply(server, source, run, key, at_us, watcher)
+        _forget_group(server)
+        server.process.stop()
+    except BaseException:
+        server.process.kill()
+        shutil.rmtree(partial, ignore_errors=True)
+        raise
+    (partial / RESTORED).write_text(f"{backup.cluster} {runs[-1].gtid}\n")
+    with contextlib.suppress(FileNotFoundError):
+        directory.rmdir()
+    os.replace(partial, directory)
+    sync_directory(directory.absolute().parent)
+    return runs[-1]
+
+
+def _moments(backup: GroupBackup) -> str:
+    first = next(iter(backup.taken))
+    return f"it has those from {shown_utc(first.at_us)} to {shown_utc(backup.taken[-1].at_us)}"
+
+
+def _must_have_room(directory: Path, runs: Sequence[Taken]) -> None:
+    needed, free = sum(file.content for run in runs for file in run.files), shutil.disk_usage(directory).free
+    if free < needed:
+        raise BackupError(f"restoring needs {shown_bytes(needed)}, and {shown_bytes(free)} are free at '{directory.parent}'")
+
+
+def content(source: Path, file: File, key: Key | None, watcher: Watcher) -> Iterator[bytes]:
+    """Of one file of a backup; Damaged when it is not the one that the manifest names."""
+    done = 0
+    with FileReader(source / file.file, key) as reader:
+        for chunk in reader.chunks():
+            yield chunk
+            done += len(chunk)
+            watcher(Step(f"reading {file.file}", done, file.content))
+        if (reader.size, reader.sha256) != (file.size, file.sha256):
+            raise Damaged(f"'{source / file.file}' is not the file that was written: its digest is another one")
+
+
+def _must_be_whole(server: Server) -> None:
+    """Accounts and procedures: these tables are not InnoDB's, which recovers by itself."""
+    tables = ", ".join(f"mysql.{name}" for name in ("global_priv", "proc", "event", "db", "tables_priv", "procs_priv"))
+    for row in server.sql.run(f"CHECK TABLE {tables}", answer_s_max=60.0):
+        if row["Msg_type"] == "error":
+            raise Damaged(f"the copy's table {row['Table']} is not whole: {row['Msg_text']}; take another one with --full")
+
+
+def _apply(server: Server, source: Path, run: Taken, key: Key | None, at_us: int | None, watcher: Watcher) -> None:
+    """What a run of `CHANGES` has, from where the server is."""
+    process = server.process
+    directory = process.place.directory / _BINLOGS
+    directory.mkdir(mode=0o700)
+    names = []
+    for file in run.files:
+        assert run.kind == CHANGES
+        path = directory / Path(file.file).stem
+        with path.open("wb") as binlog:
+            for chunk in content(source, file, key, watcher):
+                binlog.write(chunk)
+        names.append(process.run_as.seen(path))
+    process.run_as.own(directory)
+    until = [f"--stop-datetime={_next_second(at_us)}"] if at_us is not None else []
+    apply_logs(process, furthest(*server.sql.positions()), names, *until)
+    shutil.rmtree(directory)
+
+
+def _next_second(at_us: int) -> str:
+    """Binlogs know whole seconds; what was committed in the last one is in it."""
+    return datetime.fromtimestamp(at_us // 1_000_000 + 1, UTC).strftime("%Y-%m-%d %H:%M:%S")
+
+
+def _forget_group(server: Server) -> None:
+    """Members, epochs and GTIDs: those of the new group begin at 1."""
+    sql = server.sql
+    users = [row["User"] for row in sql.run("SELECT User FROM mysql.user WHERE User LIKE 'replica\\_%'")]
+    sql.run(
+        "SET sql_log_bin = 0", *(f"DROP USER '{user}'@'%'" for user in users),
+        "DELETE FROM fauna_cluster.epochs", "DELETE FROM fauna_cluster.pulse", "STOP SLAVE", "RESET SLAVE ALL", "RESET MASTER",
+        "SET GLOBAL gtid_slave_pos = ''", answer_s_max=60.0,
+    )  # fmt: skip
+    for name in server.process.place.data.glob("*_binlog_info"):
+        name.unlink()

@@ -1,0 +1,32 @@
+"""Whether a cluster's backup is whole, and, if asked, whether a server comes of it."""
+
+from __future__ import annotations
+
+import tempfile
+from pathlib import Path
+
+from fauna.backup.cluster.manifest import read
+from fauna.backup.cluster.restore import content, restore
+from fauna.backup.errors import BackupError
+from fauna.backup.progress import Watcher
+from fauna.backup.secrets import Secret
+
+
+def problems(source: Path, secret: Secret | None, scratch: Path | None, watcher: Watcher) -> list[str]:
+    """scratch: where to restore it, too, for as long as that takes."""
+    backup, key = read(source, secret)
+    found = []
+    for taken in backup.taken:
+        for file in taken.files:
+            try:
+                for _ in content(source, file, key, watcher):
+                    pass
+            except BackupError as problem:
+                found.append(str(problem))
+    if scratch is not None and not found:
+        with tempfile.TemporaryDirectory(prefix="fauna-restored-", dir=scratch) as directory:
+            try:
+                restore(source, Path(directory) / "node", secret, None, watcher)
+            except BackupError as problem:
+                found.append(str(problem))
+    return found

@@ -1,0 +1,1 @@
+"""Storage of the catalog and of column values in SQLite files."""

@@ -1,0 +1,46 @@
+"""How SQLite stores a column: its class, its collation, and the hidden number of a row (`ddl.sqlite.tables` makes the tables)."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fauna.catalog.schema import Column
+from fauna.sqltypes import BYTES, CHARS, FLOATS, Kind, SqlType
+
+ROWID: Final = "_rowid"
+SAME_SECRET: Final = "same_secret"
+"""The collation of encrypted texts, see `access.secrets.value_ciphers.equal_part`."""
+
+
+def storage_class(sql_type: SqlType) -> str:
+    """The STRICT column type that holds a type's stored values."""
+    kind = sql_type.kind
+    if sql_type.is_big_unsigned:
+        return "ANY"
+    if kind is Kind.DECIMAL:
+        return "BLOB" if sql_type.wide else "INTEGER"
+    if kind in FLOATS:
+        return "REAL"
+    if kind in CHARS or kind in (Kind.DATE, Kind.DATETIME, Kind.TIMESTAMP):
+        return "TEXT"
+    return "BLOB" if kind in BYTES else "INTEGER"
+
+
+def column_class(column: Column) -> str:
+    """The same, of a column."""
+    if column.is_folded:
+        return "TEXT"
+    return "BLOB" if column.is_encrypted else storage_class(column.sql_type)
+
+
+def column_collation(column: Column) -> str:
+    """` COLLATE x` of a column of text."""
+    if column.is_folded:
+        return f" COLLATE {SAME_SECRET}"
+    return "" if column.is_encrypted else collate_clause(column.sql_type)
+
+
+def collate_clause(sql_type: SqlType) -> str:
+    return f" COLLATE {sql_type.collation}" if sql_type.kind in CHARS and sql_type.collation else ""
+
+

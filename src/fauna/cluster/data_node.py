@@ -1,0 +1,100 @@
+"""A data node: its agent, its server and its door, put together and run."""
+
+from __future__ import annotations
+
+import hashlib
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+import uvloop
+
+from fauna.cluster.agent import Agent
+from fauna.cluster.failover.fence import Gate
+from fauna.cluster.failover.observer import Node
+from fauna.cluster.identity import Belonging
+from fauna.cluster.mariadb.process import Place
+from fauna.cluster.mariadb.server import Server
+from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
+from fauna.cluster.peer_client import Peers
+from fauna.cluster.proxy.kill import end_statement
+from fauna.cluster.proxy.listener import Door
+from fauna.cluster.tls import door_context, guest_context
+from fauna.cluster.topology import Member
+from fauna.coordinator.protocol import Coordinator
+
+FAILOVERS_MAX: Final = 10
+_THREADS: Final = 32
+
+
+@dataclass(frozen=True, slots=True)
+class NodeOptions:
+    """host  by which the others reach this machine
+    port  of the door; the server has the next one
+    founds  the group is made anew of this node's data: the coordinator has lost it
+    """
+
+    name: str
+    data: Path
+    certificates: Path
+    host: str
+    port: int
+    server_port: int
+    reader: bool = False
+    failovers_max: int = FAILOVERS_MAX
+    founds: bool = False
+
+
+class DataNode:
+    def __init__(self, options: NodeOptions, coordinator: Coordinator) -> None:
+        belonging = Belonging(options.data, options.name, founds=options.founds)
+        if (options.data / FILE_NAME).exists():
+            must_be_safe(options.data / FILE_NAME)  # before anything is copied
+        gate = Gate()
+        place = Place(
+            options.data.absolute(),
+            options.host,
+            options.server_port,
+            _server_id(options.name),
+            not options.reader,
+            options.certificates,
+        )
+        server = Server(place)
+        member = Member(f"{options.host}:{options.port}", f"{options.host}:{options.server_port}", options.reader)
+        peers = Peers(options.name, guest_context(options.certificates))
+        self.agent = Agent(Node(options.name, member, options.failovers_max, belonging), server, coordinator, gate, peers)
+        self._options = options
+        self._belonging = belonging
+        self._threads = ThreadPoolExecutor(_THREADS, "door")
+        kill = partial(end_statement, server.sql)
+        self._door = Door(gate, self.agent.answers, self.agent.answers.copy, kill, lambda: server.process.socket, self._threads)
+        self._tls = door_context(options.certificates)
+        self._loop = uvloop.new_event_loop()
+
+    def run(self) -> None:
+        """Until the agent is stopped.  The server ends with the thread that calls this."""
+        self._loop.run_until_complete(self._door.open(self._options.host, self._options.port, self._tls))
+        serving = threading.Thread(target=self._loop.run_forever, name="door", daemon=True)
+        serving.start()
+        self.agent.dismiss_sessions = lambda: self._call(self._door.dismiss_sessions)
+        self.agent.is_quiet = lambda: self._door.quiet
+        self.agent.end_sessions = lambda: self._call(self._door.end_sessions)
+        try:
+            self.agent.run()
+        finally:
+            self._call(self._door.close)
+            self._loop.call_soon_threadsafe(self._loop.stop)
+            serving.join()
+            self._threads.shutdown(wait=False, cancel_futures=True)
+            self._belonging.close()
+
+    def _call(self, do: object) -> None:
+        self._loop.call_soon_threadsafe(do)  # type: ignore[arg-type]
+
+
+def _server_id(name: str) -> int:
+    """MariaDB wants numbers that differ within the group."""
+    return int.from_bytes(hashlib.blake2s(name.encode(), digest_size=4).digest(), "big") % (2**32 - 2) + 1

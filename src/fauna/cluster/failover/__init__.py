@@ -1,0 +1,1 @@
+"""Failover of a replica group: leader election, heartbeats and fencing."""

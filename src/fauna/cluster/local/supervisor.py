@@ -1,0 +1,161 @@
+"""The process in the background that is the parent of a local cluster's programs: it starts again what has died.
+
+On a machine of production the system's service manager does this.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import os
+import select
+import signal
+import socket
+import subprocess
+import sys
+import time
+from dataclasses import dataclass
+from pathlib import Path
+from typing import IO, Final
+
+from fauna.cluster.local.local_cluster import LocalCluster
+from fauna.cluster.local.processes import Process, read_processes, write_processes
+from fauna.cluster.local.programs import LOG_NAME, Program
+from fauna.errors import StartError
+
+NAME: Final = "keeper"
+_LOCK: Final = "LOCK"
+_PASSWORD: Final = "FAUNADB_ROOT_PASSWORD"
+# What dies sooner than this after its start has a reason that will not go away at once.
+_STEADY_S: Final = 5.0
+_DELAY_S_MIN: Final = 0.1
+_DELAY_S_MAX: Final = 2.0
+_END_S_MAX: Final = 20.0
+# The last to come is the first to go: an agent that leaves tells the coordinator.
+_KINDS: Final = ("query", "data", "coordinator")
+
+
+@dataclass(slots=True)
+class _Kept:
+    program: Program
+    process: subprocess.Popen[bytes]
+    started_s: float
+    delay_s: float = _DELAY_S_MIN
+
+
+class Keeper:
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self._password = os.environ.pop(_PASSWORD, "")  # only the query nodes' affair
+        self._kept: dict[str, _Kept] = {}
+        self._late: dict[str, tuple[float, float]] = {}  # when to start it again, and how long that took this time
+
+    def run(self) -> None:
+        """Until SIGTERM or SIGINT, or the cluster's directory has gone; SIGHUP: what it consists of has changed."""
+        woken = _signals()
+        stop_leftovers(self._directory)
+        try:
+            self._keep_until_told(woken)
+        finally:
+            self._stop(list(self._kept))
+        write_processes(self._directory, {})
+
+    def _keep_until_told(self, woken: socket.socket) -> None:
+        while True:
+            self._keep()
+            due = [at_s for at_s, _ in self._late.values()]
+            select.select([woken], [], [], max(0.0, min(due) - time.monotonic()) if due else None)
+            with contextlib.suppress(BlockingIOError):
+                if set(woken.recv(4096)) & {signal.SIGTERM, signal.SIGINT}:
+                    return
+
+    def _keep(self) -> None:
+        wanted = {program.name: program for program in LocalCluster.load(self._directory).programs}
+        now_s = time.monotonic()
+        for name, kept in list(self._kept.items()):
+            if kept.process.poll() is not None:
+                del self._kept[name]
+                delay_s = _DELAY_S_MIN if now_s - kept.started_s > _STEADY_S else min(2 * kept.delay_s, _DELAY_S_MAX)
+                self._late[name] = now_s + delay_s, delay_s
+        self._stop([name for name in self._kept if name not in wanted])
+        for name, program in wanted.items():
+            at_s, delay_s = self._late.get(name, (0.0, _DELAY_S_MIN))
+            if name not in self._kept and at_s <= now_s:
+                self._late.pop(name, None)
+                environment = {_PASSWORD: self._password} if program.kind == "query" and self._password else {}
+                self._kept[name] = _Kept(program, program.start(self._directory, environment), now_s, delay_s)
+        self._late = {name: late for name, late in self._late.items() if name in wanted}
+        write_processes(self._directory, {name: Process.of(kept.process.pid) for name, kept in self._kept.items()})
+
+    def _stop(self, names: list[str]) -> None:
+        for kind in _KINDS:
+            ending = [self._kept.pop(name) for name in names if name in self._kept and self._kept[name].program.kind == kind]
+            for kept in ending:
+                kept.process.send_signal(signal.SIGCONT)
+                kept.process.terminate()
+            ends_s = time.monotonic() + _END_S_MAX
+            for kept in ending:
+                try:
+                    kept.process.wait(max(0.0, ends_s - time.monotonic()))
+                except subprocess.TimeoutExpired:
+                    kept.process.kill()
+                    kept.process.wait()
+
+
+def start_keeper(directory: Path, password: str) -> None:
+    """Start it in the background, unless it is there.  password: root's, for a cluster that has none yet."""
+    if keeper_of(directory) is not None:
+        return
+    with open(directory / LOG_NAME, "ab") as log:
+        subprocess.Popen(
+            [sys.executable, "-P", "-m", "fauna.cluster.local.supervisor", str(directory.absolute())], stdin=subprocess.DEVNULL,
+            stdout=log, stderr=log, start_new_session=True, env={**os.environ, _PASSWORD: password},
+        )  # fmt: skip
+
+
+def keeper_of(directory: Path) -> Process | None:
+    """Its process, if there is one: who has the lock has written its number there."""
+    with contextlib.suppress(FileNotFoundError, ValueError), open(directory / _LOCK) as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return Process.of(int(lock.read()))
+    return None
+
+
+def stop_leftovers(directory: Path) -> None:
+    """End what a keeper that was killed has left behind."""
+    for process in read_processes(directory).values():
+        process.send(signal.SIGKILL)
+
+
+def _signals() -> socket.socket:
+    """Readable after a signal, with the signals' numbers."""
+    woken, waker = socket.socketpair()
+    woken.setblocking(False)
+    waker.setblocking(False)
+    signal.set_wakeup_fd(waker.detach())
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGCHLD):
+        signal.signal(number, lambda *_: None)
+    return woken
+
+
+def _lock(directory: Path) -> IO[str]:
+    lock = open(directory / _LOCK, "a+")
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        raise StartError(f"the cluster in {directory} is running") from None
+    lock.truncate(0)
+    lock.write(str(os.getpid()))
+    lock.flush()
+    return lock
+
+
+def main(directory: Path) -> None:
+    with _lock(directory):
+        Keeper(directory).run()
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))

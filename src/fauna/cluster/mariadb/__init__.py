@@ -1,0 +1,1 @@
+"""Management of one MariaDB server: its process, configuration, relay logs and cloning."""

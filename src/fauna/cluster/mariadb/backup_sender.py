@@ -1,0 +1,111 @@
+"""What a member gives for a backup: a copy of its server, or the files of its binlog since the last one.
+
+The line carries pieces as `copies` has them: first a JSON object that says what comes, then each file and its end, then a JSON
+object that says how far it goes.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+from fauna.cluster.failover.gtid import position_of
+from fauna.cluster.mariadb.clone import WHOLE, CopyFailed, copied_position, packed, stream
+from fauna.cluster.mariadb.server import Server
+from fauna.errors import FaunaError
+from fauna.settings import VERSION
+
+SERVER: Final = "server"
+BEGINS_LATER: Final = "its binlog begins after"
+_NOTES: Final = "backup-notes"
+_PIECE_BYTES: Final = 256 * 1024
+_ACKNOWLEDGED_S_MAX: Final = 10.0
+_BEHIND_S_MAX: Final = 20.0
+_GTID: Final = re.compile(r"GTID of the last change '([^']*)'")
+
+
+class NotHere(FaunaError):
+    """This member cannot give it; another one may."""
+
+
+def send(server: Server, since: str, has: str) -> Iterator[bytes]:
+    """since  the GTID that the backup ends with; "" for a copy of the whole server
+    has    what the primary had committed when it was asked for: this one has it, too, before it begins"""
+    if not server.process.running:
+        raise NotHere("its server does not run")
+    if not server.sql.wait_for(position_of(has), _BEHIND_S_MAX):
+        raise NotHere("it is too far behind")
+    sent = _with_hands_free(server, _changes(server, since) if since else _copy(server))
+    return _begun(next(sent), sent)  # what is refused is an answer; later the line would only break off
+
+
+def _begun(first: bytes, rest: Iterator[bytes]) -> Iterator[bytes]:
+    yield first
+    yield from rest
+
+
+def _with_hands_free(server: Server, sent: Iterator[bytes]) -> Iterator[bytes]:
+    """MariaDB lets one copy be taken at a time, and who joins waits for it."""
+    if not server.process.copying.acquire(blocking=False):
+        raise NotHere("it is giving another copy")
+    try:
+        yield from sent
+    finally:
+        server.process.copying.release()
+
+
+def _head(server: Server, files: list[str]) -> bytes:
+    version = server.sql.run("SELECT VERSION() AS version")[0]["version"]
+    return packed(json.dumps({"files": files, "mariadb": version, "faunadb": VERSION}).encode())
+
+
+def _copy(server: Server) -> Iterator[bytes]:
+    process = server.process
+    server.sql.run("FLUSH LOCAL BINARY LOGS")  # what is added later begins here
+    notes = process.place.directory / _NOTES
+    shutil.rmtree(notes, ignore_errors=True)
+    notes.mkdir(mode=0o700)
+    process.run_as.own(notes)
+    try:
+        yield _head(server, [SERVER])
+        yield from stream(process, f"--extra-lsndir={process.run_as.seen(notes)}")
+        told = "".join(file.read_text("utf-8", "replace") for file in notes.iterdir() if file.name.endswith("_info"))
+        if (found := _GTID.search(told)) is None:
+            raise CopyFailed("the copy does not say at which GTID it was taken")
+        yield packed(json.dumps({"gtid": found[1]}).encode())
+    finally:
+        shutil.rmtree(notes, ignore_errors=True)
+
+
+def _changes(server: Server, since: str) -> Iterator[bytes]:
+    """Files of the binlog that are finished: nothing is written to them any more."""
+    sql, data = server.sql, server.process.place.data
+    sql.run("FLUSH LOCAL BINARY LOGS")
+    if server.writable:
+        sql.commit_pulse(_ACKNOWLEDGED_S_MAX)  # a replica has everything before it, too
+    names = [str(row["Log_name"]) for row in sql.run("SHOW BINARY LOGS")]
+    begins = [str(sql.run(f"SELECT BINLOG_GTID_POS('{name}', 4) AS gtid")[0]["gtid"] or "") for name in names]
+    begins[0] = begins[0] or _began(data)
+    wanted = [number for number, gtid in enumerate(begins[:-1]) if position_of(gtid) <= position_of(since)]
+    if not wanted:
+        raise NotHere(f"{BEGINS_LATER} {since}")
+    files = names[wanted[-1] : -1]
+    yield _head(server, files)
+    for name in files:
+        with (data / name).open("rb") as file:
+            while piece := file.read(_PIECE_BYTES):
+                yield packed(piece)
+        yield WHOLE
+    yield packed(json.dumps({"gtid": begins[-1]}).encode())
+
+
+def _began(data: Path) -> str:
+    """A server that was copied has only what came after that."""
+    try:
+        return copied_position(data)
+    except CopyFailed:
+        return ""

@@ -1,0 +1,206 @@
+"""What an agent answers others at its door: who leads asks these to fence, follow and confirm; new members ask for a copy."""
+
+from __future__ import annotations
+
+import logging
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any, Final
+
+from fauna.cluster.failover.fence import Gate
+from fauna.cluster.failover.leader_election import LEASE_S
+from fauna.cluster.mariadb.backup_sender import send
+from fauna.cluster.mariadb.clone import take
+from fauna.cluster.mariadb.server import Server
+from fauna.cluster.mariadb.sql import ServerFailed
+from fauna.errors import FaunaError
+from fauna.operating_system import boottime_s
+from fauna.settings import VERSION
+
+log = logging.getLogger("fauna")
+Answer = dict[str, Any]
+_HANDS_S_MAX: Final = 5.0
+_ACKNOWLEDGED_S_MAX: Final = 10.0
+
+
+class Refused(FaunaError):
+    """Not now, or not for you."""
+
+
+def replica_user(name: str) -> str:
+    """The account by which a node's server follows the primary: one for each, so that one can be shut out."""
+    return f"replica_{name}"[:80]
+
+
+class Promises:
+    """Whom this agent has let lead: while one stands it neither stands itself nor helps another to take over.
+
+    seen  the highest epoch that anybody has shown it; who shows a lower one has been replaced
+    """
+
+    def __init__(self) -> None:
+        self.seen = 0
+        self.until_s = 0.0
+        self.node = ""
+        self.standing = False
+        self._lock = threading.Lock()
+
+    def confirm(self, node: str, epoch: int) -> None:
+        with self._lock:
+            if self.standing or epoch < self.seen or (node != self.node and boottime_s() < self.until_s):
+                raise Refused(f"'{node}' is not confirmed in epoch {epoch}: this node has seen {self.seen}")
+            self.seen, self.node, self.until_s = epoch, node, boottime_s() + LEASE_S
+
+    def may_stand(self) -> bool:
+        """From here on nobody is confirmed, until `stood`."""
+        with self._lock:
+            self.standing = boottime_s() >= self.until_s
+            return self.standing
+
+    def stood(self, epoch: int) -> None:
+        """epoch  of the lease that I have got; 0 for none"""
+        with self._lock:
+            self.seen = max(self.seen, epoch)
+            self.standing = epoch > 0
+
+    def obey(self, node: str, epoch: int) -> None:
+        with self._lock:
+            if epoch < self.seen:
+                raise Refused(f"epoch {epoch} of '{node}' is over: this node has seen {self.seen}")
+            if node != self.node and boottime_s() < self.until_s:
+                raise Refused(f"this node has confirmed '{self.node}' as primary for {self.until_s - boottime_s():.1f} s more")
+            self.seen, self.node = epoch, node  # what I had confirmed to this very node holds
+
+
+class Answers:
+    """leads     whether this node has the lease: it then obeys nobody
+    complete  whether its server has besides everything that was ever acknowledged
+    leave     ends the agent in good order
+    """
+
+    def __init__(
+        self,
+        server: Server,
+        gate: Gate,
+        promises: Promises,
+        leads: Callable[[], bool],
+        complete: Callable[[], bool],
+        leave: Callable[[], None],
+    ) -> None:
+        self._server = server
+        self._gate = gate
+        self._promises = promises
+        self._leads = leads
+        self._complete = complete
+        self._leave = leave
+
+    def __call__(self, question: Answer) -> Answer:
+        if "status" in question:
+            return self.status()
+        node = str(question["node"])
+        answer = {"confirm": self._confirm, "fence": self._fence, "follow": self._follow, "remove": self._remove,
+                  "restart": self._restart}.get(
+            question["ask"]
+        )
+        if answer is None:
+            raise Refused(
+                f"'{question['ask']}' is nothing that this agent knows: its FaunaDB is older or newer than that of '{node}'"
+            )
+        return answer(node, question)
+
+    def status(self) -> Answer:
+        gate, process = self._gate, self._server.process
+        found: Answer = {"role": "primary" if gate.leads else "replica", "epoch": gate.epoch, "lag_ms": None, "pid": process.pid,
+                         "port": process.place.port, "gtid": "", "open": gate.open,
+                         "utc_us": time.time_ns() // 1000, "faunadb": VERSION, "mariadb": None,
+                         "free_bytes": self._server.free_bytes()}  # fmt: skip
+        if process.running:
+            try:
+                logged, applied = self._server.sql.positions()
+                found |= {"gtid": logged or applied, "lag_ms": 0 if gate.leads else self._server.lag_ms()}
+                found["mariadb"] = self._server.sql.run("SELECT VERSION() AS version")[0]["version"]
+            except ServerFailed as problem:
+                found["problem"] = str(problem)
+        return found
+
+    def _confirm(self, node: str, question: Answer) -> Answer:
+        if self._leads():
+            raise Refused("this node leads")
+        self._promises.confirm(node, int(question["epoch"]))
+        return {}
+
+    def _fence(self, node: str, question: Answer) -> Answer:
+        """From here on this server acknowledges nobody and is written by nobody; says how far it is."""
+        if self._leads():
+            raise Refused("this node leads")
+        self._promises.obey(node, int(question["epoch"]))
+        return {"position": self.fence()}
+
+    def fence(self) -> int:
+        with _Hands(self._server) as server:
+            if not server.process.running:
+                raise Refused("there is no server here that could say how far it is")
+            self._gate.shut()
+            server.shut()
+            return server.sql.stop_receiving()
+
+    def _follow(self, node: str, question: Answer) -> Answer:
+        self._promises.obey(node, int(question["epoch"]))
+        with _Hands(self._server) as server:
+            server.follow(str(question["address"]), str(question["user"]))
+        return {}
+
+    def _restart(self, node: str, question: Answer) -> Answer:
+        """Whoever keeps the agent starts it again, as it is installed now."""
+        if self._leads():
+            raise Refused("this node leads: let another one do that first (faunadb cluster switchover)")
+        log.info("'%s' wants this node to start anew", node)
+        self._leave()
+        return {}
+
+    def _remove(self, node: str, question: Answer) -> Answer:
+        """A member acknowledges nothing any more, and somebody who remains has everything that it had acknowledged."""
+        if not self._gate.open or not self._gate.leads:
+            raise Refused("this node does not lead the group")
+        user, sql = replica_user(str(question["member"])), self._server.sql
+        sql.run(f"DROP USER IF EXISTS '{user}'@'%'")
+        for row in sql.run("SHOW PROCESSLIST"):
+            if row["User"] == user:
+                sql.run(f"KILL {int(row['Id'])}")
+        sql.commit_pulse(_ACKNOWLEDGED_S_MAX)
+        return {}
+
+    def copy(self, question: Answer) -> Iterator[bytes]:
+        """The server's files: for a backup, or for a new member, with an account in them by which that one can follow."""
+        if "backup" in question:
+            return send(self._server, str(question["backup"]), str(question["has"]))
+        if not self._complete():
+            raise Refused("this node does not lead the group")
+        return take(self._server.process, lambda: self.admit(str(question["node"])))
+
+    def admit(self, node: str) -> None:
+        """An account for its server, unless there is one: only who may write makes one."""
+        user = replica_user(node)
+        if self._server.sql.run(f"SELECT 1 AS known FROM mysql.user WHERE User = '{user}'"):
+            return
+        secured = "REQUIRE X509" if self._server.process.place.certificates is not None else ""
+        self._server.sql.run(
+            f"CREATE USER IF NOT EXISTS '{user}'@'%' IDENTIFIED BY '' {secured}",
+            f"GRANT REPLICATION SLAVE ON *.* TO '{user}'@'%'",
+        )
+
+
+class _Hands:
+    """The server, unless its agent is busy with it for long."""
+
+    def __init__(self, server: Server) -> None:
+        self._server = server
+
+    def __enter__(self) -> Server:
+        if not self._server.hands.acquire(timeout=_HANDS_S_MAX):
+            raise Refused("this agent is busy with its server")
+        return self._server
+
+    def __exit__(self, *_: object) -> None:
+        self._server.hands.release()

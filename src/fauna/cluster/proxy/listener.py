@@ -1,0 +1,283 @@
+"""The only way to a server: query nodes come in here, and other agents ask.
+
+Both show a certificate of the cluster and send one line of JSON.  A query node's is answered by one line, and from then on the
+connection is that to the server, behind its login.  An agent's is a question (`ask`), whose answer ends the connection.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import logging
+import ssl
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor
+from typing import Any, Final, cast
+
+from fauna.cluster.failover.fence import NOT_DONE, Gate
+from fauna.cluster.proxy.keepalive import notice_silence
+from fauna.cluster.proxy.kill import killed_by
+from fauna.cluster.proxy.server_login import log_in
+from fauna.cluster.proxy.tls_connection import accepted
+from fauna.errors import FaunaError, SqlError, error
+
+log = logging.getLogger("fauna")
+_LINE_BYTES_MAX: Final = 64 * 1024
+_HELLO_S_MAX: Final = 10.0
+_LAST_WORD_S: Final = 5.0
+
+Answer = dict[str, Any]
+
+
+class Door:
+    """Lives on one event loop.
+
+    ask     what an agent's question is answered; called in a thread
+    copy    the server as pieces, for a new member or a backup; called in a thread
+    kill    ends what runs on a connection of the server; called in a thread
+    socket  of the server
+    """
+
+    def __init__(
+        self,
+        gate: Gate,
+        ask: Callable[[Answer], Answer],
+        copy: Callable[[Answer], Iterator[bytes]],
+        kill: Callable[[int], None],
+        server_socket: Callable[[], str],
+        threads: Executor,
+    ) -> None:
+        self.gate = gate
+        self.ask = ask
+        self.copy = copy
+        self.kill = kill
+        self.server_socket = server_socket
+        self.threads = threads
+        self.sessions: set[Guest] = set()
+        self._listening: asyncio.Server | None = None
+
+    async def open(self, host: str, port: int, tls: ssl.SSLContext) -> None:
+        self._listening = await asyncio.get_running_loop().create_server(
+            lambda: accepted(Guest(self), tls), host, port, backlog=512
+        )
+
+    @property
+    def quiet(self) -> bool:
+        """No command that was handed on waits for its answer."""
+        return all(guest.answered for guest in list(self.sessions))
+
+    def dismiss_sessions(self) -> None:
+        """Of those who wait for no answer."""
+        for guest in list(self.sessions):
+            if guest.answered:
+                guest.dismiss()
+
+    def end_sessions(self) -> None:
+        """At once: whoever waits for an answer gets none."""
+        for guest in list(self.sessions):
+            guest.end()
+
+    def close(self) -> None:
+        if self._listening is not None:
+            self._listening.close()
+        self.end_sessions()
+
+
+class Guest(asyncio.Protocol):
+    """One who has come to the door; with `inner` a query node's connection to the server.
+
+    answered  the server has begun to answer its last command: what comes next begins another one, or is a file that it wants
+    over      the server's side has ended in good order
+    """
+
+    def __init__(self, door: Door) -> None:
+        self.transport: asyncio.Transport
+        self.inner: Inner | None = None
+        self.answered = True
+        self.connection = 0
+        self._door = door
+        self._gate = door.gate
+        self._line = b""
+        self.over = False
+        self._greeting: asyncio.Task[None] | None = None
+        self._writable = asyncio.Event()
+        self._writable.set()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = cast(asyncio.Transport, transport)
+        notice_silence(self.transport.get_extra_info("socket"))
+        self._too_late = asyncio.get_running_loop().call_later(_HELLO_S_MAX, self.transport.abort)
+
+    def data_received(self, data: bytes) -> None:
+        if self.inner is not None:
+            if self._gate.open and not (self.over or self._gate.draining):
+                if data[5:6] in _MAY_KILL and data[4:5] == b"\x03" and (killed := killed_by(data[5:])) is not None:
+                    self._killing = asyncio.get_running_loop().create_task(self._kill(*killed))
+                    return
+                self.answered = False
+                self.inner.transport.write(data)
+            else:
+                self._refuse(data)
+            return
+        self._line += data
+        if self._greeting is not None or len(self._line) > _LINE_BYTES_MAX:
+            self.transport.abort()  # it did not wait for its answer, or has none to wait for
+        elif b"\n" in data:
+            self._too_late.cancel()
+            self._greeting = asyncio.get_running_loop().create_task(self._greet())
+
+    async def _greet(self) -> None:
+        try:
+            hello = json.loads(self._line)
+            if "copy" in hello or "backup" in hello:
+                await self._send_copy(hello)
+                return
+            if "ask" in hello or "status" in hello:
+                answer = await asyncio.get_running_loop().run_in_executor(self._door.threads, self._door.ask, hello)
+            else:
+                answer = await self._let_in(hello)
+        except SqlError as refused:
+            answer = {"error": [refused.errno, refused.sqlstate, refused.message]}
+        except FaunaError as problem:
+            answer = {"error": [1105, "HY000", str(problem)]}
+        except (ValueError, TypeError, KeyError, AttributeError) as problem:
+            answer = {"error": [1043, "08S01", f"that is no greeting for this door: {problem!r}"]}
+        if self.transport.is_closing():
+            return
+        self.transport.write(json.dumps(answer).encode() + b"\n")
+        if self.inner is None:
+            self.transport.close()
+        else:
+            self.inner.transport.resume_reading()
+
+    async def _kill(self, connection: int, ends: bool) -> None:
+        """Nothing is handed on of its answer until that can be believed."""
+        session = next((guest for guest in self._door.sessions if guest.connection == connection), None)
+        if session is None or session.inner is None:
+            self.transport.write(_error(error("NO_SUCH_THREAD", connection)))
+            return
+        session.inner.transport.pause_reading()
+        try:
+            await asyncio.get_running_loop().run_in_executor(self._door.threads, self._door.kill, connection)
+        except FaunaError as problem:
+            session.end()
+            self.transport.write(_error(SqlError(1105, "HY000", str(problem))))
+            return
+        if ends:
+            session.end()
+        elif not session.inner.transport.is_closing():
+            session.inner.transport.resume_reading()
+        self.transport.write(_OK)
+
+    async def _send_copy(self, hello: Answer) -> None:
+        """Pieces as fast as they are taken; the last one is missing when something went wrong."""
+        loop, threads = asyncio.get_running_loop(), self._door.threads
+        copy = await loop.run_in_executor(threads, self._door.copy, hello)
+        self.transport.write(b"{}\n")
+        try:
+            while (
+                piece := await loop.run_in_executor(threads, next, copy, None)
+            ) is not None and not self.transport.is_closing():
+                self.transport.write(piece)
+                await self._writable.wait()
+        finally:
+            await loop.run_in_executor(threads, copy.close)  # type: ignore[attr-defined]
+            self.transport.close()
+
+    async def _let_in(self, hello: Answer) -> Answer:
+        loop, gate = asyncio.get_running_loop(), self._gate
+        gate.must_let_in(int(hello["epoch"]), int(hello["catalog"]))
+        login = await loop.run_in_executor(
+            self._door.threads, log_in, self._door.server_socket(), int(hello.get("capabilities", 0))
+        )
+        _, inner = await loop.create_unix_connection(lambda: Inner(self), sock=login.socket)
+        if self.transport.is_closing() or not gate.open:
+            inner.transport.abort()
+            gate.must_let_in(int(hello["epoch"]), int(hello["catalog"]))
+        self.inner = inner
+        self.connection = login.connection
+        self._door.sessions.add(self)
+        return {"capabilities": login.capabilities, "connection": login.connection, "version": login.version,
+                "role": "primary" if gate.leads else "replica"}  # fmt: skip
+
+    def _refuse(self, data: bytes) -> None:
+        """What begins a command was not done, and that is told; what goes on with one is lost with it."""
+        if self.answered and data[3:4] == b"\0":
+            self.transport.write(_NOT_DONE)
+            if self.over:
+                self.transport.close()
+        elif self._gate.open and not self.over:  # while it drains
+            assert self.inner is not None
+            self.inner.transport.write(data)
+        else:
+            self.transport.abort()
+
+    def end(self) -> None:
+        """At once: an answer that has not come is lost."""
+        self._door.sessions.discard(self)
+        self.transport.abort()
+        if self.inner is not None:
+            self.inner.transport.abort()
+
+    def dismiss(self) -> None:
+        """It waits for no answer, but may have sent a command just now: it is told that this was not done."""
+        assert self.inner is not None
+        self._door.sessions.discard(self)
+        self.over = True
+        self.inner.transport.abort()
+        self._too_late = asyncio.get_running_loop().call_later(_LAST_WORD_S, self.transport.abort)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self._too_late.cancel()
+        self.end()
+
+    def pause_writing(self) -> None:
+        self._writable.clear()
+        if self.inner is not None:
+            self.inner.transport.pause_reading()
+
+    def resume_writing(self) -> None:
+        self._writable.set()
+        if self.inner is not None:
+            self.inner.transport.resume_reading()
+
+
+class Inner(asyncio.Protocol):
+    """The server's side of a query node's connection."""
+
+    def __init__(self, guest: Guest) -> None:
+        self.transport: asyncio.Transport
+        self._guest = guest
+        self._gate = guest._gate
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = cast(asyncio.Transport, transport)
+        self.transport.pause_reading()  # until the guest has been told that it is in
+
+    def data_received(self, data: bytes) -> None:
+        if self._gate.open:  # answers too: one that has waited may say what is no longer so
+            self._guest.answered = True
+            self._guest.transport.write(data)
+        else:
+            self._guest.end()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        if not self._guest.over:
+            self._guest.transport.close()
+
+    def pause_writing(self) -> None:
+        self._guest.transport.pause_reading()
+
+    def resume_writing(self) -> None:
+        self._guest.transport.resume_reading()
+
+
+def _error(problem: SqlError) -> bytes:
+    """As the server's answer to a command."""
+    payload = b"\xff" + problem.errno.to_bytes(2, "little") + b"#" + problem.sqlstate.encode() + problem.message.encode()
+    return len(payload).to_bytes(3, "little") + b"\1" + payload
+
+
+_NOT_DONE: Final = _error(SqlError(NOT_DONE, "HY000", "another node is about to lead: this was not done here"))
+_OK: Final = b"\x07\0\0\1\0\0\0\2\0\0\0"
+_MAY_KILL: Final = b"Kk \t\r\n"

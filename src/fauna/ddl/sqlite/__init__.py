@@ -1,0 +1,1 @@
+"""DDL operations on SQLite tables: creation, rebuilds and auxiliary indexes."""

@@ -1,0 +1,125 @@
+"""The rows of a partition that are deleted, or go to and come from a table like theirs: lines of the script.
+
+A row stays on its shard, so both tables must have one placement.  Rows that leave keep their hidden ids, since the table that
+they go to has no others.  Those that come get new ones, which the shards take in turns.  Conditions are in MySQL's words.
+"""
+
+from __future__ import annotations
+
+from fauna.catalog.placement import placement_of
+from fauna.catalog.schema import Table
+from fauna.catalog.sqlite.columns import ROWID
+from fauna.ddl import foreign_keys
+from fauna.ddl.ddl_work import DdlWork
+from fauna.ddl.sqlite import tables
+from fauna.ddl.sqlite.partitions import compiled, guard
+from fauna.errors import error, unsupported
+from fauna.parser import ast
+
+_SHARD = "(SELECT CAST(value AS INTEGER) FROM fauna_meta WHERE key = 'shard')"
+
+
+def must_be_alike(work: DdlWork, table: Table, name: ast.TableName) -> Table:
+    """The table of that name, whose rows could be those of a partition."""
+    other = work.must_get_table(name)
+    if other.temporary:
+        raise error("PARTITION_EXCHANGE_TEMP_TABLE", other.name)
+    if other.id == table.id or (other.schema, other.name) == (table.schema, table.name):
+        raise error("NONUNIQ_TABLE", table.name)
+    if other.partitioning is not None:
+        raise error("PARTITION_EXCHANGE_PART_TABLE", other.name)
+    if other.foreign_keys or list(foreign_keys.other_references(work.catalog, other)):
+        raise error("PARTITION_EXCHANGE_FOREIGN_KEY", other.name)
+    if _form(table) != _form(other):
+        raise error("TABLES_DIFFERENT_METADATA")
+    if work.catalog.slots.shards > 1 and _placed(table) != _placed(other):
+        raise unsupported("with several shards, rows that go between a partition and a table of another placement")
+    for each in (table, other):
+        must_be_movable(each)
+        if each.row_security.enabled:
+            work.context.rights.must_govern(each)
+    return other
+
+
+def must_be_movable(table: Table) -> None:
+    """What is encrypted is bound to its table."""
+    if any(column.is_encrypted for column in table.columns):
+        raise unsupported("rows with ENCRYPTED columns that go between a partition and a table")
+
+
+def _form(table: Table) -> object:
+    columns = [(c.name.lower(), c.sql_type, c.nullable, c.generated, c.secret, c.auto_increment) for c in table.columns]
+    return columns, [(index.name.lower(), index.kind, index.parts) for index in table.indexes]
+
+
+def _placed(table: Table) -> tuple[str, list[str]]:
+    placement = placement_of(table)
+    return placement.kind, [column.name.lower() for column in placement.columns]
+
+
+def must_fit(work: DdlWork, table: Table, condition: str) -> None:
+    """Error 1737 for a row of which the condition does not hold."""
+    wrong = compiled(table, f"not coalesce({condition}, 0)", work.context)
+    work.late_script += guard(f"x{table.id}", "'partition:row'", f"SELECT 1 FROM {table.physical} WHERE {wrong} LIMIT 1")
+
+
+def delete(work: DdlWork, table: Table, condition: str) -> None:
+    _run(work, f"DELETE FROM {table.physical} WHERE {compiled(table, condition, work.context)}")
+
+
+def exchange(work: DdlWork, table: Table, condition: str, other: Table) -> None:
+    kept, columns = f"x{table.id}_rows", _with_id(table)
+    inside = compiled(table, condition, work.context)
+    _run(work, f"CREATE TABLE {kept} AS SELECT {columns} FROM {table.physical} WHERE {inside}")
+    delete(work, table, condition)
+    move_in(work, table, other)
+    _run(work, f"DELETE FROM {other.physical}")
+    _run(work, f"INSERT INTO {other.physical}({_with_id(other)}) SELECT {columns} FROM {kept}")
+    _run(work, f"DROP TABLE {kept}")
+    work.late_script += tables.raise_auto_increment(other, 1, other)
+    if work.context.row_ids is not None and table.rowid_column is None:
+        work.context.row_ids.go_past(other, table)
+
+
+def move_out(work: DdlWork, table: Table, condition: str, made: Table) -> None:
+    """Into a table that is new."""
+    rows = f"SELECT {_with_id(table)} FROM {table.physical} WHERE {compiled(table, condition, work.context)}"
+    _run(work, f"INSERT INTO {made.physical}({_with_id(made)}) {rows}")
+    delete(work, table, condition)
+    work.late_script += tables.raise_auto_increment(made, 1, made)
+
+
+def move_in(work: DdlWork, table: Table, other: Table) -> None:
+    """All rows of the other table are copied."""
+    targets, values = _columns(table), _columns(other)
+    if (row_id := _new_row_id(work, table, other)) is not None:
+        targets, values = f"{targets}, {ROWID}", f"{values}, {row_id}"
+    _run(work, f"INSERT INTO {table.physical}({targets}) SELECT {values} FROM {other.physical}")
+    work.late_script += tables.raise_auto_increment(table, 1, table)
+
+
+def _new_row_id(work: DdlWork, table: Table, other: Table) -> str | None:
+    """None: the engine's own numbers will do."""
+    shards, placement = work.catalog.slots.shards, placement_of(table)
+    if shards == 1 or table.rowid_column is not None or placement.kind == "SINGLE" or work.context.row_ids is None:
+        return None
+    first = work.context.row_ids.take_for_rows(table, other)
+    if first is None:
+        return None
+    if placement.kind == "BROADCAST":
+        return f"{first} + row_number() OVER (ORDER BY rowid)"
+    if not placement.columns:  # the id says on which shard a row is
+        raise unsupported("with several shards, rows that come into a partition of a table without a primary key")
+    return f"{first} + row_number() OVER (ORDER BY rowid) * {shards} + {_SHARD}"
+
+
+def _columns(table: Table) -> str:
+    return ", ".join([column.physical for column in table.columns if not column.generated])
+
+
+def _with_id(table: Table) -> str:
+    return _columns(table) if table.rowid_column is not None else f"{_columns(table)}, {ROWID}"
+
+
+def _run(work: DdlWork, sql: str) -> None:
+    work.late_script.append((sql, ()))

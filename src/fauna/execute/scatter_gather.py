@@ -1,0 +1,324 @@
+"""A query over several shards: rows are fetched from them at the same time, and put together.
+
+The caller sees to it that what is read on the shards is of one moment.
+"""
+
+from __future__ import annotations
+
+import heapq
+import time
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from contextlib import nullcontext
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import islice
+from operator import itemgetter
+from threading import Lock
+from typing import Final, Protocol
+
+from fauna.access.secrets.hashes import Hashing
+from fauna.plan.context import StatementContext, this_thread, using
+from fauna.plan.distribution import Gather
+from fauna.plan.parameters import ShardStatement, Supply
+from fauna.plan.steps import GatherAndFinish, GatherFrom
+from fauna.shard.interrupt import Watch
+from fauna.shard.memory_rows import MemoryRows
+from fauna.shard.scratch import Scratch, ScratchPool
+from fauna.shard.shard import Params, Rows
+from fauna.sqltypes import Row, Stored
+
+BATCH_ROWS: Final = 1024
+# A shard that gives rows with less work than this for each is read while the others wait: what is left is making the rows, which
+# is Python's, and threads that do it at the same time only take the interpreter from each other.
+_QUICK_ROW_S: Final = 4e-6
+PREFETCH_ROWS: Final = 256
+Read = Callable[[int, str, Params], Rows]
+"""(shard, statement, parameters) -> its rows"""
+
+
+class WithoutTables(Protocol):
+    """Runs queries that read no table."""
+
+    def query(self, sql: str, params: Params, *, inline: bool, watch: Watch | None) -> Rows: ...
+    def close(self) -> None: ...
+
+
+@dataclass(frozen=True, slots=True)
+class Means:
+    """What queries are done with besides shards.
+
+    workers         threads that read shards, for all queries of the node
+    without_tables  runs those that read no table
+    hashing         hashes what is compared with HASHED columns, or stored in them
+    """
+
+    scratches: ScratchPool
+    workers: ThreadPoolExecutor
+    without_tables: WithoutTables
+    hashing: Hashing
+
+
+@dataclass(frozen=True, slots=True)
+class Fetched:
+    """What one fetch came to, for EXPLAIN ANALYZE."""
+
+    shard: int
+    shows: str
+    rows: int
+    seconds: float
+
+
+@dataclass(frozen=True, slots=True)
+class Run:
+    """One run of a distributed query.  noted: what was fetched is added here.  read_past: as `read`, by other connections."""
+
+    read: Read
+    args: Sequence[Stored]
+    supply: Supply
+    context: StatementContext
+    watch: Watch | None = None
+    locking: bool = False  # one shard after the other: who waits for a lock lets those on other shards go
+    noted: list[Fetched] | None = None
+    read_past: Read | None = None
+
+    def reads(self, gather: Gather) -> Read:
+        return self.read_past if gather.past and self.read_past is not None else self.read
+
+
+def rows_of(means: Means, step: GatherAndFinish, run: Run, done: Callable[[], None] = lambda: None) -> Rows:
+    """The answer.  `done` is called once, when it has been read or closed, or has failed."""
+    try:
+        if step.final is None:
+            (only,) = step.gathers
+            parts = _parts(only, run)
+            rows = Merged(list(parts), done) if step.by_row else Chained(parts, done)
+            first = rows.fetch_all(PREFETCH_ROWS)
+            return rows if first is None else MemoryRows(first)
+        return _put_together(means, step.gathers, step.final, run, done)
+    except BaseException:
+        done()
+        raise
+
+
+def _parts(placed: GatherFrom, run: Run) -> Iterator[Rows]:
+    gather = placed.gather
+    params = gather.statement.params.build(run.args, run.supply)
+    for shard in placed.shards:
+        rows = run.reads(gather)(shard, gather.statement.sql, params)
+        yield rows if run.noted is None else _Noting(rows, shard, gather.shows, run.noted)
+
+
+class _Noting:
+    """A shard's rows, of which is noted how many there were and how long they took.  Implements `shard.Rows`."""
+
+    ready = False
+
+    def __init__(self, rows: Rows, shard: int, shows: str, noted: list[Fetched]) -> None:
+        self._rows = rows
+        self._noted = noted
+        self._fetched = Fetched(shard, shows, 0, 0.0)
+
+    def __iter__(self) -> Iterator[Row]:
+        return self
+
+    def __next__(self) -> Row:
+        found = self.fetch(1)
+        if not found:
+            raise StopIteration
+        return found[0]
+
+    def fetch(self, rows_max: int) -> list[Row]:
+        started = time.perf_counter()
+        rows = self._rows.fetch(rows_max)
+        before, seconds = self._fetched, time.perf_counter() - started
+        self._fetched = replace(before, rows=before.rows + len(rows), seconds=before.seconds + seconds)
+        if not rows:
+            self._noted.append(self._fetched)
+        return rows
+
+    def close(self) -> None:
+        self._rows.close()
+
+
+class _Joined:
+    """What results made of several have in common; a subclass says which rows come next.  Implements `shard.Rows`."""
+
+    ready = False
+
+    def __init__(self, done: Callable[[], None]) -> None:
+        self._done: Callable[[], None] | None = done
+        self._first: list[Row] = []
+
+    def __iter__(self) -> Iterator[Row]:
+        return self
+
+    def __next__(self) -> Row:
+        found = self.fetch(1)
+        if not found:
+            raise StopIteration
+        return found[0]
+
+    def fetch_all(self, rows_max: int) -> list[Row] | None:
+        """All rows if they are at most so many; else None, and they are still to come."""
+        rows: list[Row] = []
+        while batch := self.fetch(rows_max + 1 - len(rows)):
+            rows += batch
+            if len(rows) > rows_max:
+                self._first = rows
+                return None
+        return rows
+
+    def fetch(self, rows_max: int) -> list[Row]:
+        if self._first:
+            rows, self._first = self._first[:rows_max], self._first[rows_max:]
+            return rows
+        try:
+            rows = self._next(rows_max)
+        except BaseException:
+            self.close()
+            raise
+        if not rows:
+            self.close()
+        return rows
+
+    def _next(self, rows_max: int) -> list[Row]:
+        raise NotImplementedError
+
+    def _close_parts(self) -> None:
+        raise NotImplementedError
+
+    def close(self) -> None:
+        self._first = []
+        done, self._done = self._done, None
+        if done is not None:
+            self._close_parts()
+            done()
+
+    def __del__(self) -> None:
+        self.close()
+
+
+class Chained(_Joined):
+    """One result after another."""
+
+    def __init__(self, parts: Iterator[Rows], done: Callable[[], None]) -> None:
+        super().__init__(done)
+        self._parts = parts
+        self._part: Rows | None = None
+
+    def _next(self, rows_max: int) -> list[Row]:
+        while True:
+            if self._part is None:
+                self._part = next(self._parts, None)
+                if self._part is None:
+                    return []
+            found = self._part.fetch(rows_max)
+            if found:
+                return found
+            self._part = None
+
+    def _close_parts(self) -> None:
+        part, self._part, self._parts = self._part, None, iter(())
+        if part is not None:
+            part.close()
+
+
+class Merged(_Joined):
+    """Sorted results as one, in the order of the last column, without it."""
+
+    def __init__(self, parts: list[Rows], done: Callable[[], None]) -> None:
+        super().__init__(done)
+        self._parts = parts
+        self._rows = heapq.merge(*map(_batched, parts), key=itemgetter(-1))
+
+    def _next(self, rows_max: int) -> list[Row]:
+        return [row[:-1] for row in islice(self._rows, rows_max)]
+
+    def _close_parts(self) -> None:
+        for part in self._parts:
+            part.close()
+
+
+def _batched(rows: Rows) -> Iterator[Row]:
+    while batch := rows.fetch(PREFETCH_ROWS):
+        yield from batch
+
+
+def _put_together(
+    means: Means, gathers: Sequence[GatherFrom], final: ShardStatement, run: Run, done: Callable[[], None]
+) -> Rows:
+    scratch = means.scratches.take()
+
+    def finish() -> None:
+        means.scratches.give(scratch)
+        done()
+
+    try:
+        for placed in gathers:
+            scratch.make(placed.gather.table, placed.gather.columns, placed.gather.looked_up)
+        fetches = _fetches(gathers, run, scratch)
+        if run.locking or run.context.in_one_thread:
+            for fetch in fetches:
+                fetch()
+        else:
+            _fetch_all(means.workers, fetches)
+        params = final.params.build(run.args, run.supply)
+    except BaseException:
+        means.scratches.give(scratch)
+        raise
+    this_thread.context = run.context
+    return scratch.query(final.sql, params, run.watch, finish)
+
+
+def _fetches(gathers: Sequence[GatherFrom], run: Run, scratch: Scratch) -> list[Callable[[], None]]:
+    """What is to be done on each shard: one thing after the other there, and the shards at the same time."""
+    wanted: dict[int, list[tuple[Gather, Params]]] = {}
+    for placed in gathers:
+        gather = placed.gather
+        params = gather.statement.params.build(run.args, run.supply)
+        for shard in placed.shards:
+            wanted.setdefault(shard, []).append((gather, params))
+
+    turn = Lock()
+
+    def fetch(shard: int) -> None:
+        with using(run.context):
+            for gather, params in wanted[shard]:
+                started, count = time.perf_counter(), 0
+                rows = run.reads(gather)(shard, gather.statement.sql, params)
+                try:
+                    quick = False
+                    while True:
+                        with turn if quick else nullcontext():
+                            added, quick = _copy(rows, scratch, gather.table)
+                        if not added:
+                            break
+                        count += added
+                finally:
+                    rows.close()
+                if run.noted is not None:
+                    run.noted.append(Fetched(shard, gather.shows, count, time.perf_counter() - started))
+
+    return [partial(fetch, shard) for shard in sorted(wanted)]
+
+
+def _copy(rows: Rows, scratch: Scratch, table: str) -> tuple[int, bool]:
+    """How many rows came, and whether they came quickly."""
+    started = time.thread_time()
+    batch = rows.fetch(BATCH_ROWS)
+    quick = time.thread_time() - started < len(batch) * _QUICK_ROW_S
+    scratch.add(table, batch)
+    return len(batch), quick
+
+
+def _fetch_all(workers: ThreadPoolExecutor, fetches: Sequence[Callable[[], None]]) -> None:
+    """All of them, the last one in this thread; the first error, once none is running any more."""
+    *others, last = fetches
+    running: list[Future[None]] = [workers.submit(fetch) for fetch in others]
+    try:
+        last()
+    finally:
+        wait(running)
+    for each in running:
+        each.result()

@@ -1,0 +1,1 @@
+"""The intermediate representation: typed statement trees, independent of any storage engine."""

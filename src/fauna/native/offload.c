@@ -1,0 +1,115 @@
+#include "offload.h"
+
+#include "packet_arguments.h"
+
+#include <errno.h>
+#include <sys/socket.h>
+
+enum { FLAGS_AT = 5 };
+
+int is_wrong(const char *what) {
+  PyErr_SetString(PyExc_ValueError, what);
+  return 0;
+}
+
+static int read_ground(Ground *self, PyObject *given) {
+  if (!PyTuple_Check(given)) return is_wrong("a ground is a tuple");
+  return PyArg_ParseTuple(given, "O!K", GenerationType, &self->generation, &self->number);
+}
+
+static int read_terms(Loan *self, PyObject *socket, PyObject *grounds) {
+  PyObject *bell, *tls;
+  Py_ssize_t payload_bytes_max;
+  if (!PyTuple_Check(socket) || !PyTuple_Check(grounds)) return is_wrong("the socket and the grounds are tuples");
+  if (!PyArg_ParseTuple(socket, "iOOn", &self->client.socket, &tls, &bell, &payload_bytes_max) || !read_tls(&self->client.tls, tls))
+    return 0;
+  if ((self->bell = PyObject_AsFileDescriptor(bell)) < 0) return 0; /* it is open as long as `terms` has the bell */
+  if (PyTuple_Size(grounds) > GROUNDS_MAX) return is_wrong("too many grounds");
+  self->payload_bytes_max = (size_t)payload_bytes_max;
+  for (; self->ground_count < PyTuple_Size(grounds); self->ground_count++)
+    if (!read_ground(&self->grounds[self->ground_count], PyTuple_GetItem(grounds, self->ground_count))) return 0;
+  return 1;
+}
+
+Loan *new_loan(PyTypeObject *type, PyObject *terms) {
+  PyObject *grounds = PyTuple_GetItem(terms, 1);
+  Loan *self = grounds == NULL ? NULL : (Loan *)PyType_GenericAlloc(type, 0);
+  if (self == NULL) return NULL;
+  self->terms = Py_NewRef(terms);
+  self->server.socket = -1;
+  if (!read_terms(self, PyTuple_GetItem(terms, 0), grounds)) Py_CLEAR(self);
+  return self;
+}
+
+void free_loan(Loan *self) {
+  PyTypeObject *type = Py_TYPE((PyObject *)self);
+  buffer_free(&self->client.unsent);
+  buffer_free(&self->server.unsent);
+  buffer_free(&self->unanswered);
+  Py_XDECREF(self->terms);
+  PyObject_Free(self);
+  Py_DECREF(type);
+}
+
+Received receive(Line *self, Room *room, size_t bytes_max, Buffer *plain) {
+  ssize_t size = recv(self->socket, room->received, bytes_max, MSG_DONTWAIT);
+  if (size <= 0) return size < 0 && errno == EAGAIN ? NOTHING_YET : IS_THE_LOOPS;
+  if (self->tls == NULL) buffer_put(plain, room->received, (size_t)size);
+  if ((self->tls == NULL || open_records(self->tls, room->received, (size_t)size, plain)) && !plain->failed) return HAS_COME;
+  shutdown(self->socket, plain->failed ? SHUT_RDWR : SHUT_RD);
+  return IS_THE_LOOPS;
+}
+
+/* Bytes that there is no memory for are lost, and the line with them. */
+static void keep_for_loop(const Line *line, Buffer *kept, const unsigned char *bytes, size_t size) {
+  if (size) buffer_put(kept, bytes, size);
+  if (kept->failed) shutdown(line->socket, SHUT_RDWR);
+}
+
+int is_sent(Line *self, Room *room, const unsigned char *bytes, size_t size) {
+  if (self->tls != NULL) {
+    if (!seal_records(self->tls, bytes, size, &room->records)) {
+      shutdown(self->socket, SHUT_RDWR);
+      return 0;
+    }
+    bytes = room->records.data;
+    size = room->records.size;
+  }
+  ssize_t sent = send(self->socket, bytes, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+  size_t gone = sent > 0 ? (size_t)sent : 0;
+  keep_for_loop(self, &self->unsent, bytes + gone, size - gone);
+  return gone == size;
+}
+
+static int is_free_command(const Loan *self, const unsigned char *bytes, size_t size) {
+  if (size <= HEADER_BYTES || size - HEADER_BYTES > self->payload_bytes_max) return 0;
+  if (four_bytes(bytes) != size - HEADER_BYTES) return 0; /* with the length goes the packet's id, which is 0 */
+  for (Py_ssize_t i = 0; i < self->ground_count; i++)
+    if (self->grounds[i].generation->number != self->grounds[i].number) return 0;
+  return 1;
+}
+
+Received receive_command(Loan *self, Room *room) {
+  room->command.size = 0;
+  room->command.failed = 0;
+  Received received = receive(&self->client, room, COMMAND_BYTES_MAX, &room->command);
+  if (received == NOTHING_YET || (received == HAS_COME && is_free_command(self, room->command.data, room->command.size))) return received;
+  leave_command(self, room);
+  return IS_THE_LOOPS;
+}
+
+int leave_command(Loan *self, const Room *room) {
+  keep_for_loop(&self->client, &self->unanswered, room->command.data, room->command.size);
+  return 0;
+}
+
+uint32_t statement_executed(const unsigned char *payload, size_t size) {
+  return payload[0] == COM_STMT_EXECUTE && size >= EXECUTE_HEAD_BYTES && payload[FLAGS_AT] == 0 ? four_bytes(payload + 1) : 0;
+}
+
+PyObject *bytes_of(const Buffer *buffer) { return PyBytes_FromStringAndSize((const char *)buffer->data, (Py_ssize_t)buffer->size); }
+
+PyObject *Loan_is_over(PyObject *object, PyObject *nothing) {
+  (void)nothing;
+  return PyBool_FromLong(((Loan *)object)->is_over);
+}

@@ -1,0 +1,46 @@
+/* Python is told of statements that have scanned, sorted or indexed, and never of the many that find their rows by keys. */
+#include "statement_stats.h"
+
+#include "callback.h"
+
+enum { FULLSCAN_STEP = 1, SORT = 2, AUTOINDEX = 3, TRACE_PROFILE = 2 };
+
+Effort take_effort(sqlite3_stmt *statement) {
+  long long steps = (uint32_t)sqlite3_stmt_status(statement, FULLSCAN_STEP, 1); /* from one row to the next */
+  return (Effort){steps + (steps > 0), (uint32_t)sqlite3_stmt_status(statement, SORT, 1),
+                  (uint32_t)sqlite3_stmt_status(statement, AUTOINDEX, 1)};
+}
+
+/* SQLite takes no exception from here: Ctrl-C is raised again where Python next looks for it. */
+static int has_ended(unsigned event, void *told, void *statement, void *nanoseconds) {
+  (void)event;
+  (void)nanoseconds;
+  Effort effort = take_effort(statement);
+  if (!is_any(effort)) return 0;
+  PyGILState_STATE state = PyGILState_Ensure();
+  if (!PyErr_Occurred()) { /* else that has stopped it */
+    Py_XDECREF(PyObject_CallFunction(told, "LLL", effort.rows_scanned, effort.sorts, effort.rows_indexed));
+    if (PyErr_Occurred() && PyErr_ExceptionMatches(PyExc_KeyboardInterrupt)) PyErr_SetInterrupt();
+    PyErr_Clear();
+  }
+  PyGILState_Release(state);
+  return 0;
+}
+
+static PyObject *tell_efforts(PyObject *module, PyObject *arguments) {
+  (void)module;
+  PyObject *connection, *told;
+  sqlite3 *database = PyArg_ParseTuple(arguments, "OO", &connection, &told) ? database_of(connection) : NULL;
+  if (database == NULL) return NULL;
+  /* A function of the connection's keeps `told` for as long as SQLite may call it. */
+  PyObject *kept = PyObject_CallMethod(connection, "create_scalar_function", "sOi", "fauna_effort", told, 3);
+  if (kept != NULL) sqlite3_trace_v2(database, TRACE_PROFILE, has_ended, told);
+  return kept;
+}
+
+static PyMethodDef methods[] = {
+    {"tell_efforts", tell_efforts, METH_VARARGS, "Once, of a new connection: told(rows_scanned, sorts, rows_indexed) as statements end."},
+    {NULL, NULL, 0, NULL},
+};
+
+int add_efforts(PyObject *module) { return PyModule_AddFunctions(module, methods); }

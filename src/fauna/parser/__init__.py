@@ -1,0 +1,150 @@
+"""Text to syntax tree: MariaDB 10.11's grammar by recursive descent.
+
+For      `parse(text)`, which answers one statement as `parser.ast` nodes, or raises what MariaDB would (1064 with the same
+         near text, 1065 for an empty statement, 1235 for grammar that is understood and not supported).
+Not for  resolving names, types, or the existence of anything.
+
+Invariants
+- No input makes it recurse without bound: parentheses, subqueries and prefix operators nest `core.DEPTH_MAX` deep,
+  chains of operators are read in loops, and long AND/OR chains become shallow trees.  Nothing is parsed twice.
+- A Literal's `index` is the number the lexer gave it, so literals lifted by `parser.normalize` fit the tree.
+- Every number and string that is *not* a Literal with an index in the tree (a type's length, adjacent strings, DATE '…')
+  is named in `Parsed.structural`: a plan may be shared only between texts that agree on those.
+
+Reading order: statements → query → expressions → functions; core is the token stream under all of them, names
+says what may be a name.
+
+Known limits
+- More lenient than MariaDB: `a -> '$.x'`, `DELETE FROM t alias`, `INSERT … AS new` and `FOR SHARE` of MySQL 8 are accepted, as
+  are `COUNT (*)` with a space, options of SHOW PROFILE and FLUSH in any order, and LAG with three arguments.
+- GRANT and its like are recognised by their first words only.
+- SELECT … INTO OUTFILE, JSON_TABLE, PROCEDURE, WEIGHT_STRING, CYCLE and EXCLUDE are error 1235.
+- A tree does not keep how a float or a hex literal was written: `deparse` writes 1.0e3 as 1e3 and x'41' as 0x41.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from enum import IntFlag
+from functools import partial
+from typing import Final, TypeVar
+
+from fauna.errors import error
+from fauna.parser import lexer, routine_bodies
+from fauna.parser.ast import Expr, RowType, Statement, TypeName
+from fauna.parser.core import OR, Stream
+from fauna.parser.expressions import operation
+from fauna.parser.query import nested_query
+from fauna.parser.statements import statement
+from fauna.parser.types import type_name
+
+T = TypeVar("T")
+
+
+class ParseMode(IntFlag):
+    """The flags of sql_mode that change how text is read."""
+
+    NONE = 0
+    ANSI_QUOTES = lexer.ANSI_QUOTES
+    PIPES_AS_CONCAT = lexer.PIPES_AS_CONCAT
+    NO_BACKSLASH_ESCAPES = lexer.NO_BACKSLASH_ESCAPES
+    HIGH_NOT_PRECEDENCE = lexer.HIGH_NOT_PRECEDENCE
+    IGNORE_SPACE = lexer.IGNORE_SPACE
+    REAL_AS_FLOAT = lexer.REAL_AS_FLOAT
+
+
+_FLAGS: Final = {
+    "ANSI_QUOTES": ParseMode.ANSI_QUOTES,
+    "PIPES_AS_CONCAT": ParseMode.PIPES_AS_CONCAT,
+    "NO_BACKSLASH_ESCAPES": ParseMode.NO_BACKSLASH_ESCAPES,
+    "HIGH_NOT_PRECEDENCE": ParseMode.HIGH_NOT_PRECEDENCE,
+    "IGNORE_SPACE": ParseMode.IGNORE_SPACE,
+    "REAL_AS_FLOAT": ParseMode.REAL_AS_FLOAT,
+}
+
+
+def parse_flags_of(sql_mode: str) -> int:
+    """The parser's flags under that sql_mode."""
+    flags = 0
+    for mode in sql_mode.split(","):
+        flags |= _FLAGS.get(mode, 0)
+    return flags
+
+
+@dataclass(frozen=True, slots=True)
+class Parsed:
+    """statement   the syntax tree
+    literals       how many liftable literals the text has
+    markers        how many `?` it has
+    structural     numbers of the literals that shaped the tree itself and have no slot in it
+    naming         numbers of the literals whose text is part of a column's name, as in SELECT a + 1: a plan whose
+                   result columns carry names may be shared only between texts that agree on those, too
+    naming_spans   the sorted offsets of the select items that are named by their text"""
+
+    statement: Statement
+    literals: int
+    markers: int
+    structural: tuple[int, ...]
+    naming: tuple[int, ...]
+    naming_spans: tuple[tuple[int, int], ...] = ()
+
+
+def parse(text: str, mode: int = 0, *, markers: bool = True) -> Statement:
+    """The statement that the text is; a semicolon may end it, nothing may follow.  `markers`: whether `?` may stand in it."""
+    return parse_full(text, mode, markers=markers).statement
+
+
+def parse_full(text: str, mode: int = 0, *, markers: bool = True) -> Parsed:
+    """The statement, and what a plan cache must know about its literals; `markers`: whether `?` may stand in it."""
+    p = Stream(text, int(mode), nested_query, operation, statement)
+    p.markers_allowed = markers
+    found = _read(p, statement)
+    while p.accept(";"):
+        pass
+    if p.token.kind != lexer.END:
+        p.fail()
+    literals = sum(1 for token in p.tokens if token.literal_index is not None)
+    structural = tuple(index for index in range(literals) if index not in p.used_literals)
+    return Parsed(found, literals, p.markers, structural, tuple(sorted(p.naming_literals)), tuple(sorted(p.naming_spans)))
+
+
+def _read(p: Stream, rule: Callable[[Stream], T]) -> T:
+    """A program that embeds the database may have less room for calls than `core.DEPTH_MAX` asks for."""
+    try:
+        return rule(p)
+    except RecursionError:
+        raise error("STACK_OVERRUN_NEED_MORE", p.depth) from None
+
+
+def parse_body(text: str, mode: int = 0) -> Statement:
+    """The body of a routine, a trigger or an event, as the catalog keeps it."""
+    p = Stream(text, int(mode), nested_query, operation, statement)
+    p.markers_allowed = False
+    found = _read(p, routine_bodies.body)
+    if p.token.kind != lexer.END:
+        p.fail()
+    return found
+
+
+def parse_type(text: str) -> TypeName:
+    """The type of a column or a variable."""
+    p = Stream(text, 0, nested_query, operation, statement)
+    found = _read(p, type_name)
+    if p.token.kind != lexer.END:
+        p.fail()
+    return found
+
+
+def parse_row_type(text: str, mode: int) -> RowType:
+    """Of a parameter, as the catalog keeps it."""
+    return _read(Stream(text, int(mode), nested_query, operation, statement), routine_bodies.row_type)
+
+
+def parse_expression(text: str, mode: int = 0) -> Expr:
+    """An expression alone: a CHECK, a default or a generated column as the catalog keeps it."""
+    p = Stream(text, int(mode), nested_query, operation, statement)
+    found = _read(p, partial(operation, floor=OR))
+    if p.token.kind != lexer.END:
+        p.fail()
+    return found

@@ -1,0 +1,73 @@
+"""CREATE, ALTER and DROP EVENT, as `ast` has the other statements."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal
+
+from fauna.parser.ast import Expr, Statement, TableName
+from fauna.parser.ast.accounts import AccountName
+
+Status = Literal["ENABLED", "DISABLED", "SLAVESIDE_DISABLED"]
+
+
+@dataclass(frozen=True, slots=True)
+class Schedule:
+    """AT at, or EVERY interval unit."""
+
+    at: Expr | None = None
+    interval: Expr | None = None
+    unit: str = ""
+    starts: Expr | None = None
+    ends: Expr | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Times:
+    """What a schedule comes to when it is made: as in `catalog.events`."""
+
+    execute_at: str = ""
+    interval: str = ""
+    unit: str = ""
+    starts: str = ""
+    ends: str = ""
+    time_zone: str = "SYSTEM"
+
+
+@dataclass(frozen=True, slots=True)
+class CreateEvent(Statement):
+    """text: the body's.  times: of the schedule, once it is known."""
+
+    event: TableName
+    schedule: Schedule
+    body: Statement
+    text: str
+    preserve: bool | None = None
+    status: Status | None = None
+    comment: str | None = None
+    or_replace: bool = False
+    if_not_exists: bool = False
+    definer: AccountName | None = None
+    times: Times | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class AlterEvent(Statement):
+    """None: as it was."""
+
+    event: TableName
+    schedule: Schedule | None = None
+    preserve: bool | None = None
+    new_name: TableName | None = None
+    status: Status | None = None
+    comment: str | None = None
+    body: Statement | None = None
+    text: str = ""
+    definer: AccountName | None = None
+    times: Times | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class DropEvent(Statement):
+    event: TableName
+    if_exists: bool = False

@@ -1,0 +1,219 @@
+"""What only a routine's body has: blocks, declarations, control, cursors, conditions.  All other statements are `parser.ast`'s.
+
+A body is one statement.  Names are as written; `sql.routines` finds out what they mean.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal as OneOf
+
+from fauna.parser.ast import Expr, Query, RowType, Statement, TableName, TypeName
+
+
+class LocalName(str):
+    """A local variable, where a user variable's name may stand: SELECT … INTO a, @b."""
+
+    __slots__ = ()
+
+
+# ── declarations ──
+
+
+@dataclass(frozen=True, slots=True)
+class TypeOf:
+    """TYPE OF t.c, TYPE OF variable"""
+
+    name: tuple[str, ...]
+
+
+VariableType = TypeName | TypeOf | RowType
+
+
+@dataclass(frozen=True, slots=True)
+class DeclareVariables:
+    names: tuple[str, ...]
+    type: VariableType
+    default: Expr | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Condition:
+    """What a handler is for, or a name stands for.
+
+    kind   'ERROR' (value: its number), 'SQLSTATE' (value: its five letters), 'NAME' (value: of a declared condition),
+           'SQLWARNING', 'NOT FOUND', 'SQLEXCEPTION'
+    """
+
+    kind: OneOf["ERROR", "SQLSTATE", "NAME", "SQLWARNING", "NOT FOUND", "SQLEXCEPTION"]
+    value: int | str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class DeclareCondition:
+    name: str
+    condition: Condition
+
+
+@dataclass(frozen=True, slots=True)
+class DeclareCursor:
+    name: str
+    query: Query
+    parameters: tuple[tuple[str, TypeName], ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class DeclareHandler:
+    goes_on: bool  # CONTINUE, else EXIT
+    conditions: tuple[Condition, ...]
+    body: Statement
+
+
+Declaration = DeclareVariables | DeclareCondition | DeclareCursor | DeclareHandler
+
+
+# ── control ──
+
+
+@dataclass(frozen=True, slots=True)
+class Block(Statement):
+    declarations: tuple[Declaration, ...] = ()
+    statements: tuple[Statement, ...] = ()
+    label: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class If(Statement):
+    branches: tuple[tuple[Expr, tuple[Statement, ...]], ...]
+    otherwise: tuple[Statement, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class CaseStatement(Statement):
+    """otherwise: None without ELSE, which is error 1339 when nothing applies."""
+
+    operand: Expr | None
+    branches: tuple[tuple[Expr, tuple[Statement, ...]], ...]
+    otherwise: tuple[Statement, ...] | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Loop(Statement):
+    """while_: asked before each round; until: after it."""
+
+    statements: tuple[Statement, ...]
+    label: str = ""
+    while_: Expr | None = None
+    until: Expr | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ForRange(Statement):
+    """FOR i IN [REVERSE] low .. high DO … END FOR"""
+
+    variable: str
+    low: Expr
+    high: Expr
+    statements: tuple[Statement, ...]
+    reverse: bool = False
+    label: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class ForRows(Statement):
+    """FOR row IN cursor [(arguments)] DO …, FOR row IN (SELECT …) DO …"""
+
+    variable: str
+    cursor: str
+    arguments: tuple[Expr, ...]
+    query: Query | None
+    statements: tuple[Statement, ...]
+    label: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Leave(Statement):
+    label: str
+
+
+@dataclass(frozen=True, slots=True)
+class Iterate(Statement):
+    label: str
+
+
+@dataclass(frozen=True, slots=True)
+class Return(Statement):
+    value: Expr
+
+
+# ── cursors ──
+
+
+@dataclass(frozen=True, slots=True)
+class OpenCursor(Statement):
+    name: str
+    arguments: tuple[Expr, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class FetchCursor(Statement):
+    name: str
+    into: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class FetchGroup(Statement):
+    """FETCH GROUP NEXT ROW, of an aggregate function."""
+
+
+@dataclass(frozen=True, slots=True)
+class CloseCursor(Statement):
+    name: str
+
+
+# ── conditions ──
+
+
+@dataclass(frozen=True, slots=True)
+class SignalCondition(Statement):
+    """SIGNAL, and RESIGNAL, whose condition may be None; items: MESSAGE_TEXT and the like, with their values."""
+
+    condition: Condition | None
+    items: tuple[tuple[str, Expr], ...] = ()
+    again: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class GetDiagnostics(Statement):
+    """number: of the condition; None: of the statement.  items: (target, what)"""
+
+    number: Expr | None
+    items: tuple[tuple[str, str], ...]
+
+
+# ── making and changing ──
+
+
+@dataclass(frozen=True, slots=True)
+class Compound(Statement):
+    """A statement of a body that a client sends as it is: BEGIN NOT ATOMIC … END, IF … END IF, SIGNAL …"""
+
+    body: Statement
+
+
+@dataclass(frozen=True, slots=True)
+class AlterRoutine(Statement):
+    """ALTER PROCEDURE or FUNCTION: None is left as it is."""
+
+    kind: OneOf["PROCEDURE", "FUNCTION"]
+    routine: TableName
+    comment: str | None = None
+    security: str | None = None
+    data_access: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class NoArgument(Expr):
+    """DEFAULT or IGNORE in EXECUTE … USING."""
+
+    ignore: bool

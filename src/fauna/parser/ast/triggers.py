@@ -1,0 +1,39 @@
+"""CREATE and DROP TRIGGER, as `ast` has the other statements."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal
+
+from fauna.parser.ast import Statement, TableName
+from fauna.parser.ast.accounts import AccountName
+
+Time = Literal["BEFORE", "AFTER"]
+RowEvent = Literal["INSERT", "UPDATE", "DELETE"]
+
+
+@dataclass(frozen=True, slots=True)
+class CreateTrigger(Statement):
+    """lead, named, tail, text   how it was written: see `catalog.triggers`
+    order   FOLLOWS or PRECEDES, and which
+    """
+
+    trigger: TableName
+    time: Time
+    event: RowEvent
+    table: TableName
+    body: Statement
+    text: str
+    lead: str
+    named: str
+    tail: str
+    order: tuple[str, str] | None = None
+    or_replace: bool = False
+    if_not_exists: bool = False
+    definer: AccountName | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class DropTrigger(Statement):
+    trigger: TableName
+    if_exists: bool = False

@@ -1,0 +1,56 @@
+"""`IN (1, 2, 3, …)` of a hundred constants and more: one literal, whose value is all of them.
+
+A statement then has one shape however long its list is, so that one plan serves it, and neither the parser nor the binder sees
+more than the first constant.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from typing import Final, NamedTuple
+
+LISTED_MIN: Final = 100
+"""Constants of a list from which on it is given to SQLite as one value."""
+
+INTEGERS: Final = "\x0f"
+STRINGS: Final = "\x10"
+_SIGN: Final = re.compile("[\x01-\x08\x0e\x11]")
+
+
+class Shortened(NamedTuple):
+    """What `parser.normalize.Lifted` says, with lists as tuples among the literals; text has the first constant of each."""
+
+    shape: str
+    literals: tuple[object, ...]
+    text: str
+
+
+def _lists(integers: str, strings: str) -> re.Pattern[str]:
+    runs = "|".join([rf"(?:[{signs}]\s*+,\s*+){{{LISTED_MIN - 1},}}+[{signs}]" for signs in (integers, strings)])
+    return re.compile(rf"\bIN\s*+\(\s*+({runs})\s*+\)", re.I)
+
+
+_LISTS: Final = _lists("\x01\x02", "\x07")  # as `parser.normalize` signs integers of up to 64 bits, and strings
+
+
+def shorten(shape: str, literals: Sequence[object], read: Callable[[], tuple[Sequence[str], Sequence[int]]]) -> Shortened | None:
+    """read: gives the text in pieces, and which of them are the literals.  None when there is no long list."""
+    found = list(_LISTS.finditer(shape))
+    if not found:
+        return None
+    written, places = read()
+    shapes: list[str] = []
+    values: list[object] = []
+    texts: list[str] = []
+    shape_at = value_at = text_at = 0
+    for run in found:
+        first = value_at + len(_SIGN.findall(shape, shape_at, run.start(1)))
+        last = first + len(_SIGN.findall(run[1])) - 1
+        shapes += [shape[shape_at : run.start(1)], STRINGS if run[1][0] == "\x07" else INTEGERS]
+        values += [*literals[value_at:first], tuple(literals[first : last + 1])]
+        texts += written[text_at : places[first] + 1]
+        shape_at, value_at, text_at = run.end(1), last + 1, places[last] + 1
+    return Shortened(
+        "".join([*shapes, shape[shape_at:]]), (*values, *literals[value_at:]), "".join([*texts, *written[text_at:]])
+    )

@@ -1,0 +1,563 @@
+"""Statement shapes: the text with its literals lifted out, by one pass of a regular expression.
+
+Two texts of the same shape have the same syntax tree but for the values of its literals, and literals of the same
+classes: an integer's size in bits, a decimal's digits before and after the point, string, float, hex, bit.  Whatever
+else a plan depends on is recorded with the cached plan (`plan.plan.CachedPlan`).  The text of comments is not part of
+the shape, so a trace id does not defeat the cache.
+
+    lift("select a from t where id = 5")  ->  shape "select a from t where id = \\x01", literals (5,)
+
+`INSERT … VALUES (…), (…), …` whose rows have one shape has the shape of its first row alone, and `rows` says how many
+there are; rows of several shapes come as several segments (`more`), in order.
+
+What a lexer would need to think about (executable comments, @'a') is not lifted: `lift` returns None and the
+caller parses the text.  Lexer and lift number the literals alike; a property test holds them to it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from functools import partial
+from itertools import chain
+from typing import Final, NamedTuple
+
+from fauna.errors import SqlError
+from fauna.long_strings import PIECE, split_in_steps
+from fauna.parser.lexer import (
+    ANSI_QUOTES,
+    GAP,
+    NAME_CHAR,
+    NO_BACKSLASH_ESCAPES,
+    bits_to_bytes,
+    decode_string,
+    hex_to_bytes,
+    read_float,
+    read_integer,
+    string_pattern,
+)
+from fauna.parser.long_lists import LISTED_MIN, shorten
+from fauna.parser.long_literals import LongText
+
+LiteralValue = int | float | str | bytes
+_NAME: Final = NAME_CHAR
+
+# Placeholders: control characters, which no valid text has outside of quotes.
+INT32: Final = "\x01"
+INT64: Final = "\x02"
+UINT64: Final = "\x03"
+BIGGER: Final = "\x04"  # more than 64 bits: a decimal of as many digits as follow
+DECIMAL: Final = "\x05"  # followed by two characters: digits before and after the point
+FLOAT: Final = "\x06"
+STRING: Final = "\x07"
+HEX: Final = "\x08"
+BIT: Final = "\x0e"
+BYTES: Final = "\x11"  # x'41', which is no number among numbers as 0x41 is
+COMMENT: Final = "/**/"
+
+SHAPE_CHARACTERS_MAX: Final = 65_536  # a longer shape is not worth a place in a cache
+ROW_SHAPES_MAX: Final = 64  # row shapes of one INSERT
+_DIGITS_BASE: Final = 0x100  # digit counts are written as characters from here on
+
+
+class Lifted(NamedTuple):
+    """shape    what to look a plan up by
+    literals  the values, as the lexer numbers them; a long list of an IN is one, a tuple; of an INSERT of several rows, those
+              of its rows one after another
+    text      a text of this shape, for the parser: the statement without leading comments, or cut to one row
+    rows      how many rows share the shape (1 for everything but an INSERT)
+    tail      literals after the rows, when rows > 1 or more is not empty (ON DUPLICATE KEY UPDATE a = 5)
+    more      the further segments of an INSERT whose rows differ in shape, each with its own rows and literals
+    """
+
+    shape: str
+    literals: tuple[LiteralValue, ...]
+    text: str
+    rows: int = 1
+    tail: tuple[LiteralValue, ...] = ()
+    more: tuple[Lifted, ...] = ()
+
+
+@dataclass(frozen=True)
+class Spelling:
+    """The literals and comments of `text` that appear in column names, each with its position among the text's pieces."""
+
+    flags: int
+    text: str
+    parts: tuple[tuple[int, str], ...]
+
+    def __call__(self, text: str) -> bool:
+        """Check that a text of the same shape writes them the same way."""
+        if text == self.text:
+            return True
+        parts = _split(text, self.flags)
+        return all(place < len(parts) and parts[place] == part for place, part in self.parts)
+
+
+# ── finding literals ──
+#
+# Each pattern begins with one character class, so that the regex engine skips to candidates quickly; the branches then
+# look back at the character just read.
+
+_CONTROL: Final = r"\x01-\x08\x0e-\x1f"
+_NUMBER: Final = (
+    rf"(?<=[0-9])(?<![{_NAME}@][0-9])(?<![{_NAME}`]\.[0-9])"
+    rf"(?:(?<=0)x[0-9A-Fa-f]+(?![{_NAME}])|(?<=0)b[01]+(?![{_NAME}])"
+    rf"|[0-9]*(?:\.[0-9]*(?:[eE][-+]?[0-9]+)?|[eE][-+]?[0-9]+|(?![{_NAME}])))"
+    rf"|(?<=\.)(?<![{_NAME}`]\.)[0-9]+(?:[eE][-+]?[0-9]+)?"
+)
+# What makes a text not liftable.  A quote or comment that never closes takes all the rest, lest the search for its end
+# be repeated from each quote after it.
+_ODD: Final = rf"(?<=[{_CONTROL}])|(?<=[xXbB@]')|(?<=@\")|(?<=['\"`])[\s\S]*|(?<=/)\*(?!M?!)[\s\S]*"
+
+
+def _literal_pattern(flags: int, quiet: bool) -> re.Pattern[str]:
+    """Captures literals; unless `quiet` also quoted names and comments."""
+    single = rf"(?<=')(?<![xXbB@]'){string_pattern(chr(39), flags)[1:]}"
+    double = rf'(?<=")(?<!@"){string_pattern(chr(34), flags)[1:]}'
+    if flags & ANSI_QUOTES:
+        double = f'(?<="){string_pattern(chr(34), NO_BACKSLASH_ESCAPES)[1:]}'
+    first = rf"['\"0-9.{_CONTROL}]"
+    others = ""
+    if not quiet:
+        first = rf"['\"0-9.{_CONTROL}`\#/-]"
+        others = (
+            rf"|(?<=`){string_pattern('`', NO_BACKSLASH_ESCAPES)[1:]}"
+            r"|(?<=\#)[^\n]*"
+            r"|(?<=-)-(?=[\x00-\x20]|\Z)[^\n]*"
+            r"|(?<=/)\*(?!M?!).*?\*/"
+        )
+    return re.compile(rf"({first}(?:{_NUMBER}|{single}|{double}{others}|{_ODD}))", re.S)
+
+
+_Splitter = Callable[[str], list[str]]
+_QUOTED_BYTES: Final = re.compile(rf"(?<![{_NAME}@.])(?:[xX]'(?:[0-9A-Fa-f]{{2}})*+'|[bB]'[01]*+')")
+_BYTES_SPLITTERS: Final[dict[int, _Splitter]] = {}
+
+
+def _bytes_splitter(flags: int) -> _Splitter:
+    """Of texts with x'41' or b'101'.  Slower: these do not begin with one of a few characters."""
+    found = _BYTES_SPLITTERS.get(flags)
+    if found is None:
+        others = _literal_pattern(flags, False).pattern[1:]
+        found = _BYTES_SPLITTERS[flags] = re.compile(f"({_QUOTED_BYTES.pattern}|{others}", re.S).split
+    return found
+
+
+_SPLITTERS: Final[dict[int, tuple[_Splitter, _Splitter]]] = {}
+
+
+def _splitters(flags: int) -> tuple[_Splitter, _Splitter]:
+    """Of texts without backticks and comments, and of all others."""
+    found = _SPLITTERS.get(flags)
+    if found is None:
+        found = _SPLITTERS[flags] = (_literal_pattern(flags, True).split, _literal_pattern(flags, False).split)
+    return found
+
+
+def _long_splitter(flags: int) -> _Splitter:
+    """Of texts so long that other threads must run meanwhile."""
+    return partial(split_in_steps, _literal_pattern(flags, False))
+
+
+_SCAN_FLAGS: Final = ANSI_QUOTES | NO_BACKSLASH_ESCAPES
+_LEADING_COMMENTS: Final = re.compile(GAP)
+
+
+def lift(text: str, flags: int = 0) -> Lifted | None:
+    """The text's shape and literals; None when it has to be parsed each time."""
+    flags &= _SCAN_FLAGS
+    if type(text) is LongText:
+        lifted = lift(str(text), flags)
+        return _with_long_literals(lifted, text) if lifted is not None else None
+    text = text.strip(" \t\r\n;")
+    if text[:1] in "/-#":
+        text = _LEADING_COMMENTS.sub("", text, 1)
+    try:
+        if text[:1] in "iIrR" and _SEVERAL_ROWS.search(text):
+            lifted = _lift_rows(text, flags)
+            if lifted is not None:
+                return lifted
+        lifted = _lift_plain(text, flags) or _lift_with_bytes(text, flags)
+        if lifted is not None and len(lifted.literals) >= LISTED_MIN:
+            lifted = _with_lists(lifted, flags)
+        return lifted if lifted is not None and len(lifted.shape) <= SHAPE_CHARACTERS_MAX else None
+    except SqlError:  # a number beyond DOUBLE: the parser tells
+        return None
+
+
+def _with_long_literals(lifted: Lifted, text: LongText) -> Lifted:
+    return lifted._replace(
+        literals=text.with_values(lifted.literals),
+        text=LongText.of(lifted.text, text.values),
+        tail=text.with_values(lifted.tail),
+        more=tuple([_with_long_literals(segment, text) for segment in lifted.more]),
+    )
+
+
+# With what every dump reads its tables; the one comment to be executed that is known to hold no literal.
+_SKIPS_CACHE: Final = re.compile(r"\A(SELECT) /\*!40001 (SQL_NO_CACHE) \*/", re.I)
+
+
+def _lift_plain(text: str, flags: int, split: _Splitter | None = None) -> Lifted | None:
+    quiet, full = _SPLITTERS.get(flags) or _splitters(flags)
+    if len(text) > PIECE:
+        quiet = full = _long_splitter(flags)
+    if split is not None:
+        parts = split(text)
+    elif "`" in text or "--" in text or "#" in text or "/*" in text:
+        if "/*!" in text or "/*M!" in text:
+            text = _SKIPS_CACHE.sub(r"\1 \2", text)
+            if "/*!" in text or "/*M!" in text:
+                return None
+        parts = full(text)
+    else:
+        parts = quiet(text)
+    literals: list[LiteralValue] = []
+    add = literals.append
+    if not parts[-1] and len(parts) > 1 and parts[-2][0] in "'\"" and not _closed(flags).fullmatch(parts[-2]):
+        return None
+    for position in range(1, len(parts), 2):
+        source = parts[position]
+        first = source[0]
+        if first == "'":
+            if len(source) == 1:
+                return None
+            body = source[1:-1]
+            add(decode_string(source, flags) if "'" in body or "\\" in body else body)
+            parts[position] = STRING
+        elif source.isdigit():
+            value = int(source) if len(source) < 4000 else read_integer(source)
+            add(value)
+            parts[position] = INT32 if value <= 0x7FFFFFFF else _wide_integer(value)
+        elif first in _STAY:
+            if first == '"' and not flags & ANSI_QUOTES:
+                if len(source) == 1:
+                    return None
+                add(decode_string(source, flags))
+                parts[position] = STRING
+            elif first in "#-" or first == "/" and source.endswith("*/", 2):
+                parts[position] = COMMENT
+        elif first in "0123456789.":
+            value_, parts[position] = _number(source)
+            add(value_)
+        elif first in "xXbB":
+            value_, parts[position] = _quoted_bytes(source)
+            add(value_)
+        else:
+            return None
+    return Lifted("".join(parts), tuple(literals), text)
+
+
+def _with_lists(lifted: Lifted, flags: int) -> Lifted:
+    """Long lists of constants as one literal each."""
+    short = shorten(lifted.shape, lifted.literals, partial(pieces, lifted.text, flags))
+    return Lifted(short.shape, short.literals, short.text) if short is not None else lifted  # type: ignore[arg-type]
+
+
+def _split(text: str, flags: int) -> list[str]:
+    flags &= _SCAN_FLAGS
+    if _QUOTED_BYTES.search(text):
+        return _bytes_splitter(flags)(text)
+    return _long_splitter(flags)(text) if len(text) > PIECE else _splitters(flags)[1](text)
+
+
+def spelling_of(text: str, flags: int, spans: Sequence[tuple[int, int]]) -> Spelling | None:
+    """Record how the literals and comments inside `spans` (sorted offsets) are written; None if there are none."""
+    if not spans:
+        return None
+    found: list[tuple[int, str]] = []
+    offset = span = 0
+    for place, part in enumerate(_split(text, flags)):
+        while span < len(spans) and spans[span][1] <= offset:
+            span += 1
+        if place % 2 and part[0] != "`" and span < len(spans) and spans[span][0] <= offset:
+            found.append((place, part))
+        offset += len(part)
+    return Spelling(flags, text, tuple(found)) if found else None
+
+
+def pieces(text: str, flags: int) -> tuple[list[str], list[int]]:
+    """Split the text into pieces, and list which of them are literals."""
+    parts = _split(text, flags)
+    stay = _STAY if flags & ANSI_QUOTES else _STAY - {'"'}
+    return parts, [place for place in range(1, len(parts), 2) if parts[place][0] not in stay]
+
+
+def _lift_with_bytes(text: str, flags: int) -> Lifted | None:
+    """The same for a text that may have x'41' or b'101' in it."""
+    if "/*!" in text or "/*M!" in text or not _QUOTED_BYTES.search(text):
+        return None
+    return _lift_plain(text, flags, _bytes_splitter(flags))
+
+
+_CLOSED: Final[dict[int, re.Pattern[str]]] = {}
+
+
+def _closed(flags: int) -> re.Pattern[str]:
+    """A string that ends."""
+    found = _CLOSED.get(flags)
+    if found is None:
+        found = _CLOSED[flags] = re.compile(f"{string_pattern(chr(39), flags)}|{string_pattern(chr(34), flags)}", re.S)
+    return found
+
+
+_STAY: Final = frozenset('`#-/"')
+
+
+def _wide_integer(value: int) -> str:
+    if value <= 0x7FFFFFFFFFFFFFFF:
+        return INT64
+    return UINT64 if value <= 0xFFFFFFFFFFFFFFFF else BIGGER + chr(_DIGITS_BASE + len(str(value)))
+
+
+def _quoted_bytes(source: str) -> tuple[LiteralValue, str]:
+    """The value and placeholder of x'41' or b'101'."""
+    return (hex_to_bytes(source[2:-1]), BYTES) if source[0] in "xX" else (bits_to_bytes(source[2:-1]), BIT)
+
+
+def _number(source: str) -> tuple[LiteralValue, str]:
+    """The value and placeholder of a number that is not plain digits."""
+    second = source[1:2]
+    if second == "x":
+        return hex_to_bytes(source[2:]), HEX
+    if second == "b":
+        return bits_to_bytes(source[2:]), BIT
+    if "e" in source or "E" in source:
+        return read_float(source), FLOAT
+    whole, _, fraction = source.partition(".")
+    return source, f"{DECIMAL}{chr(_DIGITS_BASE + min(len(whole), 255))}{chr(_DIGITS_BASE + min(len(fraction), 255))}"
+
+
+# ── INSERT of many rows ──
+
+_SEVERAL_ROWS: Final = re.compile(r"\)\s*,\s*\(")
+_COMMA: Final = re.compile(rf"{GAP},{GAP}(?=\()")
+# The clauses that apply to each row separately; any other tail needs the whole statement.
+_TAIL: Final = re.compile(rf"{GAP}(?:\Z|(?:ON|AS|RETURNING)\b)", re.I)
+
+
+class _Grammar(NamedTuple):
+    """How the text of an INSERT up to its first row, and any one row, look."""
+
+    head: re.Pattern[str]
+    row: re.Pattern[str]
+
+
+_GRAMMARS: Final[dict[int, _Grammar]] = {}
+
+
+def _grammar(flags: int) -> _Grammar:
+    found = _GRAMMARS.get(flags)
+    if found is None:
+        found = _GRAMMARS[flags] = _build_grammar(flags)
+    return found
+
+
+def _build_grammar(flags: int) -> _Grammar:
+    name = rf"(?:[{_NAME}]+|`[^`]*`)"
+    head = re.compile(
+        rf"(?:INSERT|REPLACE)(?:\s+(?:LOW_PRIORITY|DELAYED|HIGH_PRIORITY|IGNORE))*(?:\s+INTO)?\s*{name}(?:\s*\.\s*{name})?"
+        rf"\s*(?:\((?:\s*{name}\s*,?)*+\)\s*)?VALUES?\s*(?=\()",
+        re.I,
+    )
+    single = string_pattern("'", flags)
+    double = string_pattern('"', flags | NO_BACKSLASH_ESCAPES if flags & ANSI_QUOTES else flags)
+    atom = rf"[^()'\"`\#/\-;]++|{single}|{double}|`[^`]*`|-(?!-)|/(?!\*)"
+    row = re.compile(rf"\((?:{atom}|\((?:{atom}|\((?:{atom})*+\))*+\))*+\)", re.S)
+    return _Grammar(head, row)
+
+
+class _RowShape:
+    """The rows of one shape: a pattern that reads a row, with a group per literal, and how to decode each group."""
+
+    __slots__ = ("shape", "pattern", "decoders", "sample")
+
+    def __init__(self, shape: str, row: str, flags: int) -> None:
+        parts = _split(row, flags)
+        pattern = [r"\s*,\s*"]
+        self.decoders: list[Callable[[str], LiteralValue] | None] = []
+        for position, part in enumerate(parts):
+            if position % 2 == 0 or (part[0] in _STAY and not (part[0] == '"' and not flags & ANSI_QUOTES)):
+                pattern.append(re.escape(part))
+            else:
+                group, decoder = _literal_group(part, flags)
+                pattern.append(group)
+                self.decoders.append(decoder)
+        self.shape = shape
+        self.sample = row
+        self.pattern = re.compile("".join(pattern), re.S)
+
+    def decode(self, rows: list[tuple[str, ...]]) -> list[LiteralValue]:
+        """The literals of the rows, one row after another."""
+        flat: list[LiteralValue] = list(chain.from_iterable(rows))
+        width = len(self.decoders)
+        for column, decoder in enumerate(self.decoders):
+            if decoder is not None:
+                flat[column::width] = map(decoder, flat[column::width])  # type: ignore[arg-type]
+        return flat
+
+
+# Digits of each integer class, nearly: what they leave out is still right, but read row by row.
+_INTEGER_GROUPS: Final = {
+    INT32: r"([0-9]{1,9}|1[0-9]{9}|20[0-9]{8}|21[0-3][0-9]{7})",
+    INT64: r"([3-9][0-9]{9}|2[2-9][0-9]{8}|[1-9][0-9]{10,17}|[1-8][0-9]{18})",
+}
+
+
+def _literal_group(source: str, flags: int) -> tuple[str, Callable[[str], LiteralValue] | None]:
+    """A pattern with one group for literals of the same class, and the group's decoder (None: as it is)."""
+    first = source[0]
+    if first in "'\"":
+        body = string_pattern(first, flags)[1:-1]
+
+        def decode(inner: str) -> LiteralValue:
+            return decode_string(first + inner + first, flags) if "\\" in inner or first in inner else inner
+
+        return f"{first}({body}){first}", decode
+    if source.isdigit():
+        value = int(source) if len(source) < 4000 else read_integer(source)
+        wanted = INT32 if value <= 0x7FFFFFFF else _wide_integer(value)
+        return _INTEGER_GROUPS.get(wanted, f"({re.escape(source)})"), int
+    if first in "xX":
+        return "[xX]'((?:[0-9A-Fa-f]{2})*+)'", hex_to_bytes
+    if first in "bB":
+        return "[bB]'([01]*+)'", bits_to_bytes
+    value_, placeholder = _number(source)
+    if placeholder == HEX:
+        return "0x([0-9A-Fa-f]+)", hex_to_bytes
+    if placeholder == BIT:
+        return "0b([01]+)", bits_to_bytes
+    if placeholder == FLOAT:
+        return r"([0-9]*\.?[0-9]*[eE][-+]?[0-9]+)", read_float
+    whole, _, fraction = source.partition(".")
+    return rf"([0-9]{{{len(whole)}}}\.[0-9]{{{len(fraction)}}})", None
+
+
+class _Segment:
+    """Rows in a row that share a shape."""
+
+    __slots__ = ("row_shape", "literals", "rows")
+
+    def __init__(self, row_shape: _RowShape) -> None:
+        self.row_shape = row_shape
+        self.literals: list[LiteralValue] = []
+        self.rows = 0
+
+    def add(self, literals: Iterable[LiteralValue], rows: int) -> None:
+        self.literals.extend(literals)
+        self.rows += rows
+
+
+def _lift_rows(text: str, flags: int) -> Lifted | None:
+    """An INSERT of several rows; None when it does not look like one that can be cut into rows."""
+    grammar = _grammar(flags)
+    head = grammar.head.match(text)
+    if head is None or "/*!" in text[:64]:
+        return None
+    known: dict[str, _RowShape] = {}
+    segments: list[_Segment] = []
+    position = head.end()
+    while True:
+        row = grammar.row.match(text, position)
+        if row is None:
+            return None
+        lifted = _lift_plain(row[0], flags) or _lift_with_bytes(row[0], flags)
+        if lifted is None:
+            return None
+        row_shape = known.get(lifted.shape)
+        if row_shape is None:
+            if len(known) == ROW_SHAPES_MAX or "ROWNUM" in lifted.shape.upper():  # which differs between rows of one shape
+                return None
+            row_shape = known[lifted.shape] = _RowShape(lifted.shape, row[0], flags)
+        _segment(segments, row_shape).add(lifted.literals, 1)
+        position = _read_known_rows(text, row.end(), segments, known)
+        comma = _COMMA.match(text, position)
+        if comma is None:
+            return _assembled(text[: head.end()], segments, text[position:], flags)
+        position = comma.end()
+
+
+class FirstRow(NamedTuple):
+    """Of an INSERT of several rows.
+
+    lifted  the statement as if it had that row alone
+    head    the text up to the rows, which begin at `start`, in bytes of UTF-8
+    """
+
+    lifted: Lifted
+    head: str
+    start: int
+
+
+def first_row(text: str, flags: int = 0) -> FirstRow | None:
+    """None when the text does not begin like such an INSERT."""
+    flags &= _SCAN_FLAGS
+    grammar = _grammar(flags)
+    begin = len(text) - len(text.lstrip())
+    head = grammar.head.match(text, begin)
+    row = grammar.row.match(text, head.end()) if head is not None else None
+    if head is None or row is None or _COMMA.match(text, row.end()) is None or "/*!" in row[0]:
+        return None
+    lifted = lift(head[0] + row[0], flags)
+    return FirstRow(lifted, head[0], len(text[: head.end()].encode())) if lifted is not None else None
+
+
+def _segment(segments: list[_Segment], row_shape: _RowShape) -> _Segment:
+    """The last segment if it has this shape, else a new one."""
+    if not segments or segments[-1].row_shape is not row_shape:
+        segments.append(_Segment(row_shape))
+    return segments[-1]
+
+
+def _read_known_rows(text: str, position: int, segments: list[_Segment], known: dict[str, _RowShape]) -> int:
+    """Read rows for as long as they have shapes already met; returns where they end."""
+    end = _read_rows(text, position, segments[-1])
+    while True:
+        before = end
+        for row_shape in known.values():
+            found = row_shape.pattern.match(text, end)
+            if found is not None:
+                segment = _segment(segments, row_shape)
+                segment.add(row_shape.decode([found.groups()]), 1)
+                end = _read_rows(text, found.end(), segment)
+                break
+        if end == before:
+            return end
+
+
+def _read_rows(text: str, position: int, segment: _Segment) -> int:
+    """Read further rows of the segment's shape; returns where they end."""
+    scan = segment.row_shape.pattern.scanner(text, position).match  # type: ignore[attr-defined]
+    rows: list[tuple[str, ...]] = []
+    add = rows.append
+    last: re.Match[str] | None = None
+    for last in iter(scan, None):
+        add(last.groups())
+    if last is None:
+        return position
+    segment.add(segment.row_shape.decode(rows), len(rows))
+    return last.end()
+
+
+def _assembled(head: str, segments: list[_Segment], tail_text: str, flags: int) -> Lifted | None:
+    if not _TAIL.match(tail_text):
+        return None
+    tail = _lift_plain(tail_text, flags) if tail_text else Lifted("", (), "")
+    if tail is None:
+        return None
+    texts: dict[str, tuple[str, str]] = {}
+    found: list[Lifted] = []
+    for segment in segments:
+        row = segment.row_shape
+        if row.shape not in texts:
+            texts[row.shape] = head + row.shape + tail.shape, head + row.sample + tail_text
+        shape, text = texts[row.shape]
+        if segment.rows == 1:  # then the tail's literals simply follow the row's
+            found.append(Lifted(shape, (*segment.literals, *tail.literals), text))
+        else:
+            found.append(Lifted(shape, tuple(segment.literals), text, segment.rows, tail.literals))
+    if len(found[0].shape) > SHAPE_CHARACTERS_MAX:
+        return None
+    return found[0]._replace(more=tuple(found[1:])) if len(found) > 1 else found[0]

@@ -1,0 +1,123 @@
+"""Text that carries bytes which are no characters of its set: pictures between the quotes of a statement, above all.
+
+`kept` reads any bytes as text, `raw` gives the same bytes again.  What is no character stands there as a surrogate, U+DC00 and
+the byte; so does a character whose code encoding would not give again.  Two bytes that have the form of a character stay a pair
+even when the set has none there: the second may be that of a quote or a backslash, and MariaDB does not take it for one.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from functools import cache
+from typing import Final
+
+from fauna.parser.encodings import BYTE_0, CODEC_PREFIX, PAIRS, RAW_BYTES, WITH_ASCII_HALVES
+
+
+def kept(data: bytes, codec: str) -> str:
+    """`data` as text that `raw` makes the same bytes of, whatever they are."""
+    if codec == "utf-8":  # Python's own handler is quick, and right: what is no character there has no byte of ASCII in it
+        return data.decode(codec, "surrogateescape")
+    text = data.decode(codec, RAW_BYTES)
+    ambiguous = None if data.isascii() else _ambiguous(codec)
+    return text if ambiguous is None or raw(text, codec) == data else _in_pieces(data, codec, ambiguous, _decoded)
+
+
+def raw(text: str, codec: str) -> bytes:
+    """The bytes of a text in a character set; a character that the set lacks is a question mark."""
+    try:
+        return text.encode(codec, "surrogateescape")
+    except UnicodeEncodeError:
+        return text.encode(codec, RAW_BYTES)
+
+
+def is_text(text: str) -> bool:
+    """Whether there are characters only in it, no bytes."""
+    try:
+        text.encode()
+    except UnicodeEncodeError:
+        return False
+    return True
+
+
+def as_text(text: str, codec: str) -> str:
+    """The text with characters for all bytes that are some; what is left is none."""
+    data = raw(text, codec)
+    try:
+        return data.decode(codec)
+    except UnicodeDecodeError:
+        return text
+
+
+def with_shown_bytes(text: str) -> str:
+    """The text with its bytes that are no characters as MariaDB writes them: \\xFF."""
+    return text if is_text(text) else _BYTE.sub(lambda found: f"\\x{ord(found[0]) - BYTE_0:02X}", text)
+
+
+_BYTE: Final = re.compile("[\udc00-\udcff]")
+
+
+def _in_pieces(data: bytes, codec: str, cut: re.Pattern[bytes], read: Callable[[bytes, str], str]) -> str:
+    """`data` as text that `read` makes, but for the bytes in the pattern's group; before them it takes whole characters."""
+    pieces: list[str] = []
+    position = 0
+    while found := cut.match(data, position):
+        start, end = found.span(1)
+        pieces += read(data[position:start], codec), "".join([chr(BYTE_0 + byte) for byte in data[start:end]])
+        position = end
+    return "".join(pieces) + read(data[position:], codec)
+
+
+def _decoded(data: bytes, codec: str) -> str:
+    return data.decode(codec, RAW_BYTES)
+
+
+def _one_of(values: frozenset[int] | set[int]) -> bytes:
+    """A pattern for one of these bytes."""
+    return b"[" + b"".join([b"\\x%02x" % byte for byte in sorted(values)]) + b"]"
+
+
+@cache
+def _ambiguous(codec: str) -> re.Pattern[bytes] | None:
+    """Codes of characters that encoding gives another code for, in a text read from its start; None: there are none."""
+    firsts, seconds = PAIRS.get(codec.removeprefix(CODEC_PREFIX), (frozenset[int](), frozenset[int]()))
+    codes = [bytes((byte,)) for byte in range(0x80, 0x100) if byte not in firsts]
+    codes += [bytes((first, second)) for first in firsts for second in seconds]
+    texts = b"\n".join(codes).decode(codec, RAW_BYTES)
+    found: dict[bytes, set[int]] = {}
+    for code, back in zip(codes, raw(texts, codec).split(b"\n"), strict=True):
+        if code != back:
+            found.setdefault(code[:-1], set()).add(code[-1])
+    if not found:
+        return None
+    ambiguous = b"|".join([(b"\\x%02x" % first[0] if first else b"") + _one_of(lasts) for first, lasts in found.items()])
+    pair = _one_of(firsts) + _one_of(seconds) + b"|" if firsts else b""
+    return re.compile(b"(?:(?!%b)(?:%b.))*+(%b)" % (ambiguous, pair, ambiguous), re.S)
+
+
+# ── statements ──
+
+
+def of_statement(data: bytes, codec: str) -> str:
+    """As `kept`, for the text of a statement.  After a backslash one byte is taken alone, even one that together with the next
+    looks like a character: libmariadb escapes it so, to keep it from taking the next backslash with it."""
+    escaped = _ESCAPED_FIRST_BYTES.get(codec)
+    if escaped is None or not escaped[0].search(data):
+        return kept(data, codec)
+    return _in_pieces(data, codec, escaped[1], kept)
+
+
+def _escaped_first_byte(firsts: frozenset[int], seconds: frozenset[int]) -> tuple[re.Pattern[bytes], re.Pattern[bytes]]:
+    """What to look for at once, and what goes up to the byte from the last one on."""
+    first, second = _one_of(firsts), _one_of(seconds)
+    other = b"[^\\\\" + first[1:]
+    run = b"(?:%b%b|%b|%b(?!%b)|\\\\(?:[^%b|%b(?!\\\\)))*+" % (first, second, other, first, second, first[1:], first)
+    return re.compile(b"\\\\%b\\\\" % first), re.compile(b"%b\\\\(%b)(?=\\\\)" % (run, first), re.S)
+
+
+_ESCAPED_FIRST_BYTES: Final = {
+    CODEC_PREFIX + charset: _escaped_first_byte(*pairs)
+    for charset, pairs in PAIRS.items()
+    if CODEC_PREFIX + charset in WITH_ASCII_HALVES
+}

@@ -1,0 +1,362 @@
+"""The connections that a query node has to the primary, shared by its clients.
+
+A session keeps the door that it has had last, so that it costs nothing to go on with it.  When all are taken, the one that was
+used least lately is given to another session, unless its own could not go on elsewhere: it has a transaction, or has left
+something behind.  What sessions have set is set again then.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import ssl
+from collections import deque
+from collections.abc import Callable, Coroutine
+from typing import Final, Protocol
+
+from fauna.cluster.topology import Group
+from fauna.errors import SqlError, error
+from fauna.router.backend.connection import Door, DoorClosed, DoorRefused
+from fauna.router.backend.response_parser import PREPARED
+from fauna.router.backend.session import ServerSession
+from fauna.router.relay_threads import RelayThreads
+
+log = logging.getLogger("fauna")
+_COM_INIT_DB: Final = b"\x02"
+_COM_RESET_CONNECTION: Final = b"\x1f"
+_LOOK_S: Final = 60.0
+_IDLE_S: Final = 10.0
+_AGAIN_S: Final = 0.2  # between two tries at a primary that does not let us in
+
+
+class Leader(Protocol):
+    """Whose connections these are: see `primary.Primary`."""
+
+    @property
+    def group(self) -> Group | None: ...
+    @property
+    def door(self) -> str | None: ...
+    @property
+    def look(self) -> Callable[[], None]: ...
+    @property
+    def changed(self) -> Callable[[float], Coroutine[None, None, None]]: ...
+
+
+class Pool:
+    """shared_max   how many connections there are, this node's own among them, but for sessions that need one of their own
+    wait_s          how long a command waits for a primary, and for a free connection
+    waiting         commands that do
+    written         grows with each command that may have changed something; `threads` count their own
+    threads         that can have a session's door, while nobody else needs it
+    current         this node knows the accounts as they are; else commands wait for that
+    """
+
+    def __init__(self, primary: Leader, node: str, tls: ssl.SSLContext | None, shared_max: int, wait_s: float) -> None:
+        self.shared_max = shared_max
+        self.wait_s = wait_s
+        self.current = True
+        self.written = 0
+        self.threads = RelayThreads()
+        self._again_current = asyncio.Event()
+        self._primary = primary
+        self._node = node
+        self._tls = tls
+        self._loop = asyncio.get_running_loop()
+        self._doors: dict[Door, ServerSession | None] = {}
+        self._made: set[Door] = set()  # those outside of the pool, too
+        self._cleaning: set[Door] = set()  # given back, and not yet reset
+        self._opening = 0
+        self.waiting: deque[asyncio.Future[None]] = deque()
+        self._tasks: set[asyncio.Task[None]] = set()
+
+    # --- for sessions --------------------------------------------------------------------------------------------------
+
+    def have(self, session: ServerSession) -> None:
+        self._start(self._find(session))
+
+    @property
+    def alone(self) -> bool:
+        group = self._primary.group
+        return group is not None and group.alone
+
+    def has_spare(self, besides: ServerSession) -> bool:
+        owners = self._doors.values()
+        return self._has_room() or any(owner is None or owner is not besides and owner.can_share for owner in owners)
+
+    def _has_room(self) -> bool:
+        return self._shared() + self._opening < self.shared_max
+
+    def _recall(self) -> None:
+        """No thread has a door."""
+        for owner in [*self._doors.values()]:
+            if owner is not None:
+                owner.recall()
+
+    def give_back(self, door: Door) -> None:
+        """Its session is over."""
+        door.owner = None
+        if not door.open:
+            return
+        self._doors[door] = None
+        self._cleaning.add(door)
+        self._start(self._clean(door))
+
+    async def _clean(self, door: Door) -> None:
+        """At once: an open transaction has locks."""
+        try:
+            await self._reset(door)
+        except (DoorClosed, SqlError):
+            self._drop(door)
+        finally:
+            self._cleaning.discard(door)
+        self.wake()
+
+    async def _find(self, session: ServerSession) -> None:
+        try:
+            door = await self._door_for(session)
+        except Exception as problem:  # noqa: BLE001 (the client is told)
+            session.refused(problem)
+        else:
+            session.go_on(door)
+
+    async def _door_for(self, session: ServerSession) -> Door:
+        deadline = self._loop.time() + self.wait_s
+        reason = "there is none yet"
+        while True:
+            left = deadline - self._loop.time()
+            if left <= 0:
+                raise error("NO_PRIMARY", reason)
+            if not self.current:
+                reason = "its accounts cannot be asked about"
+                await self._until_current(left)
+                continue
+            if session.door is not None and session.door.open:
+                return session.door
+            if self._primary.door is None:
+                await self._primary.changed(left)
+                continue
+            if not self.has_spare(session):
+                self._recall()
+            try:
+                door = self._free(session) or await self._opened(session, left)
+                if door is None:
+                    reason = "all connections are taken"
+                    continue
+                try:
+                    await self._prepare(door, session)
+                except BaseException:
+                    self._drop(door)
+                    raise
+                return door
+            except DoorRefused as refused:
+                reason = refused.message
+            except DoorClosed as problem:
+                reason = str(problem)
+            self._primary.look()
+            await self._primary.changed(min(left, _AGAIN_S))
+
+    async def _until_current(self, left_s: float) -> None:
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(left_s):
+                await self._again_current.wait()
+
+    def hold(self) -> None:
+        """Let no command through until `go_on`."""
+        self.current = False
+        self._again_current.clear()
+
+    def go_on(self) -> None:
+        self.current = True
+        self._again_current.set()
+
+    def _free(self, session: ServerSession) -> Door | None:
+        """One that nobody has, or, when there are enough, that somebody can do without.  One that does not fit makes room."""
+        free = [door for door, owner in self._doors.items() if owner is None and door not in self._cleaning]
+        fitting = next((door for door in free if _fits(door, session)), None)
+        if fitting is not None:
+            return self._given(fitting, session)
+        if self._has_room():
+            return None
+        door = free[0] if free else self._taken()
+        if door is None:
+            return None
+        if _fits(door, session):
+            return self._given(door, session)
+        self._drop(door)
+        return None
+
+    def _taken(self) -> Door | None:
+        """From a session that could go on with another one; those that are used less go first."""
+        for door, owner in [*self._doors.items()] * 2:
+            if owner is not None and owner.can_share:
+                if owner.recent:
+                    owner.recent = False
+                else:
+                    owner.leave()
+                    return door
+        return None
+
+    def _drop(self, door: Door) -> None:
+        self._doors.pop(door, None)
+        self._made.discard(door)
+        door.close()
+
+    def _shared(self) -> int:
+        """With those outside of the pool."""
+        shared = sum(owner is None or not owner.remembered.stays and not owner.in_transaction for owner in self._doors.values())
+        return shared + len(self._made) - len(self._doors)
+
+    def _given(self, door: Door, session: ServerSession) -> Door:
+        self._doors.pop(door, None)
+        self._doors[door] = session
+        return door
+
+    async def _opened(self, session: ServerSession, left_s: float) -> Door | None:
+        """A new one, or None after another session has ended a command."""
+        if not self._has_room():
+            free = self._loop.create_future()
+            self.waiting.append(free)
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(min(left_s, _AGAIN_S)):
+                    await free
+            return None
+        self._opening += 1
+        try:
+            door = await self.connect(session.capabilities)
+        finally:
+            self._opening -= 1
+        return self._given(door, session)
+
+    async def connect(self, capabilities: int) -> Door:
+        """A connection of nobody's, outside of the pool."""
+        group, address = self._primary.group, self._primary.door
+        if group is None or address is None:
+            raise DoorClosed("nobody leads the group")
+        hello = {"node": self._node, "epoch": group.epoch, "catalog": group.catalog, "capabilities": capabilities}
+        door = await self._reached(address, hello, group.epoch)
+        if door.open:
+            self._made.add(door)
+            door.on_lost = self._forget
+        return door
+
+    async def _reached(self, address: str, hello: dict[str, object], epoch: int) -> Door:
+        """A machine that is gone says nothing: the attempt ends when another one leads."""
+        attempt = self._loop.create_task(Door.connect(address, self._tls, hello))
+        try:
+            while not attempt.done() and self._primary.group is not None and self._primary.group.epoch == epoch:
+                changed = self._loop.create_task(self._primary.changed(_LOOK_S))
+                await asyncio.wait((attempt, changed), return_when=asyncio.FIRST_COMPLETED)
+                changed.cancel()
+            if not attempt.done():
+                raise DoorClosed(f"another node than that at {address} leads")
+            return attempt.result()
+        finally:
+            attempt.cancel()
+
+    async def leave_former(self) -> None:
+        """A primary that stands still closes nothing: whoever waits for its answer is told once another one leads."""
+        while True:
+            await self._primary.changed(_LOOK_S)
+            self._recall()
+            address = self._primary.door
+            for door in [each for each in self._made if address not in (None, each.address)]:
+                door.transport.abort()
+
+    async def leave_idle(self) -> None:
+        """Sessions that have left something behind have a connection of their own, while they are used: whoever says nothing for
+        ten seconds or twenty gives it back when there are too many, and finds all of it again at the next one."""
+        while True:
+            await asyncio.sleep(_IDLE_S)
+            for door, owner in [*self._doors.items()]:
+                if len(self._made) <= self.shared_max:
+                    break
+                if owner is None:
+                    if door not in self._cleaning:
+                        self._drop(door)
+                elif owner.recent:
+                    owner.recent = False
+                elif owner.can_leave:
+                    owner.leave()
+                    self._drop(door)
+
+    # --- what a session finds there --------------------------------------------------------------------------------------
+
+    async def _prepare(self, door: Door, session: ServerSession) -> None:
+        """Make it what the session has left behind."""
+        remembered = session.remembered
+        if door.used:
+            await self._reset(door)
+        door.used = True
+        door.owner = session
+        door.end.insert_id = remembered.insert_id  # not that of who had it before
+        if remembered.database is not None:
+            if door.database == remembered.database:  # it would keep to what it has known of it, which may be old
+                await door.must(_COM_INIT_DB + b"information_schema")
+            try:
+                await door.must(_COM_INIT_DB + remembered.database.encode())
+                door.database = remembered.database
+            except SqlError:  # it has been dropped: the session has none then, as on one server
+                remembered.database = None
+        for statement in remembered.statements():
+            await door.ask(statement)
+        for name, (text, database) in remembered.named.items():
+            if await _enter(door, database):
+                await door.ask(f"PREPARE {name} FROM {text}")
+        for prepared in remembered.prepared.values():
+            prepared.there, prepared.told = 0, False
+            if await _enter(door, prepared.database):
+                await door.command(prepared.command, PREPARED)
+                prepared.there = 0 if door.end.error else door.end.statement_id
+        await _enter(door, remembered.database)
+
+    async def _reset(self, door: Door) -> None:
+        await door.must(_COM_RESET_CONNECTION)
+        await door.ask("SELECT 1 LIMIT 0")  # the reset leaves the last client's FOUND_ROWS()
+        door.used = False
+
+    # --- the connections -------------------------------------------------------------------------------------------------
+
+    def _forget(self, door: Door) -> None:
+        self._doors.pop(door, None)
+        self._made.discard(door)
+        self._primary.look()
+        self.wake()
+
+    def wake(self) -> None:
+        """A connection may be free."""
+        while self.waiting:
+            free = self.waiting.popleft()
+            if not free.done():
+                free.set_result(None)
+                return
+
+    def _start(self, work: Coroutine[None, None, None]) -> None:
+        task = self._loop.create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    async def close(self) -> None:
+        self._recall()
+        self.threads.close()
+        for task in list(self._tasks):
+            task.cancel()
+        for door in list(self._doors):
+            door.close()
+        self._doors.clear()
+
+
+async def _enter(door: Door, database: str | None) -> bool:
+    """Switch to the database that a statement was authorised in; False when it has been dropped."""
+    if database is not None and database != door.database:
+        try:
+            await door.must(_COM_INIT_DB + database.encode())
+        except SqlError:
+            return False
+        door.database = database
+    return True
+
+
+def _fits(door: Door, session: ServerSession) -> bool:
+    """Nobody leaves a database but for another one."""
+    return door.wanted == session.capabilities and (door.database is None or session.remembered.database is not None)

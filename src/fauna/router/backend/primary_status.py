@@ -1,0 +1,35 @@
+"""What only the primary can count, for SHOW STATUS on a query node: pages, rows, locks, scans and sorts."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import Final
+
+from fauna.errors import FaunaError
+from fauna.router.backend.connection import DoorClosed
+from fauna.router.metadata.connection import Control
+from fauna.session.status.global_counters import OF_ENGINE, Counters
+
+_WAIT_S: Final = 2.0
+
+
+class PrimaryStatus:
+    """Of all clients of a query node; on its event loop."""
+
+    def __init__(self, control: Control, counters: Counters) -> None:
+        self._control = control
+        self._counters = counters
+        self._asking: asyncio.Task[None] | None = None
+        counters.of_primary = {}
+
+    async def refresh(self) -> None:
+        """Who monitors is answered without a primary too, with what that has said last."""
+        if self._asking is None or self._asking.done():
+            self._asking = asyncio.create_task(self._ask())
+        await asyncio.wait([self._asking], timeout=_WAIT_S)
+
+    async def _ask(self) -> None:
+        with suppress(FaunaError, DoorClosed):
+            rows = await self._control.ask("SHOW GLOBAL STATUS")
+            self._counters.of_primary = {name: value or "" for name, value in rows if name and name.startswith(OF_ENGINE)}

@@ -1,0 +1,90 @@
+"""Reads from replicas, for who asks for them: SET read_from = 'replica'.
+
+A replica answers when it has applied what the primary had committed when this node last told a client that something is done:
+who has written through this node reads it.  When no replica answers in time, the primary does.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import ssl
+from typing import Final
+
+from fauna.cluster.topology import Group, State
+from fauna.errors import FaunaError
+from fauna.parser.deparse import quote_string
+from fauna.router.backend.connection import DoorClosed
+from fauna.router.backend.discovery import Primary
+from fauna.router.backend.pool import Pool
+from fauna.router.backend.session import READ, ServerSession
+from fauna.router.backend.session_state import Remembered
+from fauna.router.backend.text_rows import rows_of
+from fauna.router.metadata.connection import Control
+
+WAIT_S: Final = 1.0
+
+
+class AnyReplica:
+    """Where the pool of replicas' connections goes."""
+
+    def __init__(self, primary: Primary) -> None:
+        self._primary = primary
+        self.look = primary.look
+        self.changed = primary.changed
+
+    @property
+    def group(self) -> Group | None:
+        return self._primary.group
+
+    @property
+    def door(self) -> str | None:
+        group = self._primary.group
+        if group is None or group.state is not State.OPEN:
+            return None
+        doors = [member.door for name, member in group.members.items() if name != group.primary]
+        return random.choice(doors) if doors else None
+
+
+class Replicas:
+    """position  of the primary, that a replica must have applied"""
+
+    def __init__(self, primary: Primary, pool: Pool, control: Control, node: str, tls: ssl.SSLContext | None) -> None:
+        self._pool = pool
+        self._control = control
+        self._there = Pool(AnyReplica(primary), node, tls, pool.shared_max, WAIT_S)
+        self._position = ""
+        self._written = -1
+
+    def session(self, of: ServerSession) -> ServerSession:
+        """A session at a replica that is as `of` is now."""
+        found = ServerSession(self._there, of.capabilities)
+        mine = of.remembered
+        found.remembered = Remembered(mine.database, dict(mine.settings), dict(mine.variables))
+        return found
+
+    async def ready(self, session: ServerSession) -> bool:
+        """Whether that one answers, and has all that clients of this node know of."""
+        try:
+            async with asyncio.timeout(2 * WAIT_S):
+                position = await self._wanted()
+                if session.position == position and session.door is not None:
+                    return True
+                asked = f"SELECT MASTER_GTID_WAIT({quote_string(position)}, {WAIT_S})"
+                reply = await session.whole(b"\x03" + asked.encode(), READ)
+                if rows_of(reply, session.deprecate_eof)[0][0] != "0":
+                    return False
+                session.position = position
+                return True
+        except (FaunaError, DoorClosed, TimeoutError):
+            return False
+
+    async def _wanted(self) -> str:
+        written = self._pool.written + self._pool.threads.written
+        if written != self._written:
+            self._position = (await self._control.ask("SELECT @@gtid_binlog_pos"))[0][0] or ""
+            self._written = written
+        return self._position
+
+    async def close(self) -> None:
+        await self._there.close()

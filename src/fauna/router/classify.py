@@ -1,0 +1,337 @@
+"""What a query node does with a statement: it goes to the door, is answered here, or is refused.  Told from its syntax tree."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field, replace
+from enum import Enum
+from typing import Any, Final
+
+from fauna.ddl.plan_ddl import DDL_STATEMENTS
+from fauna.errors import unsupported
+from fauna.parser import ast
+from fauna.parser.ast import policies as policy_ast
+from fauna.parser.ast.events import AlterEvent, CreateEvent
+from fauna.parser.ast.partitions import PartitionToTable, TableToPartition
+from fauna.parser.ast.routines import AlterRoutine, Compound, GetDiagnostics
+from fauna.parser.ast.triggers import CreateTrigger
+from fauna.router.backend.session import COMMIT, DEFINITION, READ, ROLLBACK, WRITE, Command
+from fauna.router.references import Used
+from fauna.router.set_statement import must_be_the_clients
+from fauna.session.statements.dispatch import KINDS
+from fauna.session.system_tables import SYSTEM_SCHEMAS
+from fauna.sql.routines.allowed import plain_statements
+
+
+class Way(Enum):
+    """DOOR  to the primary, as the text that it is
+    HERE     to the session of this query node
+    LISTS    to the primary for who may see everything, else here: the catalog here has what each may see
+    LAST     where the statement before it went
+    SET, USE, NAMED, KILL, POLICY  to both, see `shared_statements`
+    """
+
+    DOOR = "door"
+    HERE = "here"
+    LISTS = "lists"
+    LAST = "last"
+    SET = "set"
+    USE = "use"
+    NAMED = "named"
+    KILL = "kill"
+    POLICY = "policy"
+
+
+@dataclass(frozen=True, slots=True)
+class Route:
+    """command   of the door's
+    variables    user variables that it may set
+    leaves       what it leaves at its connection that no other can have, as the client will be told when it is lost
+    takes        what of that is gone with it
+    defines      what it makes, changes or drops, as `local_catalog.Named`; None: the session's database
+    after        any of these four, or `calls`: something is to be done when it has run
+    written      the text that goes there is another one: see `dialect`
+    calls        the procedures that it calls, as (database, name): their bodies are checked whoever calls them
+    locks        the relations that it reads with a locking clause, likewise
+    secured      row policies hold on its tables for this client: see `secured_text`
+    counted      the names under which SHOW STATUS counts its statements
+    """
+
+    way: Way
+    command: Command = READ
+    variables: tuple[str, ...] = ()
+    leaves: tuple[str, ...] = ()
+    takes: tuple[str, ...] = ()
+    defines: tuple[tuple[str | None, str, str], ...] = ()
+    written: bool = False
+    calls: tuple[tuple[str | None, str], ...] = ()
+    locks: tuple[tuple[str | None, str], ...] = ()
+    secured: bool = False
+    counted: tuple[str, ...] = ()
+    after: bool = field(init=False, default=False)
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "after", bool(self.variables or self.leaves or self.takes or self.defines or self.calls))
+
+    @property
+    def is_plain(self) -> bool:
+        """It goes to the primary as it is, and the reply is all that comes of it here."""
+        return self.way is Way.DOOR and not (self.after or self.written or self.secured)
+
+
+HERE: Final = Route(Way.HERE)
+STATUS: Final = Route(Way.HERE)
+"""This very one: the primary is asked for its counters first."""
+_HERE_AFTER_COMMIT: Final = Route(Way.HERE, COMMIT)
+_READS: Final = Route(Way.DOOR)
+_WRITES: Final = Route(Way.DOOR, WRITE)
+_LISTS: Final = Route(Way.LISTS)
+_LISTED: Final = frozenset({"information_schema"})
+_OF_VALUES: Final = (ast.QueryStatement, ast.Do, ast.SetStatement)
+_NAMING_TABLES: Final = (ast.RenameTableTo, PartitionToTable, TableToPartition)
+_LOCKS: Final = "locks of GET_LOCK"
+_TABLE_LOCKS: Final = "locks of LOCK TABLES"
+_SHOWN_HERE: Final = frozenset({
+    "GRANTS", "CREATE USER", "CREATE VIEW", "PRIVILEGES", "PROCESSLIST", "VARIABLES", "PLUGINS", "MASTER STATUS",
+    "BINARY LOGS", "SLAVE STATUS", "PROFILES", "POLICIES", "CREATE POLICY", "ENGINES", "ENGINE STATUS", "DATABASES",
+    "CREATE PROCEDURE", "CREATE FUNCTION",
+})  # fmt: skip
+_SHOWN_LAST: Final = frozenset({"WARNINGS", "ERRORS", "COUNT WARNINGS", "COUNT ERRORS"})
+# Tables of information_schema that tell of accounts, sessions and settings, which are the query nodes'.
+_INFORMATION_HERE: Final = frozenset({
+    "processlist", "user_privileges", "schema_privileges", "table_privileges", "column_privileges", "applicable_roles",
+    "enabled_roles", "global_variables", "session_variables", "system_variables", "global_status", "session_status", "schemata",
+    "views", "plugins", "engines",
+})  # fmt: skip
+
+
+def route_of(statement: ast.Statement, database: str) -> Route:
+    """database: the session's if it is a system's, else "".  Error 1235 for what a cluster does not have."""
+    kind = type(statement)
+    if kind in _FIXED:
+        return _FIXED[kind]
+    special = _SPECIAL.get(kind)
+    if special is not None:
+        return special(statement, database)
+    if isinstance(statement, DDL_STATEMENTS):
+        return _definition(statement, database)
+    return _HERE_AFTER_COMMIT if KINDS[kind].ends else HERE
+
+
+def innermost(statement: ast.Statement) -> ast.Statement:
+    """Return the statement that SET STATEMENT … FOR runs, or the statement itself."""
+    while isinstance(statement, ast.SetForStatement):
+        statement = statement.statement
+    return statement
+
+
+def locks_taken(used: Used) -> tuple[str, ...]:
+    """Return what `Route.leaves` has for a statement that calls GET_LOCK."""
+    return (_LOCKS,) if "GET_LOCK" in used.calls else ()
+
+
+def _query(statement: ast.Statement, database: str) -> Route:
+    used = Used(statement)
+    system, others = _schemas(used, database)
+    if system and not others:
+        if _names(used) & {"global_status", "session_status"}:
+            return STATUS
+        return HERE if system - _LISTED or _names(used) & _INFORMATION_HERE else _LISTS
+    if not others and not used.needs_server and (used.asks_for_client or used.asks_for_node):
+        return HERE
+    leaves = locks_taken(used)
+    takes = (_LOCKS,) if "RELEASE_ALL_LOCKS" in used.calls else ()
+    writes = used.takes_values or used.calls_stored
+    if not (leaves or takes or writes or used.assigned):
+        return _READS
+    return Route(Way.DOOR, WRITE if writes else READ, tuple(used.assigned), leaves, takes)
+
+
+def _schemas(used: Used, database: str) -> tuple[set[str], set[str]]:
+    """Those of systems, and others.  Error 1235 for both, unless the server has both."""
+    schemas = {schema or database for schema in used.schemas}
+    system, others = schemas & SYSTEM_SCHEMAS, schemas - SYSTEM_SCHEMAS
+    if others and (system - _LISTED or system and _names(used) & _INFORMATION_HERE):
+        raise unsupported("tables of accounts, sessions and settings together with others on a cluster")
+    return system, others
+
+
+def _names(used: Used) -> set[str]:
+    return {name for _, name in used.tables}
+
+
+def _writing(statement: ast.Statement, database: str) -> Route:
+    used = Used(statement)
+    system, others = _schemas(used, database)
+    if system and not others:
+        return HERE  # which refuses it
+    leaves = locks_taken(used)
+    return Route(Way.DOOR, WRITE, tuple(used.assigned), leaves) if used.assigned or leaves else _WRITES
+
+
+def _call(statement: ast.CallProcedure, database: str) -> Route:
+    schema = statement.name[0].lower() if len(statement.name) > 1 else database
+    if schema in SYSTEM_SCHEMAS:
+        raise unsupported(f"CALL {schema}.{statement.name[-1]} on a cluster")
+    called = statement.name[0] if len(statement.name) > 1 else None, statement.name[-1]
+    return replace(_writing(statement, ""), calls=(called,))
+
+
+def _load(statement: ast.LoadData, database: str) -> Route:
+    if not statement.local:
+        raise unsupported("LOAD DATA without LOCAL on a cluster")
+    return _writing(statement, database)
+
+
+def _inner(statement: Any, database: str) -> Route:
+    """EXPLAIN, and SET STATEMENT … FOR."""
+    for setting in getattr(statement, "settings", ()):
+        must_be_the_clients(setting.name)
+    route = route_of(statement.statement, database)
+    if route.way in (Way.SET, Way.USE, Way.NAMED, Way.KILL, Way.POLICY):
+        raise unsupported("SET STATEMENT before SET, USE, KILL, dynamic SQL and policies, on a cluster")
+    return route
+
+
+def _flush(statement: ast.Flush, database: str) -> Route:
+    """A global read lock at the primary would stop the cluster's own writes, without which it loses its lease."""
+    if not statement.read_lock:
+        return _HERE_AFTER_COMMIT
+    if not statement.tables or _schemas(Used(statement), database)[0]:
+        raise unsupported("FLUSH TABLES WITH READ LOCK of all tables or of system tables, on a cluster")
+    return Route(Way.DOOR, COMMIT, leaves=(_TABLE_LOCKS,))
+
+
+def _definition(statement: Any, database: str) -> Route:
+    if _secures(statement):
+        return Route(Way.POLICY)
+    used = Used(statement)
+    defined = tuple(defined_by(statement))
+    if {(each[0] or database).lower() for each in defined} & SYSTEM_SCHEMAS:
+        return HERE  # which refuses it
+    _schemas(used, database)
+    stored = Used(replace(statement, query=None)) if isinstance(statement, ast.CreateTable) else used
+    if stored.asks_for_client:
+        raise unsupported("CURRENT_USER() and its like in defaults, views and procedures on a cluster")
+    if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)) and statement.body is not None:
+        _must_go_there(statement.body)
+    if isinstance(statement, ast.CreateTable) and statement.temporary:
+        return Route(Way.DOOR, WRITE, leaves=(_temporary(statement.table),))
+    takes = tuple(map(_temporary, statement.tables)) if isinstance(statement, ast.DropTable) else ()
+    if isinstance(statement, ast.DropTable) and statement.temporary:
+        return Route(Way.DOOR, WRITE, takes=takes)
+    return Route(Way.DOOR, DEFINITION, takes=takes, defines=defined)
+
+
+def _must_go_there(body: ast.Statement) -> None:
+    """All statements of a procedure run at the server."""
+    for statement in plain_statements(body):
+        if isinstance(statement, ast.SetStatement):
+            if any(isinstance(item, ast.SetSystemVariable) and item.scope == "GLOBAL" for item in statement.items):
+                raise unsupported("SET GLOBAL in a procedure on a cluster")
+            for item in statement.items:
+                if isinstance(item, ast.SetSystemVariable) and item.name.lower() == "sql_log_bin":
+                    must_be_the_clients(item.name)
+        elif isinstance(statement, (ast.QueryStatement, ast.Do)) and not Used(statement).asks_for_client:
+            continue
+        elif route_of(statement, "").way not in (Way.DOOR, Way.LAST, Way.LISTS, Way.SET, Way.NAMED):
+            raise unsupported(f"{type(statement).__name__} in a procedure on a cluster")
+
+
+def defined_by(statement: Any) -> Iterator[tuple[str | None, str, str]]:
+    """What is no longer as it was."""
+    if isinstance(statement, (ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase)):
+        yield statement.name, "", ""
+    elif isinstance(statement, (ast.CreateProcedure, ast.DropProcedure)):
+        yield statement.procedure.schema, statement.procedure.name, statement.kind
+    elif isinstance(statement, AlterRoutine):
+        yield statement.routine.schema, statement.routine.name, statement.kind
+    elif not isinstance(statement, ast.TruncateTable) and not _only_enables_keys(statement):
+        named = [getattr(statement, part) for part in ("table", "view", "sequence") if hasattr(statement, part)]
+        for part in ("tables", "views", "sequences"):
+            named += getattr(statement, part, ())
+        named += [name for pair in getattr(statement, "renames", ()) for name in pair]
+        named += [action.table for action in getattr(statement, "actions", ()) if isinstance(action, _NAMING_TABLES)]
+        for name in named:
+            yield name.schema, name.name, ""
+
+
+def _secures(statement: ast.Statement) -> bool:
+    """ALTER TABLE … ENABLE ROW LEVEL SECURITY and its like, which is no affair of the server's."""
+    if not isinstance(statement, ast.AlterTable) or len(statement.actions) != 1:
+        return False
+    [action] = statement.actions
+    if not isinstance(action, ast.SetTableOptions):
+        return False
+    options = action.options
+    alone = ast.TableOptions(row_security=options.row_security, row_security_forced=options.row_security_forced)
+    return options == alone != ast.TableOptions()
+
+
+def _only_enables_keys(statement: ast.Statement) -> bool:
+    """What dumps do around each table's rows, with the table locked."""
+    return isinstance(statement, ast.AlterTable) and all(isinstance(action, ast.EnableKeys) for action in statement.actions)
+
+
+def _temporary(table: ast.TableName) -> str:
+    return f"temporary table {table.name}"
+
+
+def _show(statement: ast.Show, database: str) -> Route:
+    if statement.what == "STATUS":
+        return STATUS
+    if statement.what in _SHOWN_HERE or (statement.database or database).lower() in SYSTEM_SCHEMAS:
+        return HERE
+    return Route(Way.LAST) if statement.what in _SHOWN_LAST else _LISTS
+
+
+def _compound(statement: Compound, database: str) -> Route:
+    """SIGNAL, and an IF around it, which is how a dump of accounts looks after who loads it."""
+    others = any(not isinstance(each, _OF_VALUES) for each in plain_statements(statement.body))
+    others = others or isinstance(statement.body, GetDiagnostics)
+    used = Used(statement)
+    if others or used.needs_server or _schemas(used, database)[1]:  # the tables here have no rows
+        raise unsupported("BEGIN NOT ATOMIC and its like on a cluster")
+    return HERE
+
+
+def _refused(what: str) -> Callable[[Any, str], Route]:
+    def refuse(statement: ast.Statement, database: str) -> Route:
+        raise unsupported(f"{what} on a cluster")
+
+    return refuse
+
+
+_FIXED: Final[dict[type, Route]] = {
+    ast.StartTransaction: Route(Way.DOOR, COMMIT),
+    ast.Commit: Route(Way.DOOR, COMMIT),
+    ast.Savepoint: _READS,
+    ast.ReleaseSavepoint: _READS,
+    ast.LockTables: Route(Way.DOOR, COMMIT, leaves=(_TABLE_LOCKS,)),
+    ast.UnlockTables: Route(Way.DOOR, COMMIT, takes=(_TABLE_LOCKS,)),
+    ast.SetStatement: Route(Way.SET),
+    ast.SetTransaction: Route(Way.SET),
+    ast.Use: Route(Way.USE),
+    ast.Describe: _LISTS,
+    ast.Kill: Route(Way.KILL),
+    **dict.fromkeys((policy_ast.CreatePolicy, policy_ast.AlterPolicy, policy_ast.DropPolicy), Route(Way.POLICY)),
+    ast.PrepareStatement: Route(Way.NAMED),
+    ast.ExecuteStatement: Route(Way.NAMED),
+    ast.ExecuteImmediate: Route(Way.NAMED),
+    ast.DeallocateStatement: Route(Way.NAMED),
+}
+_SPECIAL: Final[dict[type, Callable[[Any, str], Route]]] = {
+    ast.QueryStatement: _query,
+    ast.Do: _query,
+    **dict.fromkeys((ast.Insert, ast.Update, ast.Delete, ast.AdminTables), _writing),
+    ast.CallProcedure: _call,
+    Compound: _compound,
+    ast.LoadData: _load,
+    ast.Explain: _inner,
+    ast.SetForStatement: _inner,
+    ast.Rollback: lambda statement, _: _READS if statement.savepoint else Route(Way.DOOR, ROLLBACK),
+    ast.Show: _show,
+    ast.Flush: _flush,
+    **dict.fromkeys((ast.XaStart, ast.XaEnd, ast.XaPrepare, ast.XaCommit, ast.XaRollback, ast.XaRecover), _refused("XA")),
+    **dict.fromkeys((ast.FlashbackTable, ast.FlashbackTransaction), _refused("FLASHBACK")),
+}

@@ -1,0 +1,264 @@
+"""The commands of a query node's client: those that go to the primary, and their answers, as the bytes that they are.
+
+All others are answered by the session here, as on any server (`CommandPhase`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from dataclasses import replace
+from functools import partial
+from typing import Any, Final
+
+from fauna.router.backend.response_parser import ROWS
+from fauna.router.backend.session import Command, ServerSession
+from fauna.router.classify import STATUS, Route, Way
+from fauna.router.offload import LentCommands
+from fauna.router.prepared import RelayedPrepared
+from fauna.router.session import ClientStatements, Forward
+from fauna.router.shared_statements import SharedStatements
+from fauna.session.charset import LONG_BYTES
+from fauna.session.status.session_counters import ASKED
+from fauna.wire import commands, protocol
+from fauna.wire.backend import Session
+from fauna.wire.command_phase import CommandPhase
+from fauna.wire.connection import Connection
+from fauna.wire.framing import frame
+
+_FIELDS: Final = Route(Way.DOOR, Command(ROWS))
+
+
+class RelayedCommands(CommandPhase):
+    """Its replies come from the server's session (`relay.server_session`), whose `Client` this is."""
+
+    def __init__(self, connection: Connection, session: Session, capabilities: int, statements: ClientStatements) -> None:
+        super().__init__(connection, session, capabilities)
+        self._statements = statements
+        self._shared = SharedStatements(statements)
+        self._server: ServerSession = statements.server
+        self._answering = self._server
+        self._relayed_prepared = RelayedPrepared(self._prepared, statements, self._charsets, self.forward, self._await)
+        self._lent = LentCommands(connection, statements, self._relayed_prepared, self._charsets, self._adopt)
+        self._after: tuple[Route, str] | None = None  # a command after which something is to be done
+        self._task: asyncio.Task[bytes | Forward | None] | None = None
+
+    def _function(self, command: int) -> Callable[[bytes], None]:
+        prepared = self._relayed_prepared
+        relayed: dict[int, Callable[[bytes], None]] = {
+            protocol.COM_QUERY: self._com_query,
+            protocol.COM_INIT_DB: self._com_init_db,
+            protocol.COM_PROCESS_KILL: self._com_process_kill,
+            protocol.COM_FIELD_LIST: partial(self.forward, _FIELDS),
+            protocol.COM_STMT_PREPARE: prepared.com_stmt_prepare,
+            protocol.COM_STMT_EXECUTE: prepared.com_stmt_execute,
+            protocol.COM_STMT_BULK_EXECUTE: prepared.com_stmt_bulk_execute,
+            protocol.COM_STMT_SEND_LONG_DATA: prepared.com_stmt_send_long_data,
+            protocol.COM_STMT_FETCH: prepared.com_stmt_fetch,
+            protocol.COM_STMT_RESET: prepared.com_stmt_reset,
+            protocol.COM_STMT_CLOSE: prepared.com_stmt_close,
+        }
+        if command == protocol.COM_FIELD_LIST:  # the server would list them for anybody, and who may do all now may not later
+            security = self._statements.session.security
+            is_free = security.rights is None and not security.held_back
+            return relayed[command] if is_free else self._simple.com_field_list
+        function = relayed.get(command)
+        if function is None:
+            return super()._function(command)
+        self._used[command] = function
+        return function
+
+    # --- texts -------------------------------------------------------------------------------------------------------
+
+    def _com_query(self, payload: bytes) -> None:
+        self._statements.asked(ASKED)
+        if len(payload) > LONG_BYTES:
+            self.reply.work(partial(self._route_of, payload), partial(self._go, payload))
+        else:
+            self._go(payload, self._route_of(payload))
+
+    def _route_of(self, payload: bytes) -> tuple[Route, str, bool]:
+        """Return the route, the authorised text, and whether that is the client's own."""
+        text = self._charsets.decoded(payload[1:])
+        route, plain = self._statements.routed(text, several=self._texts.multi_statements)
+        return route, plain, plain is text
+
+    def _go(self, payload: bytes, routed: tuple[Route, str, bool]) -> None:
+        route, text, as_sent = routed
+        way = route.way
+        if way is Way.DOOR or way is Way.LISTS:
+            self._statements.count(route)
+            if self._statements.reads_replicas and self._statements.wants_replica(route):
+                self._await(self._statements.at_replica(text), payload)
+            elif route.secured:
+                self._await(self._secured(route, text), payload)
+            elif route.written:
+                self.forward(route, self._query(self._statements.written(text)), text=text)
+            elif as_sent:
+                self.forward(route, payload)
+            else:
+                self.forward(replace(route, written=True), self._query(text), text=text)
+        elif way is Way.HERE:
+            if route.command.commits and self._server.in_transaction:
+                self._await(self._shared.commit(), payload)
+            elif route is STATUS:
+                self._await(self._statements.status.refresh(), payload)
+            else:
+                self._texts.answer(payload)
+        else:
+            self._await(self._shared.run(text), payload)
+
+    async def _secured(self, route: Route, text: str) -> Forward:
+        return Forward(route, await self._statements.secured(text), authorised=text)
+
+    def _query(self, text: str) -> bytes:
+        """COM_QUERY with a text of ours."""
+        return b"\x03" + self._statements.encoded(text)
+
+    def _com_init_db(self, payload: bytes) -> None:
+        self._statements.session.must_be_free()
+        self._await(self._shared.use(self._charsets.decoded(payload[1:])), payload)
+
+    def _com_process_kill(self, payload: bytes) -> None:
+        self._statements.session.must_be_free()
+        connection = commands.ComProcessKill.parse(payload).connection_id
+        self._await(self._shared.kill(connection, query_only=False), payload)
+
+    def forward(self, route: Route, payload: bytes, server: ServerSession | None = None, text: str = "") -> None:
+        """Send a command to the server as it is; its reply comes to `answer`.  text: the client's, where it is another one."""
+        if route.after:
+            if payload[0] != protocol.COM_QUERY:
+                text = self._relayed_prepared.text_of(payload)
+            self._after = route, text or self._charsets.decoded(payload[1:])
+        elif route.is_plain:
+            self._lent.forwarded(payload)
+        self.reply.begin_wait()
+        self._answering = server or self._server
+        self._answering.run(payload, route.command, self)
+
+    def _adopt(self, payload: bytes, command: Command) -> None:
+        """A relay thread has sent this, and left the rest to the loop."""
+        self._incoming.commands += 1
+        self.reply.sequence = 1
+        self.reply.begin_wait()
+        self._answering = self._server
+        self._server.adopt(payload, command, self)
+
+    def _await(self, work: Coroutine[Any, Any, bytes | Forward | None], payload: bytes) -> None:
+        """Something that takes more than one command there; it gives the reply, or what is to be sent, or leaves it to the
+        session here."""
+        self.reply.begin_wait()
+        self._task = self.reply.workers.loop.create_task(work)
+        self._task.add_done_callback(partial(self._awaited, payload))
+
+    def _awaited(self, payload: bytes, task: asyncio.Task[bytes | Forward | None]) -> None:
+        self._task = None
+        if not task.cancelled() and not self._connection.lost:
+            self.reply.resume(self._tell, payload, task)
+
+    def _tell(self, payload: bytes, task: asyncio.Task[bytes | Forward | None]) -> None:
+        found = task.result()
+        if found is None:
+            self._statements.stay_here()
+            if payload[0] == protocol.COM_QUERY:
+                self._texts.answer(payload)
+                return
+            here = super()._function(payload[0])
+            del self._used[payload[0]]  # the next one may go there again
+            here(payload)
+        elif isinstance(found, Forward):
+            self.forward(found.route, self._query(found.text), found.server, found.authorised)
+        else:
+            self._charsets.read()
+            self.answer(found, last=True)
+
+    # --- the server's answers (`relay.server_session.Client`) ----------------------------------------------------------
+
+    def answer(self, data: bytes, *, last: bool) -> None:
+        connection = self._connection
+        if connection.lost:
+            if last and self._is_defining:
+                self._note_unheard(data)
+            return
+        if last and self._server.killed:
+            self._server.killed = False
+            self._await(self._when_acknowledged(data), b"")
+            return
+        if last and self._after is not None:
+            (route, text), self._after = self._after, None
+            self._await(self._statements.after(route, text, data), b"")
+            return
+        connection.write(data)
+        if last:
+            self.reply.end()
+            if self._lent.earned:
+                self._lent.lend()
+        elif connection.write_paused:
+            connection.on_writable = self._answering.pause()
+
+    async def _when_acknowledged(self, reply: bytes) -> bytes:
+        await self._statements.kills.acknowledged()
+        return reply
+
+    def fail(self, problem: Exception) -> None:
+        if self._is_defining and self._connection.lost:
+            self._note_unheard(b"")
+            return
+        self._after = None
+        if not self._connection.lost:
+            self.reply.fail(problem)
+
+    def break_off(self) -> None:
+        """The client has a part of the reply: what is to come cannot come, and no packet can say so."""
+        self._connection.abort()
+
+    def wants_file(self, data: bytes) -> None:
+        """The client's next payloads are the file, up to an empty one."""
+        incoming = self._incoming
+        incoming.reader.expect(data[3] + 1)
+        incoming.on_payload = self._file_payload
+        self._connection.write(data)
+        incoming.busy = False
+        self.reply.workers.loop.call_soon(self.reply.resume, incoming.pump)
+
+    def _file_payload(self, payload: bytes) -> None:
+        incoming = self._incoming
+        self._server.send_file(frame(payload, incoming.reader.sequence - 1))
+        if not payload:
+            incoming.on_payload = self.payload
+            self.reply.begin_wait()
+
+    # --- as just connected, or as somebody else ------------------------------------------------------------------------
+
+    def _com_reset_connection(self, payload: bytes) -> None:
+        self._relayed_prepared.forget()
+        self._shared.forget()
+        self._server.forget()
+        super()._com_reset_connection(payload)
+
+    def _was_reset(self, _: None) -> None:
+        self._statements.begin()
+        super()._was_reset(_)
+
+    @property
+    def _is_defining(self) -> bool:
+        return self._after is not None and self._statements.may_define(self._after[0])
+
+    def _note_unheard(self, reply: bytes) -> None:
+        """Record a definition whose client has gone: later statements are authorised on the local catalog."""
+        assert self._after is not None
+        (route, text), self._after = self._after, None
+        self._task = self.reply.workers.loop.create_task(self._statements.after(route, text, reply))
+        self._task.add_done_callback(self._noted)
+
+    def _noted(self, task: asyncio.Task[bytes | Forward | None]) -> None:
+        self._end_session()
+        if not task.cancelled():
+            task.result()
+
+    def _end_session(self) -> None:
+        if self._is_defining and self._server.running:
+            return  # the server finishes the statement in any case; `_noted` ends the session
+        self._server.end()
+        self._statements.leave_replica()
+        super()._end_session()

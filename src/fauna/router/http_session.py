@@ -1,0 +1,112 @@
+"""A session for doors other than the MySQL port, before a cluster: its statements go where that port's go.
+
+Its calls wait for the server, and so are made in threads; the relay lives on the event loop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Coroutine
+from dataclasses import dataclass
+from typing import Any, Final, TypeVar
+
+from fauna.parser.lexer import tokenize
+from fauna.result import LocalInfile, Result
+from fauna.router.backend.text_results import result_of
+from fauna.router.classify import STATUS, Way
+from fauna.router.session import ClientStatements, Forward
+from fauna.router.shared_statements import SharedStatements
+from fauna.session.session import Session
+from fauna.session.statement import Params
+from fauna.sqltypes import MustMove
+from fauna.wire.protocol import CLIENT_DEPRECATE_EOF, CLIENT_MULTI_RESULTS, MARIADB_CLIENT_EXTENDED_METADATA
+
+CAPABILITIES: Final = CLIENT_DEPRECATE_EOF | CLIENT_MULTI_RESULTS | MARIADB_CLIENT_EXTENDED_METADATA
+"""Of its session at the server."""
+_COM_QUERY: Final = b"\x03"
+Given = TypeVar("Given")
+
+
+@dataclass(frozen=True, slots=True)
+class Prepared:
+    """Its columns are known when it runs."""
+
+    statement_id: int
+    text: str
+    param_count: int
+    columns: None = None
+
+
+class RelayedSession:
+    def __init__(self, session: Session, statements: ClientStatements) -> None:
+        self._session = session
+        self._statements = statements
+        self._server = statements.server
+        self._shared = SharedStatements(statements)
+        self._loop = asyncio.get_running_loop()
+        self._prepared: list[Prepared] = []
+
+    def use(self, database: str) -> None:
+        """Before the first statement: the server hears of it with that.  A system's database is for the session here."""
+        self._session.use(database)
+        if self._session.catalog.database(database) is not None or database.lower() == "information_schema":
+            self._server.remembered.database = database
+
+    def execute(self, text: str, *, inline: bool) -> Result | LocalInfile:
+        if inline:
+            raise MustMove
+        reply = self._from_loop(self._run(text))
+        if reply is None:
+            return self._session.execute(text, inline=False)
+        return result_of(reply, extended=self._server.extended)
+
+    def prepare(self, text: str) -> Prepared:
+        tokens = tokenize(text, self._session.scope.flags)
+        made = Prepared(len(self._prepared), text, sum(token.key == "?" for token in tokens))
+        self._prepared.append(made)
+        return made
+
+    def execute_prepared(self, statement_id: int, params: Params, *, inline: bool) -> Result | LocalInfile:
+        """With each value as a literal of its type, in the place of its ?."""
+        text = self._statements.with_arguments(self._prepared[statement_id].text, params)
+        return self.execute(text, inline=inline)
+
+    async def _run(self, text: str) -> bytes | None:
+        """The server's reply; None: the session here is to answer."""
+        statements = self._statements
+        route, text = statements.routed(text, several=False)
+        if route.way is Way.HERE:
+            if route.command.commits and self._server.in_transaction:
+                await self._shared.commit()
+            elif route is STATUS:
+                await statements.status.refresh()
+            return None
+        statements.count(route)
+        found: bytes | Forward | None = Forward(route, text)
+        if route.way is not Way.DOOR and route.way is not Way.LISTS:
+            found = await self._shared.run(text)
+        elif route.secured:
+            found = Forward(route, await statements.secured(text))
+        elif route.written:
+            found = Forward(route, statements.written(text))
+        if not isinstance(found, Forward):
+            if found is None:
+                statements.stay_here()
+            return found
+        reply = await self._server.whole(_COM_QUERY + statements.encoded(found.text), found.route.command)
+        return await statements.after(found.route, found.authorised or text, reply) if found.route.after else reply
+
+    def _from_loop(self, work: Coroutine[Any, Any, Given]) -> Given:
+        return asyncio.run_coroutine_threadsafe(work, self._loop).result()
+
+    def interrupt(self) -> None:
+        """From any thread."""
+        self._session.interrupt()
+
+    def close(self) -> None:
+        self._loop.call_soon_threadsafe(self._end)
+        self._session.close()
+
+    def _end(self) -> None:
+        self._server.end()
+        self._statements.leave_replica()

@@ -1,0 +1,1 @@
+"""Metadata shared by all query nodes: schema, accounts and global variables."""

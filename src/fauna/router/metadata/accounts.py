@@ -1,0 +1,80 @@
+"""The accounts of a cluster: one document at the group, which every query node has in memory."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Callable
+from typing import Final
+
+from fauna.access.accounts import Accounts
+from fauna.access.acl import Roster
+from fauna.access.acl_json import roster_json, roster_of
+from fauna.parser.deparse import quote_string
+from fauna.router.backend.connection import DoorClosed
+from fauna.router.metadata.connection import Control
+from fauna.router.metadata.schema_tracker import SHARED
+
+ACCOUNTS: Final = f"{SHARED}.accounts"
+_MADE: Final = (
+    f"CREATE TABLE IF NOT EXISTS {ACCOUNTS} (id INT PRIMARY KEY, number BIGINT NOT NULL, roster LONGTEXT NOT NULL) "
+    "CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
+)
+
+
+class GroupAccounts:
+    """number  of the document that is known here; each change has a higher one"""
+
+    def __init__(self, control: Control, accounts: Accounts) -> None:
+        self.number = -1
+        self._newest: tuple[int, Roster] = (-1, Roster({}, {}))
+        self._learning = threading.Lock()
+        self._control = control
+        self._accounts = accounts
+
+    async def start(self) -> None:
+        """Returns when the accounts are there, if there are any.  Waits for a primary."""
+        if not await self._control.ask(f"SHOW TABLES IN {SHARED} LIKE 'accounts'"):
+            await self._control.ask(_MADE)
+            await self._control.ask(f"INSERT IGNORE INTO {ACCOUNTS} VALUES (1, 0, {_written(Roster({}, {}))})")
+        await self.take(0)
+        self._accounts.agree = self.change
+
+    async def take(self, number: int) -> None:
+        """Have the document with that number, or a later one."""
+        if number > self.number:
+            self._learn(*self._read(*(await self._control.ask(f"SELECT number, roster FROM {ACCOUNTS} WHERE id = 1"))[0]))
+            await asyncio.to_thread(self._accounts.keep, self._known)
+
+    def _learn(self, number: int, roster: Roster) -> None:
+        with self._learning:
+            if number > self._newest[0]:
+                self._newest = number, roster
+
+    def _known(self, _: Roster) -> Roster:
+        """For `Accounts.keep`, which calls one at a time: an older document never comes after a newer one."""
+        self.number, roster = self._newest
+        return roster
+
+    @staticmethod
+    def _read(number: str | None, roster: str | None) -> tuple[int, Roster]:
+        return int(number or 0), roster_of(roster or "")
+
+    def change(self, changed: Callable[[Roster], Roster]) -> Callable[[Roster], Roster]:
+        """Called in a thread: the accounts of all, changed; what others have done meanwhile stays.  Gives what is to be kept."""
+        ask = self._control.ask_from_thread
+        while True:
+            number, roster = self._read(*ask(f"SELECT number, roster FROM {ACCOUNTS} WHERE id = 1")[0])
+            after = changed(roster)
+            written = _written(after)
+            try:
+                ask(f"UPDATE {ACCOUNTS} SET number = {number + 1}, roster = {written} WHERE id = 1 AND number = {number}")
+            except DoorClosed:
+                pass  # whether it was done is asked next
+            if ask(f"SELECT 1 FROM {ACCOUNTS} WHERE id = 1 AND number > {number} AND roster = {written}"):
+                self._learn(number + 1, after)
+                return self._known
+
+
+def _written(roster: Roster) -> str:
+    return quote_string(roster_json(roster))

@@ -1,0 +1,52 @@
+"""A query node's own connection to the primary, for what it shares with the others there: database `fauna_cluster`."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from typing import Final
+
+from fauna.errors import error
+from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, Door, DoorClosed, DoorRefused
+from fauna.router.backend.pool import Pool
+from fauna.router.backend.text_rows import Row
+
+_AGAIN_S: Final = 0.1
+
+
+class Control:
+    """One statement at a time, on an event loop; from other threads by `ask_from_thread`."""
+
+    def __init__(self, pool: Pool) -> None:
+        self._pool = pool
+        self._loop = asyncio.get_running_loop()
+        self._one = asyncio.Lock()
+        self._door: Door | None = None
+
+    async def ask(self, statement: str) -> Sequence[Row]:
+        """DoorClosed when its answer is lost: it may have been done.  Waits for a primary."""
+        async with self._one:
+            door = self._door
+            if door is None or not door.open:
+                door = self._door = await self._connected()
+            return await door.ask(statement)
+
+    async def _connected(self) -> Door:
+        deadline = self._loop.time() + self._pool.wait_s
+        while True:
+            try:
+                door = await self._pool.connect(CLIENT_DEPRECATE_EOF)
+                await door.ask("SET lock_wait_timeout = 1")  # a client may have locked the table that is asked about
+                return door
+            except (DoorClosed, DoorRefused) as problem:
+                if self._loop.time() > deadline:
+                    raise error("NO_PRIMARY", problem) from None
+            await asyncio.sleep(_AGAIN_S)
+
+    def ask_from_thread(self, statement: str) -> Sequence[Row]:
+        """The same for a thread that may wait."""
+        return asyncio.run_coroutine_threadsafe(self.ask(statement), self._loop).result()
+
+    def close(self) -> None:
+        if self._door is not None:
+            self._door.close()

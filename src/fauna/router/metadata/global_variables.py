@@ -1,0 +1,57 @@
+"""What SET GLOBAL has set on a cluster: it holds for the new sessions of every query node, and is kept at the group."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+from fauna.parser.deparse import quote_string
+from fauna.router.metadata.connection import Control
+from fauna.router.metadata.schema_tracker import SHARED
+from fauna.session.variables import VARIABLES, GlobalVariables
+
+SETTINGS: Final = f"{SHARED}.settings"
+_MADE: Final = (
+    f"CREATE TABLE IF NOT EXISTS {SETTINGS} (name VARCHAR(64) PRIMARY KEY, number BIGINT NOT NULL, value LONGTEXT NOT NULL) "
+    "CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
+)
+
+
+class GroupSettings:
+    """number      of all changes that are known here
+    of_sessions  the settings that were changed and that a session has of its own: its server is to have them, too
+    """
+
+    def __init__(self, control: Control, variables: GlobalVariables) -> None:
+        self.number = 0
+        self.of_sessions: tuple[str, ...] = ()
+        self._control = control
+        self._variables = variables
+
+    async def start(self) -> None:
+        if not await self._control.ask(f"SHOW TABLES IN {SHARED} LIKE 'settings'"):
+            await self._control.ask(_MADE)
+        await self.take(-1)
+
+    async def take(self, number: int) -> None:
+        """Have what there is, unless it is known already."""
+        if number == self.number:
+            return
+        found = await self._control.ask(f"SELECT name, number, value FROM {SETTINGS}")
+        self._variables.values |= {name or "": json.loads(value or "null") for name, _, value in found}
+        self.of_sessions = tuple([name for name, *_ in found if name and VARIABLES[name].scope == "both"])
+        self.number = sum([int(times or 0) for _, times, _ in found])
+
+    async def share(self, names: Iterable[str], before: Mapping[str, Any]) -> None:
+        """The values that this node has now are everybody's; `before` are back when that cannot be."""
+        values = [(quote_string(name), quote_string(json.dumps(self._variables.values[name]))) for name in names]
+        rows = ", ".join([f"({name}, 1, {value})" for name, value in values])
+        try:
+            await self._control.ask(
+                f"INSERT INTO {SETTINGS} VALUES {rows} ON DUPLICATE KEY UPDATE number = number + 1, value = VALUES(value)"
+            )
+        except BaseException:
+            self._variables.values = dict(before)
+            raise
+        await self.take(-1)

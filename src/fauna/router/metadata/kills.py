@@ -1,0 +1,127 @@
+"""KILL on a cluster: numbers of connections are each query node's own, and one node asks another by a row at the group.
+
+A statement that waits for a replica to acknowledge its commit is left alone: killed, it would be told as done, on one server.
+Whatever is killed otherwise is answered only when a later row of ours has been acknowledged, since it may have got that far.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import secrets
+from collections.abc import Sequence
+from typing import Final
+
+from fauna.access.acl import Name
+from fauna.errors import FaunaError, SqlError, error
+from fauna.parser.deparse import quote_string
+from fauna.router.backend.connection import DoorClosed
+from fauna.router.backend.session import ServerSession
+from fauna.router.metadata.connection import Control
+from fauna.router.metadata.schema_tracker import SHARED
+from fauna.session.instance.process_list import Sessions
+
+log = logging.getLogger("fauna")
+IDS_PER_NODE: Final = 1 << 20
+_NODES_MAX: Final = 4095
+_LOOK_S: Final = 0.2
+_ANSWER_S_MAX: Final = 3.0
+_NODES: Final = f"{SHARED}.query_nodes"
+KILLS: Final = f"{SHARED}.kills"
+_MADE: Final = (
+    f"CREATE TABLE IF NOT EXISTS {_NODES} (number INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(255) NOT NULL UNIQUE)",
+    f"CREATE TABLE IF NOT EXISTS {KILLS} (id BIGINT PRIMARY KEY, connection BIGINT NOT NULL, query_only INT NOT NULL, "
+    "account VARCHAR(400) NOT NULL, answer VARCHAR(10) NOT NULL) CHARACTER SET utf8mb4",
+)  # fmt: skip
+_DONE: Final = "done"
+_NONE: Final = "none"
+_DENIED: Final = "denied"
+
+
+class Kills:
+    """ids  the numbers that this node gives to its clients' connections"""
+
+    def __init__(self, control: Control, sessions: Sessions) -> None:
+        self.ids = range(1, IDS_PER_NODE)
+        self._control = control
+        self._sessions = sessions
+
+    async def start(self, node: str) -> None:
+        ask, name = self._control.ask, quote_string(node)
+        for statement in _MADE:
+            await ask(statement)
+        await ask(f"INSERT IGNORE INTO {_NODES} (name) VALUES ({name})")
+        number = int((await ask(f"SELECT number FROM {_NODES} WHERE name = {name}"))[0][0] or 0) % _NODES_MAX
+        self.ids = range(number * IDS_PER_NODE + 1, (number + 1) * IDS_PER_NODE)
+
+    async def has_other_nodes(self) -> bool:
+        """Tell whether another query node has ever started."""
+        return len(await self._control.ask(f"SELECT 1 FROM {_NODES} LIMIT 2")) > 1
+
+    # --- a client of this node's runs KILL ---------------------------------------------------------------------------------
+
+    async def elsewhere(self, connection: int, account: Name | None, *, query_only: bool) -> None:
+        """Have another node do it.  account: who asks, None for one that may kill anybody's.  Errors 1094 and 1095."""
+        ask = self._control.ask
+        who = quote_string("" if account is None else "@".join(account))
+        id_ = secrets.randbits(62)
+        await ask(f"INSERT INTO {KILLS} VALUES ({id_}, {connection}, {int(query_only)}, {who}, '')")
+        answer: str | None = ""
+        for _ in range(int(_ANSWER_S_MAX / _LOOK_S)):
+            await asyncio.sleep(_LOOK_S)
+            answer = (await ask(f"SELECT answer FROM {KILLS} WHERE id = {id_}"))[0][0]
+            if answer:
+                break
+        await ask(f"DELETE FROM {KILLS} WHERE id = {id_}")
+        if answer == _DENIED:
+            raise error("KILL_DENIED", connection)
+        if answer != _DONE:
+            raise error("NO_SUCH_THREAD", connection)
+
+    async def look(self) -> None:
+        """Do what other nodes ask for."""
+        wanted = f"SELECT id, connection, query_only, account FROM {KILLS} WHERE {self.wanted}"
+        for id_, connection, query_only, account in await self._control.ask(wanted):
+            answer = self._kill(int(connection or 0), query_only == "1", account or "")
+            await self._control.ask(f"UPDATE {KILLS} SET answer = '{answer}' WHERE id = {id_}")
+
+    @property
+    def wanted(self) -> str:
+        """The condition for what is wanted of this node."""
+        return f"answer = '' AND connection BETWEEN {self.ids.start} AND {self.ids.stop}"
+
+    def _kill(self, connection: int, query_only: bool, account: str) -> str:
+        owner = self._sessions.owner(connection)
+        if owner is None:
+            return _NONE
+        if account and "@".join(owner) != account:
+            return _DENIED
+        try:
+            self._sessions.kill(connection, query_only=query_only)
+        except SqlError:
+            return _NONE
+        return _DONE
+
+    # --- at the server -----------------------------------------------------------------------------------------------------
+
+    async def stop(self, session: ServerSession) -> None:
+        """End the statement that the session has there."""
+        session.recall()
+        door = session.door
+        if door is None or not session.running:
+            return
+        try:
+            state = await self._control.ask(f"SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = {door.connection_id}")
+            if not _waits_for_replica(state) and session.running:
+                session.killed = True
+                await self._control.ask(f"KILL QUERY {door.connection_id}")
+        except (DoorClosed, FaunaError) as problem:
+            log.info("a statement could not be stopped: %s", problem)
+
+    async def acknowledged(self) -> None:
+        """Returns when a replica has everything that was committed until now."""
+        await self._control.ask(f"REPLACE INTO {KILLS} VALUES (0, 0, 0, '', '{secrets.token_hex(4)}')")
+
+
+def _waits_for_replica(state: Sequence[tuple[str | None, ...]]) -> bool:
+    return any("semi-sync" in (text or "") for [text] in state)

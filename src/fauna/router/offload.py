@@ -1,0 +1,153 @@
+"""The commands of a query node's client that a relay thread may hand on: those that have lately gone to the primary as they were.
+
+A loan begins between transactions, and lasts through them.  It may end while a command is under way, which the loop then goes on
+with: errors, long replies, KILL and a lost primary are dealt with there alone.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Final
+
+from fauna.parser.normalize import lift
+from fauna.parser.text_template import text_template
+from fauna.result.offload import LentSocket
+from fauna.router.backend.session import READ, Command
+from fauna.router.classify import Route
+from fauna.router.prepared import RelayedPrepared
+from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
+from fauna.router.session import ClientStatements
+from fauna.session.status.session_counters import ASKED, RELAYED
+from fauna.wire.client_charsets import ClientCharsets
+from fauna.wire.connection import Connection
+from fauna.wire.protocol import COM_QUERY, COM_STMT_EXECUTE
+
+if TYPE_CHECKING:
+    from fauna.native.library import RelayLoan
+
+LENT_MAX: Final = 64
+"""Prepared statements, and as many shapes of texts."""
+RECENT_MAX: Final = 32
+PAYLOAD_BYTES_MAX: Final = 4096
+Adopt = Callable[[bytes, Command], None]
+"""Goes on with a command that a thread has sent."""
+
+
+class LentCommands:
+    """earned  there have been enough in a row: `lend` is to be called when the reply is complete"""
+
+    def __init__(
+        self, connection: Connection, statements: ClientStatements, prepared: RelayedPrepared, charsets: ClientCharsets,
+        adopt: Adopt,
+    ) -> None:  # fmt: skip
+        self.earned = False
+        self._connection = connection
+        self._statements = statements
+        self._prepared = prepared
+        self._charsets = charsets
+        self._adopt = adopt
+        self._recent: deque[bytes] = deque(maxlen=RECENT_MAX)
+        self._numbers: dict[int, None] = {}
+        self._texts: dict[str, str] = {}  # one for each shape
+
+    def forwarded(self, payload: bytes) -> None:
+        """This command goes to the primary."""
+        if len(payload) <= PAYLOAD_BYTES_MAX:
+            self._recent.append(payload)
+            self.earned = self._connection.lending.is_earned()
+
+    def lend(self) -> None:
+        self.earned = False
+        if not self._statements.server.in_transaction:
+            self._connection.lending.lend(self._borrow, _Loan.take_count)
+
+    def _borrow(self, socket: LentSocket) -> _Loan | None:
+        statements, server = self._statements, self._statements.server
+        session = statements.session
+        grounds = [(each, each.number()) for each in (session.storage.catalogs, session.asked)]  # before it is looked at
+        if session.security.held_back or statements.reads_replicas or not server.can_be_lent:
+            return None
+        self._learn()
+        found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]
+        lent = [each for each in found if each is not None]
+        relayed = [statement for statement, _ in lent]
+        loan = server.lend(socket, grounds, relayed, self._connection.lending.recall) if lent else None
+        return _Loan(loan, statements, lent, self._adopt) if loan is not None else None
+
+    def _learn(self) -> None:
+        """What has come lately, in the place of what came longest ago."""
+        flags = self._statements.session.scope.flags
+        while self._recent:
+            payload = self._recent.popleft()
+            if payload[0] == COM_STMT_EXECUTE:
+                self._numbers[int.from_bytes(payload[1:5], "little")] = None
+            elif payload[0] == COM_QUERY:
+                text = payload[1:].decode("utf-8", "surrogateescape")
+                template = _template(text, flags)
+                if template is not None:
+                    self._texts[template] = text
+        self._numbers = dict.fromkeys([*self._numbers][-LENT_MAX:])
+        self._texts = dict([*self._texts.items()][-LENT_MAX:])
+
+    def _of_prepared(self, number: int) -> tuple[Relayed, Route] | None:
+        prepared = self._statements.server.remembered.prepared.get(number)
+        route = self._prepared.plain_route(number)
+        if prepared is None or route is None or not prepared.is_ready:
+            return None
+        return Relayed(number, prepared.there, prepared.types, b"", route.command is READ), route
+
+    def _of_text(self, text: str) -> tuple[Relayed, Route] | None:
+        """By the session as it is now: what is a literal depends on its sql_mode, and on its character set."""
+        template = _template(text, self._statements.session.scope.flags) if self._charsets.client_utf8 else None
+        route = self._statements.plain_route(text) if template is not None else None
+        if template is None or route is None:
+            return None
+        return Relayed(0, 0, b"", template.encode("utf-8", "surrogateescape"), route.command is READ), route
+
+
+def _template(text: str, flags: int) -> str | None:
+    """Of one statement, with a hole for each literal."""
+    lifted = lift(text, flags)
+    if lifted is None or not lifted.shape or ";" in lifted.shape or lifted.rows > 1 or lifted.more:
+        return None
+    return text_template(text, lifted, len(lifted.literals), flags)
+
+
+class _Loan:
+    """An `result.offload.Loan`, with which the door comes back too."""
+
+    def __init__(self, loan: RelayLoan, statements: ClientStatements, lent: list[tuple[Relayed, Route]], adopt: Adopt) -> None:
+        self._loan = loan
+        self._statements = statements
+        self._server = statements.server
+        self._lent = lent
+        self._adopt = adopt
+
+    def is_over(self) -> bool:
+        return self._loan.is_over()
+
+    def take_count(self) -> int:
+        """The session counts what the thread has answered since the last call."""
+        counts = self._loan.take_counts()
+        for place, times in enumerate(counts):
+            if times:
+                self._count(place, times)
+        self._statements.session.tally[RELAYED] += sum(counts)
+        return sum(counts)
+
+    def _count(self, place: int, times: int) -> None:
+        statement, route = self._lent[place]
+        self._statements.asked("Com_stmt_execute" if statement.number else ASKED, times)
+        self._statements.count(route, times)
+
+    def take_back(self) -> tuple[bytes, bytes]:
+        left = Left(*self._loan.take_back())
+        for (statement, _), types in zip(self._lent, left.types, strict=True):
+            if statement.number:
+                self._server.remembered.prepared[statement.number].types = types
+        if left.under_way != NOT_UNDER_WAY:
+            self._count(left.under_way, 1)
+            self._adopt(left.payload, self._lent[left.under_way][1].command)
+        self._server.taken_back(left)
+        return left.unsent, left.unanswered

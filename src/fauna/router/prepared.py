@@ -1,0 +1,226 @@
+"""COM_STMT_* of a query node's client: the server prepares, and has its own numbers for what is prepared.
+
+https://mariadb.com/kb/en/com_stmt_prepare/
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine
+from typing import Any, Final, NamedTuple
+
+from fauna.errors import error, unsupported
+from fauna.router.backend.response_parser import PREPARED, ROWS
+from fauna.router.backend.session import Command
+from fauna.router.backend.session_state import Prepared
+from fauna.router.classify import Route, Way
+from fauna.router.session import ClientStatements, Origin
+from fauna.wire import protocol
+from fauna.wire.client_charsets import ClientCharsets
+from fauna.wire.prepared_statement import PreparedStatement
+from fauna.wire.prepared_statements import PreparedStatements
+
+_PREPARE: Final = Command(PREPARED)
+_FETCH: Final = Route(Way.DOOR, Command(ROWS))
+_RESET: Final = Route(Way.DOOR)
+_EXECUTE: Final = b"\x17%b\0\1\0\0\0"
+_LONG_DATA_MAX: Final = 1 << 30
+
+
+class _Told(NamedTuple):
+    """What the server has said of a statement."""
+
+    statement_id: int
+    param_count: int
+    columns: None = None
+
+
+class RelayedPrepared:
+    """Those that the session of this node can answer are its own: their numbers are above the server's."""
+
+    def __init__(
+        self,
+        here: PreparedStatements,
+        statements: ClientStatements,
+        charsets: ClientCharsets,
+        forward: Callable[[Route, bytes], None],
+        reply_with: Callable[[Coroutine[Any, Any, bytes], bytes], None],
+    ) -> None:
+        self._here = here
+        self._statements = statements
+        self._server = statements.server
+        self._charsets = charsets
+        self._forward = forward
+        self._reply_with = reply_with
+        self._prepared: dict[int, Prepared] = statements.server.remembered.prepared
+        self._routes: dict[int, Route] = {}
+        self._texts: dict[int, str] = {}  # as the client had them
+        self._origins: dict[int, Origin] = {}
+        self._secured: dict[int, str] = {}  # as they were sent there, where row policies held
+        self._filled: dict[int, PreparedStatement] = {}  # those whose arguments are looked at here
+        self._last = 0
+
+    def forget(self) -> None:
+        self._routes.clear()
+        self._texts.clear()
+        self._origins.clear()
+        self._secured.clear()
+        self._filled.clear()
+
+    def com_stmt_prepare(self, payload: bytes) -> None:
+        self._last = 0
+        sent = self._charsets.decoded(payload[1:])
+        route, text = self._statements.routed(sent, several=False)
+        if route.way is Way.HERE:
+            self._here.com_stmt_prepare(payload)
+        elif route.way is Way.DOOR or route.way is Way.LISTS:
+            if route.written or text is not sent:
+                payload = self._preparing(self._statements.written(text) if route.written else text)
+            self._reply_with(self._prepare(payload, route, text), payload)
+        else:
+            raise unsupported("SET and USE as prepared statements on a cluster")
+
+    async def _prepare(self, payload: bytes, route: Route, text: str) -> bytes:
+        secured = await self._statements.secured(text) if route.secured else ""
+        if secured:
+            payload = self._preparing(secured)
+        reply = await self._server.whole(payload, _PREPARE)
+        if reply[4] == 0:
+            number = there = int.from_bytes(reply[5:9], "little")
+            while number in self._prepared:  # another server had given it before
+                number += 1
+            origin = self._origins[number] = self._statements.origin(text, route)
+            self._prepared[number] = Prepared(number, there, payload, int.from_bytes(reply[11:13], "little"), origin.database)
+            self._routes[number] = route
+            self._texts[number] = text
+            if secured:
+                self._secured[number] = secured
+                if self._statements.permission.names_hashed(text):
+                    told = _Told(number, self._prepared[number].parameters)
+                    self._filled[number] = PreparedStatement(told, may_set=False)
+            self._last = number
+            reply = reply[:5] + number.to_bytes(4, "little") + reply[9:]
+        return reply
+
+    def com_stmt_execute(self, payload: bytes) -> None:
+        self._run(payload, self._here.com_stmt_execute)
+
+    def com_stmt_bulk_execute(self, payload: bytes) -> None:
+        self._run(payload, self._here.com_stmt_bulk_execute)
+
+    def _run(self, payload: bytes, here: Callable[[bytes], None]) -> None:
+        number = self._number(payload)
+        route = self._routes.get(number)
+        if route is None:
+            here(payload)
+            return
+        text, origin = self._texts[number], self._origins[number]
+        with self._statements.as_prepared(origin):
+            secured = self._statements.must_be_allowed(text, route)
+        if (secured or number in self._secured) and origin.database != self._statements.session.database:
+            raise unsupported("a prepared statement on tables with row policies or HASHED columns after USE, on a cluster")
+        self._statements.asked("Com_stmt_execute")
+        self._statements.count(route)
+        self._statements.go_there()
+        if secured or number in self._secured:
+            self._reply_with(self._run_secured(_with_number(payload, number), number, secured=secured), payload)
+        else:
+            self._prepared[number].begin_execution()
+            self._forward(route, _with_number(payload, number))
+
+    async def _run_secured(self, payload: bytes, number: int, *, secured: bool) -> bytes:
+        """What the policies ask may be something else by now."""
+        text = self._texts[number]
+        if number in self._filled:
+            return await self._run_filled(payload, number)
+        written = await self._statements.secured(text) if secured else self._statements.written(text)
+        prepared, server = self._prepared[number], self._server
+        if written != self._secured.get(number):
+            command = self._preparing(written)
+            reply = await server.whole(command, _PREPARE)
+            if reply[4] != 0:
+                return reply
+            server.prepared_anew(prepared, command, int.from_bytes(reply[5:9], "little"))
+            self._secured[number] = written
+        prepared.begin_execution()
+        return await server.whole(payload, self._routes[number].command)
+
+    async def _run_filled(self, payload: bytes, number: int) -> bytes:
+        """With its arguments in the text: a HASHED column gets hashes of them, and is compared with them here."""
+        if payload[0] != protocol.COM_STMT_EXECUTE:
+            raise unsupported("bulk operations on tables with HASHED columns, on a cluster")
+        prepared, filled = self._prepared[number], self._filled[number]
+        for part in prepared.long_data:
+            filled.add_long_data(int.from_bytes(part[5:7], "little"), part[7:], _LONG_DATA_MAX)
+        prepared.long_data.clear()
+        text = self._texts[number]
+        if filled.param_count:
+            arguments = filled.params(payload, self._charsets.client, _LONG_DATA_MAX)
+            text = self._statements.with_arguments(text, arguments)
+        command = self._preparing(await self._statements.secured(text))
+        reply = await self._server.whole(command, _PREPARE)
+        if reply[4] != 0:
+            return reply
+        self._server.prepared_anew(prepared, command, int.from_bytes(reply[5:9], "little"))
+        prepared.parameters = 0
+        return await self._server.whole(_EXECUTE % number.to_bytes(4, "little"), self._routes[number].command)
+
+    def plain_route(self, number: int) -> Route | None:
+        """Of a statement whose executions may go to the server as they are: see `ClientStatements.plain_route`."""
+        route = self._routes.get(number)
+        if route is None or not route.is_plain or number in self._secured:
+            return None
+        if self._origins[number] != self._statements.origin(self._texts[number], route):
+            return None
+        return self._statements.plain_route(self._texts[number], route)
+
+    def text_of(self, payload: bytes) -> str:
+        """Of the statement that is executed, as the client has it."""
+        return self._texts[self._number(payload)]
+
+    def com_stmt_fetch(self, payload: bytes) -> None:
+        number = self._number(payload)
+        if number in self._prepared:
+            self._forward(_FETCH, _with_number(payload, number))
+        else:
+            self._here.com_stmt_fetch(payload)
+
+    def com_stmt_reset(self, payload: bytes) -> None:
+        number = self._number(payload)
+        if number in self._prepared:
+            self._prepared[number].long_data.clear()
+            self._forward(_RESET, _with_number(payload, number))
+        else:
+            self._here.com_stmt_reset(payload)
+
+    def com_stmt_send_long_data(self, payload: bytes) -> None:
+        """No reply."""
+        prepared = self._prepared.get(self._number(payload))
+        if prepared is None:
+            self._here.com_stmt_send_long_data(payload)
+        else:
+            prepared.keep_long_data(payload)
+
+    def com_stmt_close(self, payload: bytes) -> None:
+        """No reply."""
+        number = self._number(payload)
+        if number in self._prepared:
+            self._server.close_prepared(number)
+            del self._routes[number], self._texts[number], self._origins[number]
+            self._secured.pop(number, None)
+            self._filled.pop(number, None)
+        else:
+            self._here.com_stmt_close(payload)
+
+    def _preparing(self, text: str) -> bytes:
+        return b"\x16" + self._statements.encoded(text)
+
+    def _number(self, payload: bytes) -> int:
+        if len(payload) < 5:
+            raise error("MALFORMED_COMMUNICATION_PACKET", "a command is too short")
+        number = int.from_bytes(payload[1:5], "little")
+        return self._last if number == protocol.LAST_PREPARED else number
+
+
+def _with_number(payload: bytes, number: int) -> bytes:
+    """In the place of that for the statement prepared last."""
+    return payload[:1] + number.to_bytes(4, "little") + payload[5:]

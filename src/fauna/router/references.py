@@ -1,0 +1,103 @@
+"""What the tables and expressions of a statement name, and so where it can be answered.  Pure."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fauna.errors import error, unsupported
+from fauna.parser import ast
+from fauna.parser.trees import walk
+from fauna.router.metadata.schema_tracker import SHARED
+from fauna.router.set_statement import KNOWN_THERE
+from fauna.sql.bind.functions import is_native
+
+# Who asks: the server knows of the agent's login only.
+OF_THE_CLIENT: Final = frozenset(
+    {"CONNECTION_ID", "USER", "SESSION_USER", "SYSTEM_USER", "CURRENT_USER", "CURRENT_ROLE", "VERSION"}
+)
+_OF_THE_SERVER_SESSION: Final = frozenset({
+    "LAST_INSERT_ID", "FOUND_ROWS", "ROW_COUNT", "GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS", "IS_FREE_LOCK", "IS_USED_LOCK",
+    "SLEEP", "BENCHMARK",
+})  # fmt: skip
+_VARIABLES_OF_THE_SERVER_SESSION: Final = frozenset({
+    "autocommit", "last_insert_id", "identity", "insert_id", "in_transaction", "warning_count", "error_count", "rand_seed1",
+    "rand_seed2", "timestamp",
+})  # fmt: skip
+# Of replication and the binlog, or of the server's files.
+_STEERING: Final = frozenset({
+    "MASTER_POS_WAIT", "MASTER_GTID_WAIT", "BINLOG_GTID_POS", "WSREP_LAST_WRITTEN_GTID", "WSREP_LAST_SEEN_GTID",
+    "WSREP_SYNC_WAIT_UPTO_GTID", "LOAD_FILE",
+})  # fmt: skip
+
+
+class Used:
+    """tables      schema and name, in lower case, without those of WITH; "" is the session's database
+    calls          functions, by name
+    variables      system variables
+    assigned       user variables that it may set
+    takes_values   of sequences
+    calls_stored   functions of the clients', which may write
+    """
+
+    def __init__(self, statement: object) -> None:
+        """Errors 1235 and 1049 for what is not the clients' on a cluster."""
+        self.tables: set[tuple[str, str]] = set()
+        self._named_with: set[tuple[str, str]] = set()
+        self.calls: set[str] = set()
+        self.variables: set[str] = set()
+        self.assigned: dict[str, None] = {}
+        self.reads_assigned = False
+        self.takes_values = self.calls_stored = False
+        self._of_all = False
+        for node in walk(statement):
+            self._use(node)
+        self.tables -= self._named_with
+        if "fauna" in self.schemas:
+            raise unsupported("the database fauna on a cluster")
+        if SHARED in self.schemas:
+            raise error("BAD_DB", SHARED)
+        if self.calls & _STEERING:
+            raise unsupported(f"{min(self.calls & _STEERING)} on a cluster")
+
+    def _use(self, node: object) -> None:
+        if isinstance(node, ast.TableName):
+            self.tables.add(((node.schema or "").lower(), node.name.lower()))
+        elif isinstance(node, ast.Cte):
+            self._named_with.add(("", node.name.lower()))
+        elif isinstance(node, ast.Call):
+            self.calls.add(node.name)
+            self.calls_stored = self.calls_stored or node.schema is not None or not is_native(node.name)
+        elif isinstance(node, ast.SystemVariable):
+            self.variables.add(node.name.lower())
+            self._of_all = self._of_all or node.scope == "GLOBAL"
+        elif isinstance(node, ast.SystemTime):
+            raise unsupported("FOR SYSTEM_TIME on a cluster")
+        elif isinstance(node, ast.AssignVariable):
+            self.assigned[node.name.lower()] = None
+        elif isinstance(node, ast.Select) and node.into_variables:
+            self.assigned |= dict.fromkeys([name.lower() for name in node.into_variables])
+        elif isinstance(node, ast.UserVariable):
+            self.reads_assigned = True
+        elif isinstance(node, (ast.NextValue, ast.SetValue)):
+            self.takes_values = True
+
+    @property
+    def schemas(self) -> set[str]:
+        return {schema for schema, _ in self.tables}
+
+    @property
+    def asks_for_client(self) -> bool:
+        return bool(self.calls & OF_THE_CLIENT)
+
+    @property
+    def asks_for_node(self) -> bool:
+        """For a system variable that the server has otherwise, or not at all."""
+        return self._of_all or bool(self.variables - KNOWN_THERE)
+
+    @property
+    def needs_server(self) -> bool:
+        """Though it has no table: something in it is known there only."""
+        return bool(
+            self.reads_assigned or self.assigned or self.takes_values or self.calls_stored or self.calls & _OF_THE_SERVER_SESSION
+            or self.variables & _VARIABLES_OF_THE_SERVER_SESSION
+        )  # fmt: skip

@@ -1,0 +1,33 @@
+"""What a broken foreign key tells of tables: MariaDB names both to anybody."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from fauna.access.privileges import Rights
+from fauna.access.visibility import sees_table
+from fauna.errors import SqlError, without_names
+from fauna.router.backend.text_rows import error_in
+
+OF_KEYS: Final = frozenset({1451, 1452, 1701})
+_NAME: Final = r"`((?:[^`]|``)*)`"
+_TABLES: Final = re.compile(rf"\({_NAME}\.{_NAME}, CONSTRAINT .* REFERENCES (?:{_NAME}\.)?{_NAME} \(", re.DOTALL)
+
+
+def without_hidden_names(reply: bytes, errno: int, rights: Rights) -> bytes:
+    """The reply, which ends with that error: it names what these rights let one see."""
+    start = reply.rindex(b"\xff" + errno.to_bytes(2, "little") + b"#")
+    problem = error_in(reply[start:])
+    found = _TABLES.search(problem.message)
+    if found is not None:
+        schema, child, parent_schema, parent = [name.replace("``", "`") if name else "" for name in found.groups()]
+        if sees_table(rights, schema, child) and sees_table(rights, parent_schema or schema, parent):
+            return reply
+    return with_last(reply, start, without_names(problem))
+
+
+def with_last(reply: bytes, start: int, problem: SqlError) -> bytes:
+    """The reply with another error as its last packet, whose payload begins at `start`."""
+    payload = b"\xff" + problem.errno.to_bytes(2, "little") + b"#" + problem.sqlstate.encode() + problem.message.encode()
+    return reply[: start - 4] + len(payload).to_bytes(3, "little") + reply[start - 1 : start] + payload

@@ -1,0 +1,64 @@
+"""The way of each statement, kept by its shape: texts that differ in literals go the same way, and one of them is parsed."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from fauna.parser import parse_full
+from fauna.parser.normalize import lift
+from fauna.router.classify import Route, Way, route_of
+from fauna.router.rewrite.dialect import Dialect
+from fauna.router.rewrite.view_locks import locked_by
+from fauna.session.status.session_counters import counted_as_sent
+from fauna.session.system_tables import SYSTEM_SCHEMAS
+
+ROUTES_MAX: Final = 4096
+TEXTS_MAX: Final = 1024
+TEXT_CHARACTERS_MAX: Final = 512
+
+
+class Routes:
+    """Of all clients of a query node; used on its event loop, and in threads for long texts: a lost entry is only found again.
+
+    Short texts that came lately are kept as they are, too: to find a shape takes most of the time between two packets."""
+
+    def __init__(self) -> None:
+        self._by_shape: dict[tuple[str, int, str], Route] = {}
+        self._by_text: dict[tuple[str, int, str], Route] = {}
+
+    def find(self, text: str, flags: int, database: str | None) -> Route:
+        """SqlError for what is no statement, or is refused."""
+        system = database.lower() if database and database.lower() in SYSTEM_SCHEMAS else ""
+        if len(text) > TEXT_CHARACTERS_MAX:
+            return self._by_its_shape(text, flags, system)
+        asked = text, flags, system
+        route = self._by_text.get(asked)
+        if route is None:
+            route = self._by_its_shape(text, flags, system)
+            if len(self._by_text) >= TEXTS_MAX:
+                self._by_text.clear()
+            self._by_text[asked] = route
+        return route
+
+    def _by_its_shape(self, text: str, flags: int, system: str) -> Route:
+        lifted = lift(text, flags)
+        if lifted is None:
+            return _route(text, flags, system)
+        key = (lifted.shape, flags, system)
+        route = self._by_shape.get(key)
+        if route is None:
+            route = _route(lifted.text, flags, system)
+            if len(self._by_shape) >= ROUTES_MAX:
+                self._by_shape.pop(next(iter(self._by_shape)), None)
+            self._by_shape[key] = route
+        return route
+
+
+def _route(text: str, flags: int, system: str) -> Route:
+    statement = parse_full(text, flags).statement
+    route = route_of(statement, system)
+    if route.way in (Way.DOOR, Way.LISTS):
+        name, written = counted_as_sent(statement), Dialect(text, flags, statement, str).written() is not text
+        return replace(route, written=written, counted=(name,) if name else (), locks=locked_by(statement))
+    return route

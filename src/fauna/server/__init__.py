@@ -1,0 +1,1 @@
+"""Assembly of a running process: a standalone server or a query node."""

@@ -1,0 +1,136 @@
+"""A query node: the front doors of a server, before a group of MariaDB servers that has the data.
+
+Its own database has the accounts and no rows; it can be made anew at any time.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import signal
+import ssl
+
+import uvloop
+
+from fauna.coordinator.protocol import Coordinator
+from fauna.errors import FaunaError
+from fauna.router.backend.discovery import Primary
+from fauna.router.backend.pool import Pool
+from fauna.router.backend.primary_status import PrimaryStatus
+from fauna.router.backend.replicas import Replicas
+from fauna.router.backend.session import ServerSession
+from fauna.router.commands import RelayedCommands
+from fauna.router.http_session import CAPABILITIES, RelayedSession
+from fauna.router.metadata.accounts import GroupAccounts
+from fauna.router.metadata.connection import Control
+from fauna.router.metadata.global_variables import GroupSettings
+from fauna.router.metadata.kills import Kills
+from fauna.router.metadata.poller import Watch
+from fauna.router.metadata.registration import Presence
+from fauna.router.metadata.schema_log import Definitions
+from fauna.router.rewrite.row_views import RowViews
+from fauna.router.route_cache import Routes
+from fauna.router.session import ClientStatements, Shared
+from fauna.server.standalone import Backend, first_start, prepare_process, start_web, told_ports
+from fauna.serving.ports import Ports
+from fauna.session.client_info import ClientInfo
+from fauna.session.instance.instance import Node
+from fauna.session.privileges.visible_changes import SeenChanges
+from fauna.session.session import Session
+from fauna.session.variables import SERVER_VERSION
+from fauna.settings import Settings
+from fauna.wire.connection import Connection
+from fauna.wire.protocol import (
+    CLIENT_DEPRECATE_EOF,
+    CLIENT_FOUND_ROWS,
+    CLIENT_IGNORE_SPACE,
+    CLIENT_LOCAL_FILES,
+    CLIENT_MULTI_RESULTS,
+    CLIENT_MULTI_STATEMENTS,
+    CLIENT_PS_MULTI_RESULTS,
+    CLIENT_SESSION_TRACK,
+    MARIADB_CLIENT_EXTENDED_METADATA,
+    MARIADB_CLIENT_STMT_BULK_OPERATIONS,
+)
+from fauna.wire.server import WireServer
+
+# Of a client's, those that say how the server is to answer.
+_TAKEN_ON = (
+    CLIENT_FOUND_ROWS | CLIENT_IGNORE_SPACE | CLIENT_LOCAL_FILES | CLIENT_MULTI_RESULTS | CLIENT_PS_MULTI_RESULTS
+    | CLIENT_SESSION_TRACK | CLIENT_DEPRECATE_EOF | MARIADB_CLIENT_STMT_BULK_OPERATIONS | MARIADB_CLIENT_EXTENDED_METADATA
+)  # fmt: skip
+SHARED_MAX = 64
+WAIT_S = 30.0
+
+
+class _Backend(Backend):
+    def change_source(self, user: str, host: str) -> SeenChanges | None:
+        """The chain here has this node's accounts alone."""
+        return None
+
+
+def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None) -> int:
+    """Serve until SIGTERM or SIGINT; 0 after a clean end."""
+    prepare_process(settings)
+    with contextlib.closing(Ports.take(settings)) as ports:
+        node = Node.open(settings.data, settings)
+        try:
+            uvloop.run(_serve(node, settings, ports, coordinator, name, tls))
+        finally:
+            node.close()
+    return 0
+
+
+async def _serve(
+    node: Node, settings: Settings, ports: Ports, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None
+) -> None:
+    primary = Primary(coordinator)
+    await primary.start()
+    pool = Pool(primary, name, tls, SHARED_MAX, WAIT_S)
+    control = Control(pool)
+    accounts = GroupAccounts(control, node.accounts)
+    await accounts.start()
+    globals_ = GroupSettings(control, node.variables)
+    await globals_.start()
+    await asyncio.to_thread(first_start, node, settings)
+    definitions = Definitions(node, control.ask_from_thread)
+    await asyncio.to_thread(definitions.start)
+    kills = Kills(control, node.sessions)
+    await kills.start(name)
+    replicas = Replicas(primary, pool, control, name, tls)
+    status = PrimaryStatus(control, node.sessions.counters)
+    shared = Shared(Routes(), definitions, globals_, kills, replicas, RowViews(control), status)
+
+    def commands_of(connection: Connection, session: Session, capabilities: int) -> RelayedCommands:
+        there = ServerSession(pool, capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS)
+        return RelayedCommands(connection, session, capabilities, ClientStatements(session, there, shared))
+
+    def open_session(client: ClientInfo) -> RelayedSession:
+        session = backend.open_session(client)
+        return RelayedSession(session, ClientStatements(session, ServerSession(pool, CAPABILITIES), shared))
+
+    backend = _Backend(node)
+    server = WireServer(backend, settings, commands_of, kills.ids)
+    await server.start(ports.mysql)
+    node.read_certificate = server.keys.tls.renew
+    web = await start_web(backend, settings, server, ports.https, open_session) if ports.https is not None else None
+    stopping = asyncio.Event()
+    for number in (signal.SIGTERM, signal.SIGINT):
+        asyncio.get_running_loop().add_signal_handler(number, stopping.set)
+    watch = Watch(control, pool, accounts, globals_, definitions, kills)
+    presence = Presence(coordinator, name, f"{settings.host}:{server.port}")
+    works = (presence.run(), pool.leave_former(), pool.leave_idle(), watch.run())
+    going_on = [asyncio.create_task(work) for work in works]
+    where = told_ports(settings.host, server, web)
+    print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, query node {name}", flush=True)
+    await stopping.wait()
+    await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))
+    for task in going_on:
+        task.cancel()
+    definitions.close()
+    control.close()
+    await pool.close()
+    await replicas.close()
+    await primary.close()
+    with contextlib.suppress(FaunaError):  # else the lease runs out
+        await asyncio.to_thread(presence.end)

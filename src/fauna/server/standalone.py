@@ -1,0 +1,270 @@
+"""A server: the MySQL protocol and HTTPS in front of an open node.
+
+`serve(settings)` serves a database, `follow(settings, address)` a copy that follows another server.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import shutil
+import signal
+import sys
+from collections.abc import Callable, Coroutine, Mapping, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+import uvloop
+
+from fauna.access.accounts import new_password
+from fauna.access.acl import StoredAccount
+from fauna.access.change_stream_privileges import needs_of_stream
+from fauna.access.denied_errors import Who, must_hold
+from fauna.access.hosts import LOCALHOST
+from fauna.access.login_delays import LoginDelays
+from fauna.access.password_cache import KnownPasswords
+from fauna.errors import SqlError, error
+from fauna.execute.engine import open_directory
+from fauna.link.address import Address
+from fauna.operating_system import raise_open_files_limit
+from fauna.printable import start_logging
+from fauna.serving.memory import allow_deep_calls, give_back_large_blocks
+from fauna.serving.ports import Port, Ports
+from fauna.session.client_info import ClientInfo
+from fauna.session.events.scheduler import EventScheduler
+from fauna.session.instance.instance import Node
+from fauna.session.long_planning import supervise_planning
+from fauna.session.privileges.account_rules import is_expired, refusal
+from fauna.session.privileges.visible_changes import SeenChanges
+from fauna.session.session import Session
+from fauna.session.status.global_counters import Counters
+from fauna.session.variables import SERVER_VERSION
+from fauna.settings import Settings
+from fauna.shard.data_directory import LOCK_FILE
+from fauna.shard.full_disk import room_to_start
+
+if TYPE_CHECKING:
+    from fauna.web.query import Session as WebSession
+    from fauna.web.server import WebServer
+    from fauna.wire.server import WireServer
+
+log = logging.getLogger("fauna")
+
+
+class Backend:
+    """The node as the front doors see it (`wire.backend`, `web.server`)."""
+
+    def __init__(self, node: Node) -> None:
+        self._node = node
+        self.server_version = SERVER_VERSION
+        self.counters: Counters = node.sessions.counters
+        self.known_passwords: KnownPasswords = node.accounts.known
+        self.login_delays: LoginDelays = node.accounts.delays
+
+    def variables(self) -> Mapping[str, Any]:
+        """Return the current values of the global variables."""
+        return self._node.variables.values
+
+    @property
+    def files_per_snapshot(self) -> int:
+        """Open files that a client's snapshot may need: of each shard the file and its log."""
+        return 2 * len(self._node.storage.shards)
+
+    def look_up(self, user: str, host: str) -> Coroutine[Any, Any, None] | None:
+        """To be awaited before `account` is asked, where any account's host is a name: whose, its time does not tell."""
+        accounts = self._node.accounts
+        if host == LOCALHOST or not accounts.roster.names_hosts or accounts.host_names.is_known(host):
+            return None
+        return accounts.host_names.learn(host)
+
+    def account(self, user: str, host: str) -> StoredAccount | None:
+        """None for one without a password too: nobody can prove that it is his.  Errors 3955 and 4150 for a blocked one."""
+        accounts = self._node.accounts
+        found = accounts.find(user, host)
+        if found is None or not found.authentication_string:
+            return None
+        refused = accounts.blocked.refusal(accounts.roster, found, host, int(self._node.variables.values["max_password_errors"]))
+        if refused is not None:
+            self.refused(user, host, refused)
+            raise refused
+        return found
+
+    def open_session(self, client: ClientInfo) -> Session:
+        """The error for who may not come in now, though he has proved who he is."""
+        try:
+            account = self._proved(client)
+            self._node.sessions.admission.admit(account, client, self._node.sessions.count_of(account.name))
+            session = Session(self._node, replace(client, account=account.name))
+        except SqlError as problem:
+            self.refused(client.user, client.host, problem)
+            raise
+        self._node.audit.connected(client.user, client.host, client.connection_id)
+        return session
+
+    def must_admit(self, client: ClientInfo) -> None:
+        """The same of who wants no session."""
+        refused = refusal(self._proved(client), client)
+        if refused is not None:
+            raise refused
+
+    def must_read_changes(self, user: str, host: str, tables: Sequence[str]) -> None:
+        """Asked again and again while they are streamed."""
+        roster = self._node.accounts.roster
+        account = self._node.accounts.find(user, host)
+        if account is None:
+            raise error("ACCESS_DENIED", user, host, "YES")
+        if is_expired(account.document.options):
+            raise error("MUST_CHANGE_PASSWORD")
+        rights = roster.rights(account.name, account.document.default_role)
+        must_hold(rights, needs_of_stream(tables), Who(account.name, host))
+
+    def _proved(self, client: ClientInfo) -> StoredAccount:
+        """Error 1045 when the account has gone since the client proved that it is his."""
+        accounts = self._node.accounts
+        found = accounts.roster.accounts.get(client.account) if client.account else accounts.find(client.user, client.host)
+        if found is None:
+            raise error("ACCESS_DENIED", client.user, client.host, "YES")
+        return found
+
+    def came(self, user: str, host: str) -> None:
+        """Somebody reads a change stream over HTTPS."""
+        self._node.audit.connected(user, host, 0)
+
+    def refused(self, user: str, host: str, problem: SqlError) -> None:
+        """Somebody could not log in."""
+        self._node.audit.refused(user, host, problem.errno)
+
+    def change_source(self, user: str, host: str) -> SeenChanges | None:
+        chain = self._node.chain
+        return SeenChanges(self._node, chain.changes, user, host) if chain is not None else None
+
+
+def serve(settings: Settings) -> int:
+    """Serve the MySQL protocol, and HTTPS, until SIGTERM or SIGINT; 0 after a clean end."""
+    prepare_process(settings)
+    # The ports come first: a start that failed for them would have made a password and shown it, once.
+    with room_to_start(settings.data), contextlib.closing(Ports.take(settings)) as ports:
+        node = Node.open(settings.data, settings)
+        try:
+            first_start(node, settings)
+            EventScheduler(node)
+        except BaseException:
+            node.close()
+            raise
+        return serve_node(node, settings, ports)
+
+
+def follow(settings: Settings, address: Address) -> int:
+    """Follow the server at `address` until SIGTERM or SIGINT; 0 after a clean end.  StartError, with the directory as it was,
+    when it cannot be followed into that directory."""
+    from fauna.follow.start import begin
+
+    prepare_process(settings)
+    with room_to_start(settings.data), contextlib.closing(Ports.take(settings)) as ports:
+        made = not settings.data.exists()
+        directory = open_directory(settings.data, settings.key)
+        try:
+            begin(directory, settings, address)
+            node = Node(directory, settings, follows=True)
+            node.follow(address)
+        except BaseException:
+            if made and [each.name for each in settings.data.iterdir()] == [LOCK_FILE]:
+                shutil.rmtree(settings.data)
+            directory.close()
+            raise
+        return serve_node(node, settings, ports)
+
+
+def prepare_process(settings: Settings) -> None:
+    """Logging and limits, for a process that is a server."""
+    start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s")
+    raise_open_files_limit()
+    give_back_large_blocks()
+    allow_deep_calls()
+    # A thread that runs Python for long must not keep the event loop from the interpreter for its default 5 ms.
+    sys.setswitchinterval(0.0005)
+
+
+def serve_node(node: Node, settings: Settings, ports: Ports) -> int:
+    """Serve an open node on `ports` until SIGTERM or SIGINT, and close it; 0 after a clean end, 1 when it had to end."""
+    supervise_planning()
+    failed: list[bool] = []
+    try:
+        uvloop.run(_serve(node, settings, ports, failed))
+    finally:
+        node.close()
+    return 1 if failed else 0
+
+
+def first_start(node: Node, settings: Settings) -> None:
+    password = settings.root_password
+    if node.accounts.names:
+        if password:
+            node.accounts.recall_password("root", "%", password)
+        return
+    if not password:
+        password = new_password()
+        print(
+            f"root's password is {password}  "
+            "(shown once; change it with SET PASSWORD, or set FAUNADB_ROOT_PASSWORD before the first start)",
+            flush=True,
+        )
+    node.accounts.set_password("root", "%", password)
+
+
+async def _serve(node: Node, settings: Settings, ports: Ports, failed: list[bool]) -> None:
+    """failed: gets an entry when the node itself ends the server."""
+    from fauna.wire.server import WireServer
+
+    backend = Backend(node)
+    server = WireServer(backend, settings)
+    await server.start(ports.mysql)
+    node.read_certificate = server.keys.tls.renew
+    web = await start_web(backend, settings, server, ports.https, backend.open_session) if ports.https is not None else None
+    where = told_ports(settings.host, server, web)
+    stopping = asyncio.Event()
+    loop = asyncio.get_running_loop()
+    for number in (signal.SIGTERM, signal.SIGINT):
+        with contextlib.suppress(NotImplementedError):
+            loop.add_signal_handler(number, stopping.set)
+
+    def stop() -> None:
+        failed.append(True)
+        stopping.set()
+
+    def stop_from_anywhere() -> None:
+        loop.call_soon_threadsafe(stop)
+
+    if node.follower is not None:
+        node.follower.stop_serving = stop_from_anywhere
+    print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, data in {settings.data}", flush=True)
+    await stopping.wait()
+    node.storage.growth.close()  # who waits for blocks is answered now
+    await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))
+
+
+async def start_web(
+    backend: Backend, settings: Settings, server: WireServer, port: Port, open_session: Callable[[ClientInfo], WebSession]
+) -> WebServer:
+    """The second front door, with the keys and accounts of the first; imported only where it is used."""
+    from fauna.web.query import Queries
+    from fauna.web.server import WebServer
+
+    queries = Queries(open_session, server.new_connection_id, server.workers)
+    web = WebServer(backend, settings, server.keys, server.authenticator, queries=queries)
+    try:
+        await web.start(port)
+    except BaseException:
+        await server.shutdown(grace_s=0)
+        raise
+    return web
+
+
+def told_ports(host: str, server: WireServer, web: WebServer | None) -> str:
+    """Where a server listens."""
+    return f"{host}:{server.port}" + (f" and {_url(host, web.port)}" if web is not None else "")
+
+
+def _url(host: str, port: int) -> str:
+    return f"https://[{host}]:{port}" if ":" in host else f"https://{host}:{port}"

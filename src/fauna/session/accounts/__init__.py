@@ -1,0 +1,1 @@
+"""Account management statements: CREATE USER, GRANT, roles, and their SHOW forms."""

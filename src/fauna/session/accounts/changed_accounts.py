@@ -1,0 +1,50 @@
+"""What all statements have in common that change accounts or roles."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING
+
+from fauna.access.acl import Name, Roster
+from fauna.access.privileges import Need
+from fauna.errors import SqlError, error
+from fauna.result import Result
+from fauna.session.accounts.names import lacks
+from fauna.session.audit import hooks
+from fauna.sqltypes import MustMove
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+def change(session: State, changed: Callable[[Roster], Roster]) -> None:
+    """Commit the open transaction, as MariaDB does, and make of the accounts what `changed` says: all of it, durable on return,
+    or nothing.  Never on an event loop: a cluster's accounts are the group's, which is asked on that loop."""
+    if session.statement.inline:
+        raise MustMove
+    session.transactions.must_be_ordinary()
+    ticket = session.transactions.commit()
+    if ticket is not None:
+        ticket.wait()
+    accounts = session.node.accounts
+    changed(accounts.roster)  # fails here, and hashes passwords here, while nobody waits for the shard
+    record = hooks.line(session)
+    by = f"{session.client.user}@{session.client.host}"
+    accounts.change(changed, by=by, besides=() if record is None else (record,))
+
+
+def must_administer(session: State) -> None:
+    """Error 1227 for who may not make accounts."""
+    if lacks(session, Need("CREATE USER")):
+        raise error("SPECIFIC_ACCESS_DENIED", "CREATE USER")
+
+
+def cannot(operation: str, names: Iterable[Name]) -> SqlError:
+    """Error 1396."""
+    return error("CANNOT_USER", operation, ",".join(map(str, names)))
+
+
+def told(session: State, notes: Iterable[SqlError]) -> Result:
+    for note in notes:
+        session.diagnostics.context.warn_error(note, "Note")
+    return session.done()

@@ -1,0 +1,137 @@
+"""What a dump of all databases does to the database `mysql`, which it makes, fills and locks as any other.
+
+Rows about accounts become accounts; all else is passed over with a warning.  See `information_schema.dumped_accounts`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final
+
+from fauna.access.acl import Roster
+from fauna.errors import error, unsupported
+from fauna.parser import ast, parse
+from fauna.result import Result
+from fauna.session.accounts import dumped_procedures, mysql_table_writes
+from fauna.session.accounts.changed_accounts import change
+from fauna.session.audit import hooks
+from fauna.session.evaluation import evaluate
+from fauna.sql.bind.target_table import SystemTableWritten
+from fauna.sql.information_schema import mysql_tables
+from fauna.sql.information_schema.dumped_accounts import TAKERS
+from fauna.sqltypes import MustMove
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_LOGS: Final = frozenset({"general_log", "slow_log"})
+_MYSQL_S: Final = frozenset({
+    "component", "default_roles", "engine_cost", "global_grants", "gtid_executed", "ndb_binlog_index", "password_history",
+    "server_cost", "role_edges", "slave_master_info", "slave_relay_log_info", "slave_worker_info", "host",
+    "replication_asynchronous_connection_failover", "replication_asynchronous_connection_failover_managed",
+    "replication_group_configuration_version", "replication_group_member_actions",
+})  # fmt: skip
+"""Of MySQL, or of an older MariaDB."""
+
+
+# ── definitions ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def defines(session: State, statement: ast.Statement) -> bool:
+    """Whether it is about what a dump has of `mysql`."""
+    if isinstance(statement, ast.CreateDatabase):
+        return statement.name == mysql_tables.SCHEMA and statement.if_not_exists
+    if isinstance(statement, ast.CreateTable) and not (statement.temporary or statement.like or statement.query):
+        return _is_known(session, statement.table)
+    if isinstance(statement, ast.AlterTable) and all(isinstance(each, ast.EnableKeys) for each in statement.actions):
+        return _is_known(session, statement.table)
+    if isinstance(statement, ast.CreateProcedure):
+        return (statement.procedure.schema or session.database) == mysql_tables.SCHEMA
+    return isinstance(statement, ast.CreateView) and _is_known(session, statement.view)
+
+
+def _is_known(session: State, table: ast.TableName) -> bool:
+    name = table.name.lower()
+    known = name in mysql_tables.COLUMNS or name in _LOGS or name in _MYSQL_S
+    return known and (table.schema or session.database) == mysql_tables.SCHEMA
+
+
+def passed_over(session: State, statement: ast.Statement) -> Result:
+    """The columns of a table are kept in mind for its rows: MySQL's and MariaDB's of various versions differ."""
+    session.new_context(storing=False)
+    if isinstance(statement, ast.CreateTable):
+        columns = [each.name.lower() for each in statement.elements if isinstance(each, ast.ColumnDef)]
+        session.dump.columns[statement.table.name.lower()] = tuple(columns)
+        session.diagnostics.context.warn("SYSTEM_TABLE", statement.table.name, level="Note")
+    elif isinstance(statement, ast.CreateView):
+        session.diagnostics.context.warn("SYSTEM_TABLE", statement.view.name, level="Note")
+    elif isinstance(statement, ast.CreateProcedure):
+        session.diagnostics.context.warn("SYSTEM_ROWS", "proc")
+    elif isinstance(statement, ast.CreateDatabase):
+        session.diagnostics.context.warn("DB_CREATE_EXISTS", statement.name, level="Note")
+    return session.done()
+
+
+# ── rows ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def write(session: State, refused: SystemTableWritten) -> Result:
+    """What is written to a table of `mysql`, by who may do everything; the error for others, and for any other system table."""
+    if refused.schema != mysql_tables.SCHEMA or session.security.rights is not None:
+        raise refused
+    session.new_context(storing=False)
+    statement = parse(session.statement.text, session.scope.flags, markers=bool(session.statement.params))
+    if isinstance(statement, ast.Update | ast.Delete):
+        return mysql_table_writes.write(session, refused.name, statement)
+    if not isinstance(statement, ast.Insert):
+        raise refused  # a part of something else
+    return _insert(session, refused.name, statement)
+
+
+def _insert(session: State, table: str, statement: ast.Insert) -> Result:
+    if session.statement.inline:
+        raise MustMove
+    session.must_be_writable()
+    context = session.diagnostics.context
+    if table not in TAKERS and table != "proc":
+        context.warn("SYSTEM_ROWS", table)
+        return session.done()
+    if table == "user" and table not in session.dump.columns:
+        raise error("VIEW_INVALID", mysql_tables.SCHEMA, table)  # as in MariaDB; it is a table in dumps that make it
+    if statement.query is not None or statement.on_duplicate:
+        raise unsupported(f"INSERT … SELECT and ON DUPLICATE KEY UPDATE for mysql.{table}")
+    if session.node.audit.rules.on:
+        hooks.stated(session, statement)
+    rows = _rows(session, table, statement)
+    if table == "proc":
+        for row in rows:
+            dumped_procedures.take(session, row)
+        return session.done(affected=len(rows))
+    unnamed = [row for row in rows if not row["user"]]
+
+    def changed(roster: Roster) -> Roster:
+        for row in rows:
+            roster = TAKERS[table](roster, row) if row["user"] else roster
+        return roster
+
+    change(session, changed)
+    for _ in unnamed:
+        context.warn("UNNAMED_NOT_TAKEN", table)
+    return session.done(affected=len(rows) - len(unnamed))
+
+
+def _rows(session: State, table: str, statement: ast.Insert) -> list[dict[str, Any]]:
+    """By the names of columns."""
+    names = statement.columns or session.dump.columns.get(table) or [each.name for each in mysql_tables.COLUMNS[table]]
+    rows: list[dict[str, Any]] = []
+    for values in statement.rows:
+        if len(values) != len(names):
+            raise error("WRONG_VALUE_COUNT_ON_ROW", len(rows) + 1)
+        row = {name.lower(): _value(session, each) for name, each in zip(names, values, strict=True)}
+        rows.append({"host": "", "user": ""} | row)
+    return rows
+
+
+def _value(session: State, expr: ast.Expr) -> Any:
+    if isinstance(expr, ast.Literal) and expr.kind in (ast.LiteralKind.STRING, ast.LiteralKind.INTEGER, ast.LiteralKind.NULL):
+        return expr.value
+    return evaluate(session, expr)[1]

@@ -1,0 +1,298 @@
+"""GRANT and REVOKE of privileges.  Of several accounts all get them, or none."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+from typing import Literal as OneOf
+
+from fauna.access import granting
+from fauna.access.acl import PUBLIC, Document, Name, Roster, StoredAccount
+from fauna.access.granting import SERVER, Granted, Level
+from fauna.access.privilege_names import ON_DATABASE
+from fauna.access.privileges import GRANT_OPTION, Grants, Need, Rights
+from fauna.catalog.schema import Table
+from fauna.errors import SqlError, error
+from fauna.parser.ast.accounts import AccountSpec, Grant, GrantProxy, Privilege, PrivilegeLevel, Revoke, RevokeAll, RevokeProxy
+from fauna.parser.grants import ALL, USAGE
+from fauna.parser.privilege_words import DECRYPT, PRIVILEGES
+from fauna.result import Result
+from fauna.session.accounts.changed_accounts import change
+from fauna.session.accounts.names import account_of, account_or_role, current_account, existing, lacks
+from fauna.session.accounts.new_passwords import NewPasswords
+from fauna.session.accounts.users import with_options
+from fauna.session.call import system_procedures
+from fauna.session.system_tables import SYSTEM_TABLES
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_INFORMATION_SCHEMA: Final = "information_schema"
+_ORDER: Final = (*PRIVILEGES, GRANT_OPTION)
+
+
+def grant(session: State, statement: Grant) -> Result:
+    level = _level(session, statement.level)
+    privileges = _grantable(session, level, statement.privileges)
+    if statement.grant_option:
+        privileges = {**privileges, GRANT_OPTION: ()}
+    privileges = _existing(session, level, privileges)
+    _may_grant(session, level, privileges)
+    passwords = NewPasswords(session)
+
+    def changed(roster: Roster) -> Roster:
+        for spec in statement.to:
+            roster, name = _receiver(session, roster, spec, passwords)
+            document = roster.document(name) or Document()
+            document = replace(document, grants=granting.granted(document.grants, level, privileges))
+            roster = roster.with_document(name, document)
+            if statement.options:
+                _may_set_options(session, name)
+                roster = roster.with_account(with_options(roster.accounts[name], statement.options))
+        return roster
+
+    change(session, changed)
+    passwords.remember()
+    return session.done()
+
+
+def _may_set_options(session: State, name: Name) -> None:
+    """Check a GRANT with REQUIRE or limits.  As in MariaDB, changing another existing account takes UPDATE on `mysql`."""
+    if not name.host:
+        raise error("PASSWORD_NO_MATCH")
+    is_own_or_new = name == current_account(session) or name not in session.node.accounts.roster.accounts
+    if lacks(session, Need("UPDATE", "mysql")) and (not is_own_or_new or lacks(session, Need("CREATE USER"))):
+        raise error("DBACCESS_DENIED", *current_account(session), "mysql")
+
+
+def _receiver(session: State, roster: Roster, spec: AccountSpec, passwords: NewPasswords) -> tuple[Roster, Name]:
+    """An account that does not exist is made when the statement says how it proves who it is."""
+    name = account_or_role(session, roster, spec.name)
+    if spec.authentication is None:
+        name = existing(session, name)
+    if not name.user and roster.document(name) is None:
+        raise error("PASSWORD_NO_MATCH")
+    if spec.authentication is not None and name.host:
+        if lacks(session, Need("CREATE USER")) and name not in roster.accounts:
+            raise error("CANT_CREATE_USER_WITH_GRANT")
+        if lacks(session, Need("CREATE USER")):
+            raise error("DBACCESS_DENIED", *session.security.effective, "mysql")
+        account = roster.accounts.get(name) or StoredAccount(*name, "", "")
+        return roster.with_account(passwords.given(account, spec.authentication)), name
+    if roster.document(name) is None and name != Name(PUBLIC):
+        raise error("PASSWORD_NO_MATCH")
+    return roster, name
+
+
+def grant_proxy(session: State, statement: GrantProxy) -> Result:
+    """Kept and shown.  A password says who one is, and never that one is another."""
+    on = account_of(session, statement.on)
+    _may_grant_proxy(session, on)
+
+    def changed(roster: Roster) -> Roster:
+        for spec in statement.to:
+            name = account_of(session, spec.name)
+            if name not in roster.accounts:
+                raise error("PASSWORD_NO_MATCH")
+            document = roster.accounts[name].document
+            proxies = {**document.proxies, on: statement.grant_option}
+            roster = roster.with_document(name, replace(document, proxies=proxies))
+        return roster
+
+    change(session, changed)
+    return session.done()
+
+
+def revoke_proxy(session: State, statement: RevokeProxy) -> Result:
+    on = account_of(session, statement.on)
+    _may_grant_proxy(session, on)
+
+    def changed(roster: Roster) -> Roster:
+        for each in statement.of:
+            name = account_of(session, each)
+            document = roster.document(name) or Document()
+            if on not in document.proxies:
+                raise error("NONEXISTING_GRANT", *name)
+            proxies = {proxied: may_grant for proxied, may_grant in document.proxies.items() if proxied != on}
+            roster = roster.with_document(name, replace(document, proxies=proxies))
+        return roster
+
+    change(session, changed)
+    return session.done()
+
+
+def _may_grant_proxy(session: State, on: Name) -> None:
+    """Who may do everything, who is it himself, and who has it WITH GRANT OPTION: for the account, or for all."""
+    own = current_account(session)
+    proxies = (session.node.accounts.roster.document(own) or Document()).proxies
+    if not (session.security.rights is None or on == own or proxies.get(on) or proxies.get(_ANYBODY)):
+        raise error("ACCESS_DENIED_HERE", own.user, session.client.host)
+
+
+_ANYBODY: Final = Name("", "%")
+
+
+def revoke(session: State, statement: Revoke) -> Result:
+    """Sessions that are open may do less at once."""
+    level = _level(session, statement.level)
+    privileges = _privileges(level, statement.privileges)
+    _may_grant(session, level, _grantable(session, level, statement.privileges), revokes=True)
+
+    def changed(roster: Roster) -> Roster:
+        for each in statement.of:
+            name = account_or_role(session, roster, each)
+            document = roster.document(name)
+            if document is None:
+                raise error("NONEXISTING_GRANT", name.user, name.host)
+            if not granting.holds_any(document.grants, level) or not _holds_columns(document.grants, level, privileges):
+                raise _no_such_grant(name, level)
+            document = replace(document, grants=granting.revoked(document.grants, level, privileges))
+            roster = roster.with_document(name, document)
+        return roster
+
+    change(session, changed)
+    return session.done()
+
+
+def _holds_columns(grants: Grants, level: Level, privileges: Granted) -> bool:
+    """Whether there is something granted on each column that is named."""
+    named = {column.lower() for columns in privileges.values() for column in columns}
+    return named <= {column.lower() for database, table, column in grants.columns if (database, table) == level[:2]}
+
+
+def revoke_all(session: State, statement: RevokeAll) -> Result:
+    """Roles too."""
+
+    def changed(roster: Roster) -> Roster:
+        for each in statement.of:
+            name = account_or_role(session, roster, each)
+            document = roster.document(name)
+            if document is None:
+                raise error("REVOKE_GRANTS")
+            roster = roster.with_document(name, replace(document, grants=Grants(), roles={}, default_role=""))
+        return roster
+
+    change(session, changed)
+    return session.done()
+
+
+def _no_such_grant(name: Name, level: Level) -> SqlError:
+    if level.routine:
+        return error("NONEXISTING_PROC_GRANT", name.user, name.host, level.table)
+    if level.table:
+        return error("NONEXISTING_TABLE_GRANT", name.user, name.host, level.table)
+    return error("NONEXISTING_GRANT", name.user, name.host)
+
+
+# ── what is granted ──
+
+
+def _level(session: State, written: PrivilegeLevel) -> Level:
+    database = session.database if written.database is None else written.database
+    if database is None:
+        raise error("NO_DB")
+    if database.lower() == _INFORMATION_SCHEMA:
+        raise error("DBACCESS_DENIED", *session.security.effective, _INFORMATION_SCHEMA)
+    if written.kind == "TABLE":
+        return Level(database, written.name)
+    if not written.name:
+        raise error("ILLEGAL_GRANT_FOR_TABLE")
+    return Level(database, written.name.lower(), written.kind)
+
+
+def _privileges(level: Level, written: tuple[Privilege, ...]) -> Granted:
+    """Errors 1144 and 1221 for what is not granted there."""
+    found: dict[str, tuple[str, ...]] = {}
+    for each in written:
+        if each.columns and (level.routine or not level.table):
+            raise error("ILLEGAL_GRANT_FOR_TABLE")
+        if each.name == ALL:
+            return dict.fromkeys(level.all, ())
+        if each.name == USAGE:
+            continue
+        if each.name != GRANT_OPTION and each.name not in level.all:
+            if level.database and not level.table and each.name not in ON_DATABASE:
+                raise error("WRONG_USAGE", "DB GRANT", "GLOBAL PRIVILEGES")
+            raise error("ILLEGAL_GRANT_FOR_TABLE")
+        # On the whole of it, if it is named both ways.
+        whole = each.name in found and not found[each.name]
+        found[each.name] = () if whole or not each.columns else (*found.get(each.name, ()), *each.columns)
+    return found
+
+
+def _grantable(session: State, level: Level, written: tuple[Privilege, ...]) -> Granted:
+    """Leave DECRYPT out of ALL for an account that lacks it: on MariaDB it would hold all privileges."""
+    privileges, rights = _privileges(level, written), _rights_at(session, level)
+    if rights is not None and any(each.name == ALL for each in written) and rights.lacks(Need(DECRYPT, *level[:2])):
+        return {name: columns for name, columns in privileges.items() if name != DECRYPT}
+    return privileges
+
+
+def _rights_at(session: State, level: Level) -> Rights | None:
+    rights = session.security.rights
+    return rights.within_pattern(level.database) if rights is not None and level.database and not level.table else rights
+
+
+def _existing(session: State, level: Level, privileges: Granted) -> Granted:
+    """With columns as the catalog writes them; the error for a table, column or routine that does not exist."""
+    if level.routine:
+        is_ours = level.database == system_procedures.SCHEMA and level.table in system_procedures.NAMES
+        kind: OneOf["PROCEDURE", "FUNCTION"] = "FUNCTION" if level.routine == "FUNCTION" else "PROCEDURE"
+        found = session.catalog.routine(kind, level.database, level.table) is not None
+        if not (is_ours or found):
+            raise error("SP_DOES_NOT_EXIST", "FUNCTION or PROCEDURE", level.table)
+        return privileges
+    if not level.table or (level.database.lower(), level.table.lower()) in SYSTEM_TABLES:
+        return privileges
+    relation = session.storage.catalog.relation(level.database, level.table)
+    if relation is None and "CREATE" not in privileges:
+        _may_grant(session, level, privileges)  # else he learns nothing of it
+        raise error("NO_SUCH_TABLE", level.database, level.table)
+    if not any(privileges.values()):
+        return privileges
+    names = _columns(relation)
+    existing: dict[str, tuple[str, ...]] = {}
+    for privilege, columns in privileges.items():
+        for column in columns:
+            if column.lower() not in names:
+                raise error("BAD_FIELD", column, level.table)
+        existing[privilege] = tuple([names[column.lower()] for column in columns])
+    return existing
+
+
+def _columns(relation: object) -> dict[str, str]:
+    columns = relation.columns if isinstance(relation, Table) else getattr(relation, "result_columns", ())
+    return {column.name.lower(): column.name for column in columns}
+
+
+def _may_grant(session: State, level: Level, privileges: Granted, *, revokes: bool = False) -> None:
+    """Refuse to grant or revoke what the session does not hold WITH GRANT OPTION.
+
+    As in MariaDB, GRANT requires each of its column privileges on all columns that it names, and REVOKE on any column."""
+    rights, table = _rights_at(session, level), level.table
+    columns = tuple({column: None for each in privileges.values() for column in each})
+    names = sorted(privileges, key=_ORDER.index)
+    needs = [Need(name, level.database, table, columns if privileges[name] else None, level.routine) for name in names]
+    needs = [need._replace(columns=()) for need in needs] if revokes else needs
+    needs.append(Need(GRANT_OPTION, level.database, table, None, level.routine))
+    lacking = rights.first_lacking(needs) if rights is not None else None
+    if rights is None or lacking is None:
+        return
+    if level == SERVER:
+        raise error("ACCESS_DENIED_GLOBALLY", *session.security.effective)
+    if level.routine:
+        command = _shown(lacking.privilege).lower()
+        raise error("PROCACCESS_DENIED", command, *session.security.effective, f"{level.database}.{table}")
+    if not table:
+        raise error("DBACCESS_DENIED", *session.security.effective, level.database)
+    client = session.client
+    lacked = [need.privilege for need in needs if rights.lacks(need._replace(columns=()))]  # on each of its columns, too
+    if not lacked and lacking.columns:
+        column = next(each for each in lacking.columns if rights.lacks(lacking._replace(columns=(each,))))
+        raise error("COLUMNACCESS_DENIED", lacking.privilege, client.user, client.host, column, table)
+    told = [_shown(name) for name in lacked if name != DECRYPT] or [lacking.privilege]
+    raise error("TABLEACCESS_DENIED", ", ".join(told), client.user, client.host, level.database, table)
+
+
+def _shown(privilege: str) -> str:
+    return "GRANT" if privilege == GRANT_OPTION else privilege

@@ -1,0 +1,61 @@
+"""Whom a statement means by an account's or a role's name."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from fauna.access.acl import PUBLIC, ROOT, Name, Roster
+from fauna.access.privileges import Need
+from fauna.errors import error
+from fauna.parser.ast.accounts import CURRENT_ROLE, CURRENT_USER, UNSAID, AccountName
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+ROOT_EVERYWHERE: Final = Name(ROOT, "%")
+ROOT_HERE: Final = Name(ROOT, "localhost")
+
+
+def current_account(session: State) -> Name:
+    """Return CURRENT_USER: the definer inside a definer's routine, else the session's own account."""
+    return session.security.effective
+
+
+def account_of(session: State, name: AccountName) -> Name:
+    """An account, whether it exists or not; no role."""
+    if name in (CURRENT_USER, CURRENT_ROLE):
+        return current_account(session)
+    return Name(name[0], "%" if name[1] == UNSAID else name[1])
+
+
+def existing(session: State, account: Name) -> Name:
+    """Whom a statement means that makes nobody: `root`@`localhost`, which tutorials name, is the root for everywhere while there
+    is no other."""
+    accounts = session.node.accounts.roster.accounts
+    return ROOT_EVERYWHERE if account == ROOT_HERE and ROOT_HERE not in accounts and ROOT_EVERYWHERE in accounts else account
+
+
+def account_or_role(session: State, roster: Roster, name: AccountName) -> Name:
+    """A name without a host is a role's, if there is such a role."""
+    if name == CURRENT_ROLE:
+        if not session.security.role:
+            raise error("NONEXISTING_GRANT", *session.security.effective)
+        return Name(session.security.role)
+    if name[1] == UNSAID and name[0] in roster.roles and name[0] != PUBLIC:
+        return Name(name[0])
+    return Name(*name) if name == (PUBLIC, "") else account_of(session, name)
+
+
+def definer_named(session: State, name: AccountName) -> Name:
+    """Return the account or role that DEFINER = names."""
+    return account_of(session, name) if name == CURRENT_ROLE else account_or_role(session, session.node.accounts.roster, name)
+
+
+def lacks(session: State, need: Need) -> bool:
+    return session.security.rights is not None and session.security.rights.lacks(need)
+
+
+def must_see_accounts(session: State) -> None:
+    """Error 1044 for who may not know of others: MariaDB asks for SELECT on its database `mysql`."""
+    if lacks(session, Need("SELECT", "mysql")):
+        raise error("DBACCESS_DENIED", *session.security.effective, "mysql")

@@ -1,0 +1,100 @@
+"""What the stored password of an account becomes when a statement gives it a new one."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from fauna.access.accounts import stored_form
+from fauna.access.acl import Name, StoredAccount
+from fauna.access.passwords import MYSQL_NATIVE_PASSWORD, NOBODY_S, PLUGINS, stored_password, verify_password
+from fauna.errors import error
+from fauna.parser.ast.accounts import Authentication
+from fauna.session.privileges.account_rules import DAY_S
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+PREVIOUS_MAX: Final = 100  # that are kept of an account
+
+
+class NewPasswords:
+    """The new ones are kept in clear until the change is made: `remember` then has those accounts' clients get in without TLS
+    too.  What takes long is done once, though a change is worked out twice."""
+
+    def __init__(self, session: State) -> None:
+        self._accounts = session.node.accounts
+        self._plain: dict[Name, str] = {}
+        self._stored: dict[tuple[str, str], str] = {}
+        self._compared: dict[tuple[str, str], bool] = {}
+
+    def given(self, account: StoredAccount, how: Authentication) -> StoredAccount:
+        """The account with this password.  As in MySQL, a second one stays until it is discarded, or the plugin is another."""
+        after, before = self._given(account, how), account.authentication_string
+        if how.retains and before in ("", NOBODY_S):
+            raise error("SECOND_PASSWORD_EMPTY", *account.name)
+        if how.retains and after.plugin != account.plugin:
+            raise error("PASSWORD_NOT_RETAINED", *account.name)
+        if how.retains:
+            return after.with_retained(before)
+        stays = after.authentication_string and after.plugin == account.plugin and not account.document.until_flush
+        return after if stays or after is account else after.with_retained("")
+
+    def _given(self, account: StoredAccount, how: Authentication) -> StoredAccount:
+        plugin = how.plugin or account.plugin or self._accounts.default_plugin
+        if plugin not in PLUGINS:
+            raise error("PLUGIN_IS_NOT_LOADED", plugin)
+        if how.text is None:
+            return _changed(account, plugin, "")
+        if how.stored:
+            if how.text in ("", NOBODY_S):
+                return _changed(account, plugin, how.text)
+            if how.plugin == MYSQL_NATIVE_PASSWORD and not how.text.startswith(("*", "$")):
+                raise error("PASSWD_LENGTH", 41)
+            found = stored_form(plugin, how.text, only=True)
+            assert found is not None
+            if found == (account.plugin, account.authentication_string):
+                return account  # a dump says it again with the account's grants
+            return _changed(account, *found)
+        if not how.text:
+            raise error("NOT_VALID_PASSWORD")
+        self._must_be_new(account, how.text)
+        self._plain[account.name] = how.text
+        if (plugin, how.text) not in self._stored:
+            self._stored[plugin, how.text] = stored_password(plugin, how.text)
+        return _changed(account, plugin, self._stored[plugin, how.text])
+
+    def _must_be_new(self, account: StoredAccount, password: str) -> None:
+        """Error 3638 for one that PASSWORD HISTORY or PASSWORD REUSE INTERVAL is against."""
+        since_s = time.time() - int(account.document.options.get("password_reuse_days", 0)) * DAY_S
+        last = int(account.document.options.get("password_history", 0))
+        for number, (changed_s, stored) in enumerate(_past(account)):
+            if (number < last or changed_s > since_s) and self._is(stored, password):
+                raise error("PASSWORD_IN_HISTORY", *account.name)
+
+    def _is(self, stored: str, password: str) -> bool:
+        if (stored, password) not in self._compared:
+            self._compared[stored, password] = bool(stored) and verify_password(stored, password)
+        return self._compared[stored, password]
+
+    def remember(self) -> None:
+        """The change is made."""
+        roster = self._accounts.roster
+        for name, password in self._plain.items():
+            if name in roster.accounts:
+                self._accounts.known.remember(roster.accounts[name], password)
+
+
+def _past(account: StoredAccount) -> tuple[tuple[int, str], ...]:
+    """When it was chosen, and what is stored of it: the present one first."""
+    chosen_s = int(account.document.options.get("password_last_changed", 0)) or int(time.time())
+    return ((chosen_s, account.authentication_string), *account.document.previous)
+
+
+def _changed(account: StoredAccount, plugin: str, stored: str) -> StoredAccount:
+    options, previous = account.document.options, account.document.previous
+    if max(int(options.get("password_history", 0)), int(options.get("password_reuse_days", 0))) > 0:
+        previous = _past(account)[:PREVIOUS_MAX]
+    document = replace(account.document, options={**options, "password_last_changed": int(time.time())}, previous=previous)
+    return replace(account, plugin=plugin, authentication_string=stored, document=document)

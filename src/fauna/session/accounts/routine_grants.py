@@ -1,0 +1,62 @@
+"""What making and dropping a routine does to the accounts, as MariaDB's automatic_sp_privileges has it: who makes one may
+call, change and drop it, and with a routine goes what was granted on it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from fauna.access.acl import Name, Roster
+from fauna.access.granting import Level, granted, held, revoked
+from fauna.access.privileges import Need
+from fauna.parser import ast
+from fauna.session.accounts.names import current_account
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_GIVEN: Final = ("EXECUTE", "ALTER ROUTINE")
+
+
+def routine_made(session: State, statement: ast.CreateProcedure) -> None:
+    level, rights = _level(session, statement), session.security.rights
+    needs = [Need(privilege, level.database, level.table, None, level.routine) for privilege in _GIVEN]
+    if rights is None or rights.first_lacking(needs) is None:
+        return
+
+    def changed(roster: Roster) -> Roster:
+        account = roster.accounts[current_account(session)]
+        grants = granted(account.document.grants, level, dict.fromkeys(_GIVEN, ()))
+        return roster.with_document(account.name, replace(account.document, grants=grants))
+
+    _change(session, changed)
+
+
+def routine_dropped(session: State, statement: ast.DropProcedure) -> None:
+    level = _level(session, statement)
+
+    def changed(roster: Roster) -> Roster:
+        for holder in _holders(roster, level):
+            document = roster.document(holder)
+            assert document is not None
+            grants = revoked(document.grants, level, dict.fromkeys(held(document.grants, level), ()))
+            roster = roster.with_document(holder, replace(document, grants=grants))
+        return roster
+
+    if _holders(session.node.accounts.roster, level):
+        _change(session, changed)
+
+
+def _holders(roster: Roster, level: Level) -> list[Name]:
+    names = [*roster.accounts, *[Name(role) for role in roster.roles]]
+    return [name for name in names if (document := roster.document(name)) is not None and held(document.grants, level)]
+
+
+def _level(session: State, statement: ast.CreateProcedure | ast.DropProcedure) -> Level:
+    name = statement.procedure
+    return Level(name.schema or session.database or "", name.name.lower(), statement.kind)
+
+
+def _change(session: State, changed: Callable[[Roster], Roster]) -> None:
+    session.node.accounts.change(changed, by=f"{session.client.user}@{session.client.host}")

@@ -1,0 +1,259 @@
+"""What sessions tell the audit trail: each statement that its rules are about, as it runs.
+
+    planned, stated    a statement begins of which something is to be recorded: it has a `Note` from then on
+    sealed             it has changed something: its record goes into the transaction
+    failed, ended      how it came out; all that is not in a transaction is recorded now
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Final
+
+from fauna.access.redaction import Hidden, masked, secrets_in
+from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.secret_names import secret_names
+from fauna.ddl.plan_ddl import DDL_STATEMENTS
+from fauna.errors import SqlError
+from fauna.parser import ast
+from fauna.parser.ast import accounts as account_ast
+from fauna.parser.ast import policies as policy_ast
+from fauna.parser.trees import walk
+from fauna.plan.plan import Plan
+from fauna.plan.query import QueryPlan
+from fauna.session.audit.record import DONE, Record, failed_with
+from fauna.session.audit.rules import DCL, DDL, DML, OTHER
+from fauna.sqltypes import Stored
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_DENIED: Final = frozenset({1044, 1045, 1142, 1143, 1227, 1370, 1410, 1698})
+"""Errors of who lacks a privilege."""
+_ROWS: Final = ("SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "(", "LOAD", "VALUES")
+_RIGHTS: Final = (
+    ast.SetPassword, account_ast.CreateUser, account_ast.AlterUser, account_ast.DropUser, account_ast.RenameUser,
+    account_ast.CreateRole, account_ast.DropRole, account_ast.Grant, account_ast.Revoke, account_ast.RevokeAll,
+    account_ast.GrantProxy, account_ast.RevokeProxy, account_ast.GrantRole, account_ast.RevokeRole,
+    account_ast.SetDefaultRole, policy_ast.CreatePolicy, policy_ast.AlterPolicy,
+    policy_ast.DropPolicy,
+)  # fmt: skip
+_RULING: Final = frozenset({
+    "fauna.shred", "fauna.rotate_master_key", "fauna.prune", "fauna.backup", "fauna.shard_file", "fauna.shards_add",
+    "fauna.shards_move", "fauna.shards_split",
+})  # fmt: skip
+"""Procedures that destroy, or give out, what is of everybody: as much a matter of rights as GRANT is."""
+_ASKED_AGAIN: Final = frozenset({"fauna.chain_heads", "fauna.blocks", "fauna.row_keys", "fauna.changes"})
+"""Procedures that a follower, or who reads a change stream, calls for ever; each record would be news for them."""
+_AUDIT: Final = "server_audit_"
+
+
+class Note:
+    """Of a statement that is recorded.
+
+    plan      that was begun last
+    objects   tables and accounts that it is about
+    hidden    what its text must not show
+    row       of its record, once that is in a transaction
+    errno     of its failure; 0: none
+    """
+
+    __slots__ = ("errno", "event", "hidden", "objects", "plan", "row")
+
+    def __init__(self, event: str, objects: Iterable[str], hidden: Hidden, plan: Plan | None = None) -> None:
+        self.event = event
+        self.objects = dict.fromkeys(objects)
+        self.hidden: Hidden = hidden
+        self.plan = plan
+        self.row: tuple[Stored, ...] | None = None
+        self.errno = 0
+
+
+# ── it begins ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def planned(session: State, plan: Plan) -> None:
+    """A run of a plan begins, in a session whose reads and writes may have to be recorded."""
+    before = session.statement.note
+    if isinstance(before, Note) and before.plan is plan:
+        return  # one of many rows
+    needs = plan.needs
+    named = {(need.database, need.table): None for need in needs.tables}
+    named |= {(need.database, need.table): None for view in needs.views for need in view.needs}
+    tables = [f"{database}.{table}" for database, table in named]
+    if not session.node.audit.rules.wants(session.client.user, DML, writes=not isinstance(plan, QueryPlan), tables=tables):
+        return
+    secret = any(_keeps_secrets(session.catalog, *name) for name in named) or _may_pass_secrets(session, plan, named)
+    if isinstance(before, Note) and before.row is None:  # a part of a statement that is recorded
+        before.objects |= dict.fromkeys(tables)
+        before.hidden = "values" if secret else before.hidden
+        before.plan = plan
+        return
+    session.statement.note = Note(DML, tables, "values" if secret else "passwords", plan)
+
+
+def stated(session: State, statement: ast.Statement) -> None:
+    """Any other statement begins."""
+    if isinstance(statement, ast.LoadData):
+        return  # its plan tells
+    event, objects = _event_of(statement), _objects(session, statement)
+    about_audit = isinstance(statement, ast.SetStatement) and _sets_audit(statement)
+    if not (about_audit or session.node.audit.rules.wants(session.client.user, event, writes=True, tables=objects)):
+        return
+    if isinstance(statement, ast.CallProcedure) and ".".join(statement.name).lower() in _ASKED_AGAIN:
+        session.node.audit.add(_record(session, Note(event, objects, "passwords"), DONE), counted=True)
+        return
+    hidden: Hidden = "passwords"
+    if event != DCL and (_secret_names(session) or _defines_secrets(session.statement.text)):
+        hidden = "strings" if event == DDL else "values"
+    elif isinstance(statement, ast.CallProcedure) and _shreds_by_secret(session, statement):
+        hidden = "values"
+    session.statement.note = Note(event, objects, hidden)
+
+
+def _secret_names(session: State) -> frozenset[str]:
+    return secret_names(session.storage.catalog, session.temporaries.by_name.values())
+
+
+def _shreds_by_secret(session: State, call: ast.CallProcedure) -> bool:
+    """Tell whether a call of fauna.shred may name a row by an ENCRYPTED key.  Other keys belong in the record."""
+    if ".".join(call.name).lower() != "fauna.shred" or not call.args:
+        return False
+    first = call.args[0]
+    named = first.value.lower() if isinstance(first, ast.Literal) and isinstance(first.value, str) else None
+    tables = [table for table in session.catalog.tables() if named is None or table.name.lower() in named]
+    keys = [(table, part) for table in tables if table.primary_key is not None for part in table.primary_key.parts]
+    return not tables or any(table.by_name[part.column.lower()].secret for table, part in keys)
+
+
+def _event_of(statement: ast.Statement) -> str:
+    if isinstance(statement, _RIGHTS):
+        return DCL
+    if isinstance(statement, DDL_STATEMENTS):
+        return DDL
+    if isinstance(statement, ast.SetStatement) and any(getattr(item, "scope", "") == "GLOBAL" for item in statement.items):
+        return DCL
+    if isinstance(statement, ast.CallProcedure) and ".".join(statement.name).lower() in _RULING:
+        return DCL
+    return DML if isinstance(statement, (ast.FlashbackTable, ast.FlashbackTransaction)) else OTHER
+
+
+def _sets_audit(statement: ast.SetStatement) -> bool:
+    """Whether it changes what is recorded, which is recorded whoever does it."""
+    return any(isinstance(item, ast.SetSystemVariable) and item.name.lower().startswith(_AUDIT) for item in statement.items)
+
+
+def _objects(session: State, statement: ast.Statement) -> list[str]:
+    found = [
+        f"{node.schema or session.database or ''}.{node.name}" for node in walk(statement) if isinstance(node, ast.TableName)
+    ]
+    for named in ("users", "pairs", "roles", "to", "of"):
+        found += [_account(node) for node in getattr(statement, named, ())]
+    if isinstance(statement, ast.SetPassword) and statement.user is not None:
+        found.append(_account((statement.user, statement.host or "%")))
+    name = getattr(statement, "name", None)
+    return found or ([name] if isinstance(name, str) else [])
+
+
+def _account(node: object) -> str:
+    """An account or a role, as statements about them name it; of a renamed one both names."""
+    if isinstance(node, account_ast.AccountSpec):
+        return _account(node.name)
+    if isinstance(node, tuple) and isinstance(node[0], tuple):
+        return " -> ".join(map(_account, node))
+    if not isinstance(node, tuple):
+        return str(node)
+    user, host = node
+    if host == account_ast.UNSAID:
+        return str(user)
+    return f"{user}@{host}" if user and host else f"{user}{host}"
+
+
+def _keeps_secrets(catalog: Catalog, database: str, name: str) -> bool:
+    found = catalog.relation(database, name)
+    return isinstance(found, Table) and any(column.secret for column in found.columns)
+
+
+def _may_pass_secrets(session: State, plan: Plan, tables: Iterable[tuple[str, str]]) -> bool:
+    """Tell whether the statement's values may reach a secret column by a function or trigger, or in a temporary table."""
+    relations = [session.catalog.relation(*name) for name in tables]
+    has_triggers = any(isinstance(each, Table) and each.triggers for each in relations)
+    if not (plan.needs.calls or has_triggers or session.temporaries.by_name):
+        return False
+    return secrets_in(session.statement.text, _secret_names(session)) == "values"
+
+
+def _defines_secrets(text: str) -> bool:
+    upper = text.upper()
+    return "HASHED" in upper or "ENCRYPTED" in upper
+
+
+# ── how it comes out ─────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def line(session: State) -> tuple[str, tuple[Stored, ...]] | None:
+    """What writes the record of the running statement, for the transaction that has its change; None: there is none to write."""
+    note = session.statement.note
+    if not isinstance(note, Note) or note.row is not None:
+        return None
+    found = session.node.audit.line(_record(session, note, DONE))
+    if found is not None:
+        note.row = found[1]
+    return found
+
+
+def sealed(session: State) -> None:
+    """The running statement has changed something, which is to be committed now or later."""
+    found = line(session)
+    if found is not None:
+        besides = session.transactions.besides
+        besides.lines.append(found)
+        besides.placed = session.node.audit.placed
+
+
+def failed(session: State, problem: BaseException) -> None:
+    """Also of a statement that failed before anything was known of it."""
+    errno = problem.errno if isinstance(problem, SqlError) else 1105
+    note = session.statement.note
+    if isinstance(note, Note):
+        note.errno = errno
+        return
+    audit, text = session.node.audit, session.statement.text
+    event = DML if text.lstrip().upper().startswith(_ROWS) else OTHER
+    wanted = session.security.audited and audit.rules.wants(session.client.user, event, writes=True, tables=("*.*",))
+    if wanted or errno in _DENIED:
+        note = Note(event, (), "values" if _secret_names(session) else "passwords")
+        audit.add(_record(session, note, failed_with(errno)), counted=not wanted)
+
+
+def ended(session: State) -> None:
+    """The statement is over, and has a note."""
+    note = session.statement.note
+    assert isinstance(note, Note)
+    session.statement.note = None
+    if note.errno:
+        session.node.audit.add(_record(session, note, failed_with(note.errno)))
+    elif note.row is None:
+        session.node.audit.add(_record(session, note, DONE))
+
+
+def left(session: State, outcome: str) -> None:
+    """The open transaction is over without the records that it was to have: it was rolled back, or is prepared and may be, or it
+    has changed nothing on the shard where they are."""
+    note = session.statement.note
+    rows = [row for _, row in session.transactions.besides.take()]
+    if isinstance(note, Note) and any(row is note.row for row in rows):
+        rows = [row for row in rows if row is not note.row]
+        note.row = None
+    session.node.audit.left(rows, outcome)
+
+
+def _record(session: State, note: Note, outcome: str) -> Record:
+    client, audit = session.client, session.node.audit
+    text = masked(
+        session.statement.text, session.scope.flags, hidden=note.hidden, characters_max=audit.rules.characters_max or 1024
+    )
+    objects = ", ".join(note.objects)
+    return audit.record(
+        client.user, client.host, client.connection_id, note.event, object=objects, statement=text, outcome=outcome
+    )

@@ -1,0 +1,137 @@
+"""Plans for texts whose literals are lifted out: looked up under the text's shape, or made and kept for the next such text."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from fauna.errors import SqlError, error
+from fauna.parser import Parsed, ast
+from fauna.parser.normalize import Lifted, spelling_of
+from fauna.plan.plan import CachedPlan, Plan, width_of
+from fauna.plan.writing import InsertPlan
+from fauna.session import system_time
+from fauna.session.binding import bind_context, planned
+from fauna.session.long_planning import bound, scanned
+from fauna.session.plan_cache import with_variables
+from fauna.sql.bind.context import ListOutOfPlace, SlotTypes
+from fauna.sql.bind.literal_widths import exposed_literals
+from fauna.sql.bind.used_variables import VariableRead
+from fauna.sqltypes import Stored
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+WRONG_VALUE_COUNT: Final = 1136
+
+
+class TogetherOnly(Exception):
+    """The rows of an INSERT are to be planned together."""
+
+
+def plan_key(session: State) -> int:
+    """Return the key of the session's scope in plan caches.  Plans with `constants_by_row` have a key of their own."""
+    key = (session.current_scope() if session.scope_is_old else session.scope).key  # a body may have changed the context
+    return -key if session.statement.constants_by_row else key
+
+
+def plan_of(session: State, lifted: Lifted, parsed: Parsed | None) -> Plan:
+    """A kept one, if one serves the text.  parsed: its syntax tree, if it is known already."""
+    plan: Plan | None = None
+    plans, key = session.node.plans, plan_key(session)
+    if not session.statement.wide:  # else it needs a plan of its own kind
+        plan = plans.find(lifted.shape, key, lifted)
+        if plan is not None:
+            return plan
+        kept = plans.find_past(lifted.shape, key)
+        plan = system_time.kept_plan(session, kept, lifted.literals, lifted.text) if kept else None
+        variables = plans.variables.get((lifted.shape, key))
+        if variables is not None:
+            values = [session.system_variable(name, scope) for name, scope in variables]
+            plan = plans.find(with_variables(lifted.shape, values), key, lifted)
+    return plan if plan is not None else _bound(session, lifted, parsed)
+
+
+def _bound(session: State, lifted: Lifted, parsed: Parsed | None = None) -> Plan:
+    plans, key = session.node.plans, plan_key(session)
+    if parsed is None:
+        parsed = scanned(session, plans.texts.parse, lifted.text, session.scope.flags)
+    literals = lifted.literals if lifted.rows == 1 and not lifted.more else _rows(lifted)[0]
+    lists = frozenset([i for i, value in enumerate(literals) if type(value) is tuple])
+    if not lists.isdisjoint(parsed.naming):
+        raise ListOutOfPlace
+    exposed = bound(session, exposed_literals, parsed.statement)
+    context = bind_context(session, SlotTypes(lifted=True, lists=lists, exposed=exposed), literals)
+    statement = parsed.statement
+    free: set[int] = set()
+    if isinstance(statement, ast.SetForStatement):
+        free = set(range(statement.literals))
+        statement = statement.statement
+    held: dict[VariableRead, object] = {}
+    context.system.held = held
+    context.volatile = False  # see `plan_key`
+    plan = planned(session, context, statement)
+    if not context.volatile:
+        shape = lifted.shape
+        if held:
+            plans.keep_variables(shape, key, tuple(held))
+            shape = with_variables(shape, list(held.values()))
+        unused = set(range(parsed.literals)) - context.slots.used
+        pinned = (context.slots.pinned | set(parsed.structural) | set(parsed.naming) | unused) - free
+        cached = CachedPlan(
+            plan,
+            tuple([(i, literals[i]) for i in sorted(pinned)]),
+            tuple(context.times.moments),
+            tuple([(i, width_of(literals[i])) for i in sorted(exposed - pinned)]),
+            spelling_of(lifted.text, session.scope.flags, parsed.naming_spans),
+        )
+        plans.add(shape, key, cached)
+    return plan
+
+
+# ── INSERT … VALUES of many rows ─────────────────────────────────────────────────────────────────────────────────
+
+
+def insert_plans(session: State, lifted: Lifted) -> list[tuple[InsertPlan, list[tuple[Any, ...]]]]:
+    """Rows of one shape share a plan.  Raises TogetherOnly when the rows do not go by plans of their own."""
+    segments = [lifted, *lifted.more]
+    found: list[tuple[InsertPlan, list[tuple[Any, ...]]]] = []
+    statement, plans, key = session.statement, session.node.plans, session.scope.key
+    statement.times = []
+    for segment in segments:
+        rows = _rows(segment)
+        kept = not (statement.wide or statement.constants_by_row)
+        plan = plans.find(segment.shape, key, segment._replace(literals=rows[0])) if kept else None
+        try:
+            plan = plan or _bound(session, segment)
+        except SqlError as problem:
+            if problem.errno == WRONG_VALUE_COUNT and len(segments) > 1 or problem.in_row and found:
+                raise TogetherOnly from None  # which row is it?
+            raise
+        if not isinstance(plan, InsertPlan):
+            raise error("UNKNOWN_ERROR", "an INSERT was expected")
+        if statement.times or plan.locks:
+            raise TogetherOnly  # which rows name the times of the statement, and lock rows?
+        if not plans.serves(segment, key, plan, rows[1:]):
+            raise TogetherOnly
+        found.append((plan, rows))
+    return found
+
+
+def _rows(lifted: Lifted) -> list[tuple[Any, ...]]:
+    """The arguments of each row."""
+    literals, tail = lifted.literals, lifted.tail
+    if lifted.rows == 1:
+        return [(*literals, *tail)]
+    width = len(literals) // lifted.rows
+    return [(*literals[i : i + width], *tail) for i in range(0, len(literals), width)] if width else [tail] * lifted.rows
+
+
+def literals_at(lifted: Lifted | None, row: int) -> Sequence[Stored]:
+    """Those of the row that the statement is at."""
+    if lifted is None:
+        return ()
+    if lifted.rows == 1 and not lifted.more:
+        return lifted.literals
+    rows = [row for segment in (lifted, *lifted.more) for row in _rows(segment)]
+    return rows[min(row, len(rows)) - 1]

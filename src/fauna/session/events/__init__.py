@@ -1,0 +1,1 @@
+"""The event scheduler: computes schedules and runs stored events."""

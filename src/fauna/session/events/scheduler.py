@@ -1,0 +1,223 @@
+"""Carries out events at their time, each in a session and a thread of its own.
+
+The scheduler sleeps until the next one is due, or something has changed; there is no thread before event_scheduler is ON.
+Times that pass while nothing runs are left out, but for an event that runs once: it does so late.  One that fails is in the log.
+"""
+
+from __future__ import annotations
+
+import itertools
+import logging
+import threading
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+from fauna.catalog.charsets import charset_of
+from fauna.catalog.events import Event
+from fauna.catalog.secret_names import secret_names
+from fauna.encryption import keyring
+from fauna.errors import FaunaError, SqlError
+from fauna.parser import ast, parse_body, parse_flags_of
+from fauna.parser.ast.events import AlterEvent, DropEvent
+from fauna.printable import printable
+from fauna.session.client_info import ClientInfo
+from fauna.session.instance.instance import Node
+from fauna.session.routines.frame import Frame
+from fauna.session.routines.interpreter import Running
+from fauna.session.routines.linked import Linked, Surroundings
+from fauna.session.session import Session
+from fauna.session.statement import Statement
+from fauna.sql.event_times import next_time
+from fauna.sql.routines.allowed import Place
+from fauna.sql.routines.compiling import compile_body
+from fauna.sqltypes import MustWait
+
+RUNNING_MAX: Final = 16
+"""Events that run at the same time; others wait for one to end."""
+_FORM: Final = "%Y-%m-%d %H:%M:%S"
+_SECOND: Final = timedelta(seconds=1)
+_QUOTES_NO_VALUE: Final = frozenset({
+    1044, 1048, 1049, 1054, 1136, 1142, 1143, 1146, 1172, 1205, 1213, 1227, 1242, 1305, 1317, 1356, 1364, 1370, 1406, 1449, 1451,
+    1452, 1969, 3185, 4025,
+})  # fmt: skip
+"""Errors whose messages name only objects and accounts."""
+_LOG: Final = logging.getLogger(__name__)
+_connection_ids: Final = itertools.count(1 << 31)
+
+Key = tuple[str, str]
+
+
+class EventScheduler:
+    """Of a node.  Safe to use from any thread."""
+
+    def __init__(self, node: Node) -> None:
+        self._node = node
+        self._changed = threading.Condition()
+        self._thread: threading.Thread | None = None
+        self._closing = False
+        self._due: dict[Key, tuple[Event, str]] = {}
+        self._running: dict[int, Session] = {}
+        self._room = threading.Semaphore(RUNNING_MAX)
+        node.event_runs.changed, node.event_runs.close = self.changed, self.close
+        self.changed()
+
+    @property
+    def _is_on(self) -> bool:
+        return self._node.variables.values["event_scheduler"] == "ON" and not self._node.storage.read_only
+
+    def changed(self) -> None:
+        """There are other events, or they are to run from now on, or no more."""
+        with self._changed:
+            if self._thread is None and self._is_on and not self._closing:
+                self._thread = threading.Thread(target=self._schedule, name="fauna-event-scheduler", daemon=True)
+                self._thread.start()
+            self._changed.notify_all()
+
+    def close(self) -> None:
+        """Nothing begins any more; what runs is interrupted, and undone."""
+        with self._changed:
+            self._closing = True
+            self._changed.notify_all()
+            running = list(self._running.values())
+        for session in running:
+            session.interrupt()
+        if self._thread is not None:
+            self._thread.join()
+        for _ in range(RUNNING_MAX):
+            self._room.acquire()
+
+    # ── when ──
+
+    def _schedule(self) -> None:
+        began = _now() - _SECOND
+        while True:
+            with self._changed:
+                due = self._next(began)
+                while not (self._closing or due is not None and due[1] <= _now()):
+                    self._changed.wait((due[1] - _now()).total_seconds() if due is not None else None)
+                    due = self._next(began)
+                if self._closing:
+                    return
+                if not self._is_on:
+                    began = _now()
+            assert due is not None
+            self._begin(due[0], due[1])
+
+    def _next(self, began: datetime) -> tuple[Event, datetime] | None:
+        """The event that is due first, and when."""
+        if not self._is_on:
+            self._due = {}
+            return None
+        found: dict[Key, tuple[Event, str]] = {}
+        for database in self._node.storage.catalog.databases.values():
+            for key, event in database.events.items():
+                if event.status != "ENABLED":
+                    continue
+                known = self._due.get((database.name, key))
+                if known is not None and known[0] is event:
+                    found[database.name, key] = known
+                    continue
+                made = datetime.strptime(event.altered, _FORM) - _SECOND
+                found[database.name, key] = event, next_time(event, max(made, began).strftime(_FORM))
+        self._due = found
+        waiting = [(moment, event) for event, moment in found.values() if moment]
+        if not waiting:
+            return None
+        moment, event = min(waiting, key=lambda each: each[0])
+        return event, datetime.strptime(moment, _FORM)
+
+    def _begin(self, event: Event, moment: datetime) -> None:
+        key, now = (event.schema, event.name.lower()), _now().strftime(_FORM)
+        following = "" if event.execute_at else next_time(event, max(now, moment.strftime(_FORM)))
+        self._due[key] = event, following
+        self._node.event_runs.last[key] = now
+        self._room.acquire()
+        if self._closing:
+            self._room.release()
+            return
+        threading.Thread(target=self._run, args=(event, not following), name=f"fauna-event-{event.name}", daemon=True).start()
+
+    # ── what ──
+
+    def _run(self, event: Event, is_last: bool) -> None:
+        number = next(_connection_ids)
+        user, _, host = event.definer.rpartition("@")
+        try:
+            session = Session(self._node, ClientInfo(number, user, host, event.schema))
+            self._running[number] = session
+            try:
+                with suppress(_Stopped):
+                    self._carry_out(session, event)
+                if is_last and not self._closing:
+                    self._complete(session, event)
+            finally:
+                del self._running[number]
+                session.close()
+        except SqlError as problem:
+            self._log_failure(event, problem)
+        except Exception:  # noqa: BLE001 (the thread has nobody to tell)
+            _LOG.exception("event %s failed", printable(f"{event.schema}.{event.name}"))
+        finally:
+            self._room.release()
+
+    def _carry_out(self, session: Session, event: Event) -> None:
+        try:
+            session.statement = Statement(event.body, (), False, self._node.storage.clock.now_us() / 1_000_000)
+            running = Running(session, Frame(_linked(self._node, event), []))
+            while True:
+                if self._closing:
+                    raise _Stopped
+                try:
+                    result = running.run()
+                except MustWait as waiting:
+                    with suppress(FaunaError):
+                        waiting.ticket.wait()
+                    continue
+                if result is None:
+                    return
+                result.close()
+        except SqlError as problem:
+            self._log_failure(event, problem)
+
+    def _log_failure(self, event: Event, problem: SqlError) -> None:
+        """Log the error.  The log is not encrypted, so a database with secrets logs no message that may quote a value."""
+        message = problem.message
+        if problem.errno not in _QUOTES_NO_VALUE and (keyring.is_sealing() or secret_names(self._node.storage.catalog)):
+            message = f"error {problem.errno} ({problem.sqlstate}); the message is withheld because it may quote a secret value"
+        _LOG.warning("event %s failed: %s", printable(f"{event.schema}.{event.name}"), printable(message))
+
+    def _complete(self, session: Session, event: Event) -> None:
+        """It has run for the last time: it goes, or is kept and disabled."""
+        if self._node.storage.catalog.event(event.schema, event.name) is not event:
+            return
+        name = ast.TableName(event.name, event.schema)
+        statement = AlterEvent(name, status="DISABLED", definer=_account(event)) if event.preserve else DropEvent(name, True)
+        while True:
+            try:
+                session.run_statement(statement, (), False)
+                return
+            except MustWait as waiting:
+                with suppress(FaunaError):
+                    waiting.ticket.wait()
+
+
+class _Stopped(Exception):
+    """The server is going to stop."""
+
+
+def _now() -> datetime:
+    return datetime.now(UTC).replace(tzinfo=None)
+
+
+def _account(event: Event) -> tuple[str, str]:
+    user, _, host = event.definer.rpartition("@")
+    return user, host
+
+
+def _linked(node: Node, event: Event) -> Linked:
+    code = compile_body(parse_body(event.body, parse_flags_of(event.sql_mode)), Place("EVENT", event.name))
+    connection = event.collation_connection
+    settings = (event.sql_mode, event.character_set_client, charset_of(connection).name, connection)
+    collation = event.database_collation or node.storage.catalog.databases[event.schema].collation
+    return Linked(code, Surroundings(event.schema, settings, event.definer, collation), event.name)

@@ -1,0 +1,1 @@
+"""EXPLAIN and ANALYZE output, in table and JSON form."""

@@ -1,0 +1,121 @@
+"""An INSERT of one row that is a transaction by itself: written, sealed and committed in one step, without opening one."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
+
+from fauna.catalog.schema import Table
+from fauna.errors import SqlError
+from fauna.execute.auto_increment import AutoIncrement
+from fauna.plan.writing import InsertPlan
+from fauna.result import Result
+from fauna.session.fastpath.guard import begin, may_run
+from fauna.session.fastpath.point_write import keyed_write
+from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
+from fauna.shard.engine_errors import NoSuchObject
+from fauna.shard.shard import Counted
+from fauna.sqltypes import Stored, Ticket
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+def insert_alone(session: State, plan: InsertPlan, args: Sequence[Stored]) -> Result | None:
+    """For a plan of one row.  None: nothing was done, and the general way does it."""
+    if plan.point is None or plan.returning is not None or plan.ignore or plan.notes or plan.sequences:
+        return None
+    if not _is_alone(session):
+        return None
+    context = session.new_context(storing=True)
+    context.null_fails = True
+    done = session.executor.insert_alone(context, plan, args)
+    if done is None:
+        return None
+    counts, durable = done
+    diagnostics = session.diagnostics
+    if context.insert_id is not None:
+        diagnostics.last_insert_id = counts.insert_id = context.insert_id
+    diagnostics.row_count = counts.affected
+    session.transactions.stood_alone_writing()
+    return Result(None, None, context.warnings_count, session.status, durable).after(counts.affected, counts.insert_id, "")
+
+
+def kept_insert(session: State, statement: PreparedStatement) -> KeyedWrite | None:
+    """What `insert_again` takes, for a statement that has just run by itself."""
+    plan = statement.last_plan
+    if type(plan) is not InsertPlan or plan.returning is not None:
+        return None
+    if statement.written_by is not plan or statement.written_with:
+        statement.written, statement.written_by, statement.written_with = keyed_write(session, statement), plan, b""
+    return statement.written
+
+
+def insert_again(session: State, kept: KeyedWrite, values: Any) -> tuple[int, Ticket] | None:
+    """The same with a program's own values: committed on return, and durable when the ticket is done; and the row's number, if
+    the client is told of it.  None: nothing was done, and the usual way does it."""
+    if not may_run(session, kept.scope_key, kept.needs) or session.scope.old_slots or session.node.variables.values["read_only"]:
+        return None
+    row = kept.stores.take(values, kept.constants)
+    if row is None:
+        return None
+    statement = begin(session, kept.text)
+    try:
+        if not _is_alone(session):
+            return None
+        session.new_context(storing=True)
+        rowid = row[kept.key_at]
+        if kept.counted is not None and not rowid:
+            return _insert_numbered(session, kept, kept.counted, row)
+        if rowid is None or kept.counted is not None and not _numbers(session).is_behind(kept.counted, rowid):
+            return None
+        durable = _insert(session, kept, rowid, row, None)
+        return None if durable is None else (rowid if kept.counted is not None else 0, durable)
+    finally:
+        statement.runs = False
+
+
+def _insert(session: State, kept: KeyedWrite, rowid: int, row: Sequence[Stored], counter: Counted | None) -> Ticket | None:
+    try:
+        durable = session.executor.insert_stored(kept.change, rowid, row, counter)
+    except (SqlError, NoSuchObject):
+        return None  # the usual way meets the same, and says it
+    if durable is not None:
+        session.diagnostics.row_count = 1
+        session.tally.changed("INSERT", 1)
+        session.transactions.stood_alone_writing()
+    return durable
+
+
+def _insert_numbered(session: State, kept: KeyedWrite, table: Table, row: tuple[Stored, ...]) -> tuple[int, Ticket] | None:
+    """A row that gets its number from the table's counter."""
+    values, numbers = session.variables.values, _numbers(session)
+    if values["auto_increment_increment"] != 1 or row[kept.key_at] == 0 and "NO_AUTO_VALUE_ON_ZERO" in values["sql_mode"]:
+        return None
+    number = numbers.take_alone(table)
+    if not number:
+        return None
+    numbered = (*row[: kept.key_at], number, *row[kept.key_at + 1 :])
+    durable = _insert(session, kept, number, numbered, numbers.kept_with(table, number))
+    if durable is None:
+        numbers.give_back(table, number)
+        return None
+    session.diagnostics.last_insert_id = number
+    return number, durable
+
+
+def _numbers(session: State) -> AutoIncrement:
+    return session.node.numbers.auto_increments
+
+
+def _is_alone(session: State) -> bool:
+    """Whether the statement is a transaction, and nothing else is committed with it."""
+    transactions, statement = session.transactions, session.statement
+    if transactions.explicit or transactions.current is not None or transactions.is_xa or transactions.within:
+        return False
+    if transactions.next.is_read_only:
+        return False
+    if session.storage.read_only or session.hashes.used or session.sequences.moved or transactions.besides.lines:
+        return False
+    values = session.variables.values
+    return bool(values["autocommit"]) and not (values["insert_id"] or statement.past_states or statement.note is not None)

@@ -1,0 +1,70 @@
+"""A program's SELECT outside any transaction, run again with whole numbers and texts as they are given."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
+
+from fauna.catalog.placement import SINGLE_SHARD
+from fauna.plan.query import QueryPlan
+from fauna.session.failures import failed
+from fauna.session.fastpath.guard import begin, last_plain_query, may_run, selected
+from fauna.session.prepared_statement import PreparedStatement
+from fauna.session.statement import Params
+from fauna.sqltypes import Row
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+class KeptSelect:
+    """scope_key  what the plan depends on
+    classes    of the values that it was made for
+    """
+
+    __slots__ = ("classes", "plan", "scope_key", "text")
+
+    def __init__(self, text: str, plan: QueryPlan, scope_key: int, classes: list[type]) -> None:
+        self.text = text
+        self.plan = plan
+        self.scope_key = scope_key
+        self.classes = classes
+
+
+def kept_select(session: State, statement: PreparedStatement, values: Sequence[Any], params: Params) -> KeptSelect | None:
+    """What `select_again` takes, for a statement that has just run with these values, bound as `params`."""
+    plan, types = last_plain_query(session, statement), statement.last_types
+    if plan is None or session.transactions.explicit or not plan.statement.params.as_given == len(types) == len(values):
+        return None
+    classes = [type(value) for value in values]
+    for place, (sql_type, stored) in enumerate(params):
+        if classes[place] not in (int, str) or stored != values[place] or sql_type is not types[place]:
+            return None
+    return KeptSelect(statement.text, plan, statement.last_scope, classes)
+
+
+def select_again(session: State, kept: KeptSelect, values: Sequence[Any]) -> list[Row] | None:
+    """All its rows.  None: nothing was done, and the usual way does it."""
+    classes, transactions = kept.classes, session.transactions
+    if len(values) != len(classes) or transactions.explicit or not transactions.autocommit or transactions.within:
+        return None
+    for place in range(len(values)):
+        if type(values[place]) is not classes[place]:
+            return None
+    if not may_run(session, kept.scope_key, kept.plan.needs):
+        return None
+    statement = begin(session, kept.text)
+    statement.inline = False
+    context = session.new_context(storing=False)
+    shard = session.storage.shards[SINGLE_SHARD]
+    try:
+        rows = list(shard.autocommit_query(kept.plan.statement.sql, values, inline=False, watch=session.watch))
+    except Exception as problem:  # noqa: BLE001 (the usual way meets the same, and says it)
+        if session.watch.interrupted:
+            raise failed(session, problem) from None
+        return None
+    finally:
+        statement.runs = False
+    transactions.stood_alone()
+    selected(session, context, len(rows))
+    return rows

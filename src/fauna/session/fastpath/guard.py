@@ -1,0 +1,60 @@
+"""What statements that are run from the client's packet have in common: by which plan they may run, how they begin and end."""
+
+from __future__ import annotations
+
+from time import time
+from typing import TYPE_CHECKING, Final
+
+from fauna.plan.plan import Plan
+from fauna.plan.query import QueryPlan
+from fauna.plan.required_privileges import Needs
+from fauna.session.statement import Statement
+
+if TYPE_CHECKING:
+    from fauna.plan.context import StatementContext
+    from fauna.session.prepared_statement import PreparedStatement
+    from fauna.session.state import State
+
+_NO_PARAMS: Final = ()
+
+
+def plain_query(session: State, plan: Plan | None) -> QueryPlan | None:
+    """The plan, if it has no effect, reads the only shard, and finds as many rows as it sends."""
+    if type(plan) is not QueryPlan or not plan.in_c or plan.distribution is not None or session.storage.gate is not None:
+        return None
+    return plan if plan.offset is None else None
+
+
+def last_plain_query(session: State, statement: PreparedStatement) -> QueryPlan | None:
+    """The same of the plan by which it has run last, if that still serves."""
+    is_at_home = statement.home is None or statement.home == session.scope.home
+    return plain_query(session, statement.last_plan) if is_at_home and statement.last_scope == session.scope.key else None
+
+
+def may_run(session: State, scope_key: int, needs: Needs) -> bool:
+    """Whether all is as it was that a plan and the right to run it depend on, and the usual way would do no more than run it."""
+    scope, security = session.scope, session.security
+    if session.scope_is_old or scope.key != scope_key or scope.catalog is not session.storage.catalog:
+        return False
+    if security.held_back or security.audited or needs.held_by is not security.rights or session.table_locks.active:
+        return False
+    if session.storage.starts.ticket is not None and session.transactions.is_about_to_begin:
+        return False
+    return not (session.variables.values["max_statement_time"] or session.hashes.used or session.temporaries.missed)
+
+
+def begin(session: State, text: str) -> Statement:
+    """The statement that runs from here on."""
+    statement = session.statement = Statement(text, _NO_PARAMS, True, time())
+    session.watch.clear()
+    return statement
+
+
+def selected(session: State, context: StatementContext, rows: int) -> None:
+    """It was a query, which has found so many."""
+    session.tally["Com_select"] += 1
+    diagnostics = session.diagnostics
+    diagnostics.row_count = -1
+    diagnostics.found_rows = rows
+    if context.insert_id is not None:
+        diagnostics.last_insert_id = context.insert_id

@@ -1,0 +1,58 @@
+"""A session whose socket is lent to a reader thread: what that may answer, and what the session learns of it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from time import time
+from typing import TYPE_CHECKING
+
+from fauna.catalog.placement import SINGLE_SHARD
+from fauna.metrics.engine_counters import Effort
+from fauna.parser.normalize import lift
+from fauna.parser.text_template import text_template
+from fauna.result.offload import Answered, LentRead, LentSocket, ReadLoan
+from fauna.result.packets import PacketQuery
+from fauna.session.fastpath.guard import may_run, plain_query
+from fauna.session.fastpath.select import PacketRead, run_by
+from fauna.sqltypes import ResultColumn
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[PacketRead, str] | None:
+    """For texts that differ from this one only in literals which its plan takes as they are; and their template."""
+    scope = session.scope
+    lifted = lift(text, scope.flags)
+    cached = session.node.plans.kept(lifted.shape, scope.key, lifted) if lifted is not None else None
+    if lifted is None or cached is None:
+        return None
+    plan = plain_query(session, cached.plan)
+    if plan is None or plan.columns is not columns:
+        return None
+    holes = run_by(plan, query)
+    if holes < 0 or any(cached.depends_on(place) for place in range(holes)):
+        return None
+    template = text_template(text, lifted, holes, scope.flags)
+    return (PacketRead(text, plan, scope.key, query), template) if template is not None else None
+
+
+def lend(session: State, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> ReadLoan | None:
+    """Right after C has answered a query without a warning, which is how each of the thread's statements leaves the session.
+
+    Until the loan is taken back the session changes only from outside: by another catalog, or by its rights."""
+    storage, transactions = session.storage, session.transactions
+    grounds = [(each, each.number()) for each in (storage.catalogs, session.asked)]  # before what they stand for is looked at
+    if transactions.explicit or not transactions.autocommit or storage.gate is not None:
+        return None
+    lent = [as_lent for read, as_lent in reads if may_run(session, read.scope_key, read.plan.needs)]
+    return storage.shards[SINGLE_SHARD].lend(socket, lent, grounds) if lent else None
+
+
+def answered_on_loan(session: State, answered: Answered, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
+    """A reader thread has answered so many more, the last one with so many rows.  efforts: each of so many statements."""
+    for effort, statements in efforts:
+        session.tally.worked(effort, statements)
+    session.tally.add_on_loan(answered)
+    session.diagnostics.found_rows = rows
+    session.statement.started_s = time()

@@ -1,0 +1,193 @@
+"""A prepared INSERT, UPDATE or DELETE of one row by its key, within a transaction: from the client's packet to the changed
+row, without a plan being looked up or a value converted.
+
+`packet_write` makes what is kept for the statement once it has run by such a plan.  `write` runs it as long as nothing has
+changed that the plan or the right to run it depends on, and the arguments are plain.  Else it says None, and the usual way does
+the same and finds out more.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+from fauna import native
+from fauna.catalog.charsets import charset_of
+from fauna.catalog.placement import SINGLE_SHARD
+from fauna.catalog.schema import Column, Table
+from fauna.errors import SqlError
+from fauna.execute.run import Counts
+from fauna.ir.expressions import Const, ParamSource, Slot
+from fauna.plan.plan import Plan
+from fauna.plan.writing import DeletePlan, InsertPlan, PointWrite, UpdatePlan
+from fauna.session.failures import failed
+from fauna.session.fastpath.guard import begin, may_run
+from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
+from fauna.shard.keyed_change import CHANGED, LEFT, MISSED, KeyedChange
+from fauna.shard.shard import Transaction
+from fauna.sql.convert import StoreLabel, store_conversion
+from fauna.sql.convert.plain import UTF8_SETS, PlainStore, plain_store
+from fauna.sqltypes import INT64_MAX, INT64_MIN, INTEGERS, MustMove, MustWait, SqlType, Stored
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+ARGUMENTS_MAX: Final = 64
+_ANY_INTEGER: Final[PlainStore] = (1, 0, 0, 0, INT64_MIN, INT64_MAX, None)
+_LOCK_WAIT_TIMEOUT: Final = 1205
+
+
+def packet_write(session: State, statement: PreparedStatement, types: bytes, codes: bytes) -> KeyedWrite | None:
+    """For the plan by which the statement has just run.  types, codes: of its arguments, as in `PacketQuery`."""
+    plan, arguments, library = statement.last_plan, types + codes, native.compiled()
+    if statement.written_by is not plan or statement.written_with != arguments:
+        found = keyed_write(session, statement)
+        if found is not None and library is not None and found.takes_all:
+            found.arguments = library.StoredArguments(found.stores, types, codes)
+        else:
+            found = None
+        statement.written, statement.written_by, statement.written_with = found, plan, arguments
+    return statement.written
+
+
+def keyed_write(session: State, statement: PreparedStatement) -> KeyedWrite | None:
+    """What changes a row with plain arguments by the plan that has just run, if that is all the plan does."""
+    plan, library = statement.last_plan, native.compiled()
+    point = _point_of(plan)
+    if point is None or library is None or not 0 < statement.param_count <= ARGUMENTS_MAX:
+        return None
+    assert isinstance(plan, (InsertPlan, UpdatePlan, DeletePlan))
+    scope = session.scope
+    if statement.last_scope != scope.key or statement.home not in (None, scope.home) or session.storage.gate is not None:
+        return None
+    sources = _sources(plan, point)
+    key_at = _key_at(plan, point, sources)
+    slots = [source for source in sources if isinstance(source, Slot)]
+    if key_at < 0 or len(slots) < len(sources) and not isinstance(plan, InsertPlan):
+        return None
+    stores = _stores(session, plan.table, point, slots, statement.last_types)
+    if stores is None:
+        return None
+    arguments = library.Stores(tuple(stores), tuple([source.index if isinstance(source, Slot) else -1 for source in sources]))
+    constants = tuple([source.value if isinstance(source, Const) else None for source in sources])
+    takes_all = len(slots) == len(sources)
+    return KeyedWrite(statement.text, plan, statement.last_scope, arguments, constants, key_at, takes_all=takes_all)
+
+
+def _point_of(plan: Plan | None) -> PointWrite | None:
+    """How it writes one row, if that is all there is to it."""
+    if not isinstance(plan, (InsertPlan, UpdatePlan, DeletePlan)):
+        return None
+    if plan.needs.calls:
+        return None
+    if plan.sequences or plan.needs.hashes or isinstance(plan, (InsertPlan, UpdatePlan)) and (plan.notes or plan.ignore):
+        return None
+    return plan.point if plan.point is not None and plan.point.shard_of is None else None
+
+
+def _sources(plan: Plan | None, point: PointWrite) -> Sequence[ParamSource]:
+    """What the engine is given; nothing: not arguments and constants alone."""
+    sources: Sequence[ParamSource] = point.select.params.sources
+    if isinstance(plan, InsertPlan):
+        values = plan.rows[0].values
+        sources = values.sources if values is not None else ()
+    return sources if all(isinstance(source, (Slot, Const)) for source in sources) else ()
+
+
+def _key_at(plan: InsertPlan | UpdatePlan | DeletePlan, point: PointWrite, sources: Sequence[ParamSource]) -> int:
+    """Which of them is the row's number; -1: none is, as it stands."""
+    key = point.key
+    if key.type.kind not in INTEGERS or not sources:
+        return -1
+    if isinstance(plan, InsertPlan):  # it is assigned to its column like the others
+        column = plan.table.rowid_column
+        return plan.columns.index(column) if column in plan.columns else -1
+    if not isinstance(key, Slot) or key.convert:
+        return -1
+    places = [source.index if isinstance(source, Slot) else -1 for source in sources]
+    return places.index(key.index) if key.index in places else -1
+
+
+def _stores(
+    session: State, table: Table, point: PointWrite, sources: Sequence[Slot], types: Sequence[SqlType]
+) -> list[PlainStore] | None:
+    """How each argument is stored; None: one has no plain values, or more is made of it than an assignment to a column."""
+    if charset_of(str(session.variables.values["collation_connection"])).name not in UTF8_SETS:
+        return None
+    time_zone = str(session.variables.values["time_zone"])
+    stores: list[PlainStore | None] = [None] * len(types)
+    for source in sources:
+        if not source.convert and source.type.kind in INTEGERS and types[source.index].kind in INTEGERS:
+            stores[source.index] = _ANY_INTEGER
+    for slot, column in point.given:
+        store = plain_store(column, time_zone) if _is_assignment(slot, column, table, types[slot.index]) else None
+        if store is None:
+            return None
+        stores[slot.index] = store
+    found = [store for store in stores if store is not None]
+    return found if len(found) == len(types) else None
+
+
+def _is_assignment(slot: Slot, column: Column, table: Table, given: SqlType) -> bool:
+    """Whether nothing is made of the argument but what the column stores of it."""
+    converts = store_conversion(given, column.sql_type, StoreLabel(table.schema, table.name, column.name))
+    wanted = (0 if converts is None else 1) + (0 if column.nullable or column.auto_increment else 1)  # it refuses NULL
+    return len(slot.convert) == wanted and (converts is None or slot.convert[0] is converts)
+
+
+def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
+    """None: nothing was done, though the row may be locked."""
+    transactions = session.transactions
+    if not may_run(session, kept.scope_key, kept.needs) or session.scope.old_slots or session.node.variables.values["read_only"]:
+        return None
+    if not transactions.explicit or transactions.read_only or transactions.is_xa:
+        return None
+    values = kept.arguments.read(packet)
+    rowid = values[kept.key_at] if values is not None else None
+    if rowid is None or kept.counted is not None and not session.node.numbers.auto_increments.is_behind(kept.counted, rowid):
+        return None
+    statement = begin(session, kept.text)
+    context = session.new_context(storing=True)
+    context.null_fails = context.strict
+    try:
+        outcome = _change(session, transactions.for_writing(), kept.change, rowid, values)
+    except (MustWait, MustMove):
+        return None  # the usual way goes on with it
+    except Exception as problem:  # noqa: BLE001
+        current = transactions.current
+        if current is not None and current.is_open and not _was_waiting(problem):
+            return None  # what is wrong is said with the arguments in sight
+        raise failed(session, problem) from None
+    finally:
+        statement.runs = False
+    if outcome == LEFT:
+        return None
+    counts = _counts(session, kept, outcome, rowid)
+    session.tally.changed(kept.change.op, counts.changed if kept.updates else counts.affected)
+    session.diagnostics.row_count = counts.affected
+    return counts
+
+
+def _change(session: State, transaction: Transaction, change: KeyedChange, rowid: int, values: Sequence[Stored]) -> int:
+    """One of `keyed_change`'s outcomes.  What there is to say of it, and a definition that has changed, are for the usual way."""
+    writer, context = transaction.writer(SINGLE_SHARD), session.diagnostics.context
+    outcome = writer.change_row(change, rowid, values)
+    is_current = session.scope.catalog is session.storage.catalog  # and stays so, for the row is locked
+    if is_current and not context.warnings_count and context.insert_id is None:
+        return outcome
+    if outcome == CHANGED:
+        writer.take_row_back()
+    return LEFT
+
+
+def _counts(session: State, kept: KeyedWrite, outcome: int, rowid: int) -> Counts:
+    if outcome == MISSED:
+        return Counts()
+    if kept.updates:
+        changed = 1 if outcome == CHANGED else 0
+        return Counts(1 if session.client.found_rows else changed, 1, changed)
+    return Counts(1, records=1, insert_id=rowid if kept.counted is not None else 0)
+
+
+def _was_waiting(problem: Exception) -> bool:
+    return isinstance(problem, SqlError) and problem.errno == _LOCK_WAIT_TIMEOUT

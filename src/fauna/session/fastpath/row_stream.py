@@ -1,0 +1,57 @@
+"""A long result on its way in packets: each piece is read in the statement's context, by whichever thread takes it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from fauna.errors import SqlError, error
+from fauna.plan.context import StatementContext, this_thread
+from fauna.plan.query import QueryPlan
+from fauna.result.packets import PacketSource
+from fauna.shard.engine_errors import EngineError
+from fauna.sql.bind.expression_text import with_arguments
+from fauna.sql.runtime.narrow import NarrowOverflow
+from fauna.sqltypes import Stored
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+class PacketRows:
+    """Implements `result.packets.PacketSource`."""
+
+    __slots__ = ("_args", "_context", "_plan", "_session", "_source", "count", "done", "sequence")
+
+    def __init__(
+        self, session: State, plan: QueryPlan, source: PacketSource, context: StatementContext, args: Sequence[Stored]
+    ) -> None:
+        self._plan = plan
+        self._session = session
+        self._source = source
+        self._context = context
+        self._args = args
+        self.sequence = source.sequence
+        self.count = 0
+        self.done = False
+
+    def take(self, bytes_max: int) -> bytes:
+        context, source, diagnostics = self._context, self._source, self._session.diagnostics
+        this_thread.context = context
+        try:
+            packets = source.take(bytes_max)
+        except EngineError as problem:
+            raise problem.sql_error() from None
+        except NarrowOverflow:
+            raise error("DATA_OUT_OF_RANGE", "DECIMAL", "the expression") from None
+        except SqlError as problem:
+            raise with_arguments(problem, lambda: self._args) from None
+        self.sequence, self.count, self.done = source.sequence, source.count, source.done
+        if source.done:
+            diagnostics.found_rows = self._plan.found_rows(source.count, self._args, self._session.supply)
+            if context.insert_id is not None:
+                diagnostics.last_insert_id = context.insert_id
+        return packets
+
+    def close(self) -> None:
+        self._source.close()

@@ -1,0 +1,1 @@
+"""The open database instance and the services that all its sessions share."""

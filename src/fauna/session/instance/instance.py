@@ -1,0 +1,270 @@
+"""A node: one open database, and the one place where its parts are wired together."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+from resource import RLIMIT_NOFILE, getrlimit
+from typing import TYPE_CHECKING
+
+import apsw
+
+from fauna.access.accounts import Accounts
+from fauna.access.password_cache import FILE as KNOWN_PASSWORDS
+from fauna.access.password_cache import KnownPasswords
+from fauna.access.secrets.column_secrets import ColumnSecrets
+from fauna.access.secrets.hashed_text import Cost
+from fauna.access.secrets.hashes import Hashing
+from fauna.access.secrets.master_key import master_key_of
+from fauna.access.server_keys import sealing_key
+from fauna.backup.create import OpenDatabase
+from fauna.backup.errors import BackupError
+from fauna.backup.runner import Backups, secret_of
+from fauna.chain.checkpoints import Checkpoints
+from fauna.changes import chain_rows
+from fauna.clock import HybridClock, SystemClock
+from fauna.errors import SqlError, StartError
+from fauna.execute.engine import configure, open_directory, scratches, shard_opener, without_tables
+from fauna.execute.scatter_gather import Means
+from fauna.follow.inbox import followed, is_follower
+from fauna.link.address import Address
+from fauna.plan.context import current
+from fauna.plan.program_functions import ProgramFunctions
+from fauna.resharding.mover import Mover
+from fauna.session.audit.trail import Trail
+from fauna.session.events.runs import EventRuns
+from fauna.session.instance.chain_services import ChainServices
+from fauna.session.instance.id_allocators import Numbers
+from fauna.session.instance.process_list import Sessions
+from fauna.session.instance.table_locks import TableLocks
+from fauna.session.instance.verifier import Verifier
+from fauna.session.plan_cache import PlanCache
+from fauna.session.status.current_names import CurrentNames
+from fauna.session.variables import GlobalVariables
+from fauna.settings import Settings
+from fauna.settings import variables as settings_variables
+from fauna.shard.data_directory import DataDirectory
+from fauna.shard.full_disk import room_to_start
+from fauna.sql.runtime.collation import casefold_key
+from fauna.txn.commit_notifier import Growth
+from fauna.txn.history import Past
+from fauna.txn.statistics import StatisticsGatherer
+from fauna.txn.storage import Storage
+from fauna.txn.xids import Xids
+
+if TYPE_CHECKING:
+    from fauna.chain.witness import Witness
+    from fauna.follow.follower import Follower
+
+SHARD_READERS = 8  # threads that read shards for queries over several
+
+
+class Node:
+    """Its parts, made in order, and closed.  What they do they do themselves, handed those of the others that they need.
+
+    secrets   what encrypts and decrypts the values of ENCRYPTED columns
+    storage   the shards, the catalog, and transactions
+    functions  of the program that embeds the database
+    chain     None in a database without one, as is `past`
+    follower  None, unless it follows another server
+    """
+
+    def __init__(self, directory: DataDirectory, settings: Settings, *, follows: bool = False) -> None:
+        """follows: it is a follower's, whose shards nobody but the applier of blocks writes.  StartError when it is one and
+        `follows` is not said: it would go its own way unnoticed."""
+        _must_not_fork(directory.path, follows)
+        self.settings = settings
+        self.chain: ChainServices | None = None
+        self.follower: Follower | None = None
+        self.read_certificate: Callable[[], None] = lambda: None  # the server's, for FLUSH SSL
+        self.witness: Witness | None = None
+        clock, growth = HybridClock(), Growth()
+        self.secrets = ColumnSecrets(directory.path, lambda: master_key_of(settings), casefold_key)
+        self.storage: Storage = Storage(
+            directory,
+            shard_opener(directory, settings, clock, self._configure, growth.happened, self.secrets),
+            clock, growth,
+            wanted=settings.shards, chain=settings.chain, read_only=follows,
+        )  # fmt: skip
+        storage = self.storage
+        try:
+            if not follows:  # a follower gets them from its source
+                self.secrets.must_be_there(storage.catalog)
+            self.xids = Xids(clock, storage.shards, lambda: storage.committer)
+        except BaseException:
+            storage.close()
+            self.secrets.close()
+            raise
+        cost = Cost(settings.argon2_memory, settings.argon2_passes, settings.argon2_lanes)
+        self.means: Means = Means(
+            scratches(self._configure), ThreadPoolExecutor(SHARD_READERS, "fauna-shard-reader"),
+            without_tables(settings, self._configure), Hashing(cost, _hashing_threads()),
+        )  # fmt: skip
+        past = Past(lambda: storage.shards, clock, lambda: storage.gate)
+        if settings.chain:
+            self.chain = ChainServices(storage, past)
+        self.backups = Backups(OpenDatabase(
+            storage.database, directory.path, lambda: tuple(storage.shards), past.instant, lambda: self.secrets.keys
+        ))  # fmt: skip
+        self.mover = Mover(storage)
+        self.statistics = StatisticsGatherer(lambda: storage.shards, lambda: storage.catalog)
+        self.variables: GlobalVariables = GlobalVariables(
+            {**settings_variables(settings), "read_only": follows, "open_files_limit": max(getrlimit(RLIMIT_NOFILE)[0], 0)}
+        )
+        self.plans = PlanCache(settings.plan_cache_size)
+        self.numbers: Numbers = Numbers(storage)
+        known = KnownPasswords(directory.path / KNOWN_PASSWORDS, partial(sealing_key, directory.path))
+        self.accounts: Accounts = Accounts(storage.shards[0], known, settings.default_authentication_plugin)
+        self.names = CurrentNames(lambda: storage.catalog)
+        self.checkpoints = Checkpoints(
+            directory.path, storage.database, lambda: [shard.chain.for_proofs() for shard in storage.shards if settings.chain]
+        )
+        self.table_locks = TableLocks(SystemClock())
+        self.sessions = Sessions()
+        self.sessions.counters.on_loan = lambda: storage.shards[0].answered_on_loan
+        self.event_runs = EventRuns()
+        self.functions = ProgramFunctions()
+        self.audit: Trail = Trail(storage, settings.audit_retention, self.sessions.ask_rights)
+        self.accounts.published = self.sessions.ask_rights
+        self.verifier = Verifier(directory.path)
+
+    @property
+    def past(self) -> Past | None:
+        return self.chain.past if self.chain is not None else None
+
+    @classmethod
+    def open(cls, path: str | Path, settings: Settings | None = None) -> Node:
+        """Open or make the database in directory `path`.  StartError when that cannot be."""
+        settings = settings or Settings(data=Path(path))
+        with room_to_start(path):
+            directory = open_directory(path, settings.key)
+            try:
+                node = cls(directory, settings)
+            except BaseException:
+                directory.close()
+                raise
+        if node.storage.has_coordinator:
+            node.mover.resume()
+        if node.chain is not None and settings.retention_interval:
+            node.chain.prune(settings.retention_interval)
+        node.start_background()
+        return node
+
+    def follow(self, address: Address) -> None:
+        """Apply what the server at `address` commits, from now on."""
+        from fauna.follow.following import follow
+
+        assert self.chain is not None
+        self.follower = follow(
+            address, self.chain.server_id, self.storage, self.chain.past, self.accounts, self.numbers.auto_increments,
+            self.secrets,
+        )
+        self.start_background()
+
+    def start_background(self) -> None:
+        """What goes on beside the clients and adds no block to the shards; StartError, closed, when the settings cannot be."""
+        if self.settings.innodb_stats_auto_recalc:
+            self.statistics.start()
+        if self.chain is not None:
+            self.chain.index()
+        try:
+            if self.settings.server_audit_logging:
+                _record(self.audit, self.variables)
+            if self.settings.checkpoint_target and self.settings.checkpoint_interval:
+                self.witness = started_witness(self.settings, self.checkpoints)
+            if self.settings.archive_target:
+                _archive(self.settings, self.backups)
+        except BaseException:
+            self.close()
+            raise
+
+    def _configure(self, connection: apsw.Connection) -> None:
+        configure(connection)
+        self.secrets.register(
+            connection,
+            lambda *column: current().session.may_decrypt(*column),
+            lambda: current().session.may_mask(),
+            lambda: self.accounts.roster,
+        )
+        chain_rows.register(connection, lambda: self.chain.changes if self.chain is not None else None)
+
+    def close(self) -> None:
+        """Roll back what is open, sync, and let go of the directory.  Idempotent."""
+        if self.sessions.closing:
+            return
+        self.event_runs.close()
+        self.sessions.closing = True
+        self.storage.growth.close()
+        self.statistics.close()
+        if self.follower is not None:
+            self.follower.close()
+        if self.witness is not None:
+            self.witness.close()
+        self.sessions.close()
+        self.table_locks.close()
+        self.audit.close()
+        self.mover.close()
+        if self.chain is not None:
+            self.chain.changes.close()
+        self.backups.close()
+        if self.chain is not None:
+            self.chain.close()
+        self.xids.close()
+        self.means.hashing.close()
+        self.means.workers.shutdown()
+        self.means.without_tables.close()
+        self.storage.close()
+        if self.follower is not None:
+            for shard in self.follower.shards:
+                shard.close()
+        self.secrets.close()
+        self.storage.directory.close()
+
+
+def _hashing_threads() -> int:
+    """Half of the processors: the others are for who does not log in."""
+    return max(1, (os.cpu_count() or 1) // 2)
+
+
+def _must_not_fork(path: Path, follows: bool) -> None:
+    if not follows and is_follower(path):
+        raise StartError(
+            f"'{path}' is a copy that follows {followed(path)}; with changes of its own it could not follow any more",
+            "faunadb follow goes on with it; faunadb serve --promote makes it a database of its own, for good",
+        )
+
+
+def _record(audit: Trail, variables: GlobalVariables) -> None:
+    """Begin to record what the settings say; StartError when they cannot be."""
+    try:
+        for name in ("server_audit_events", "server_audit_incl_tables"):
+            variables.set(name, variables.get(name))
+        audit.follow(variables.values)
+    except SqlError as problem:
+        raise StartError(f"what is to be recorded in fauna.audit: {problem.message}") from None
+
+
+def started_witness(settings: Settings, checkpoints: Checkpoints) -> Witness:
+    """It exports checkpoints as the settings say; StartError when the target cannot be used."""
+    from fauna.chain.witness import Witness, WitnessError, exporter
+
+    target = settings.checkpoint_target
+    try:
+        export = exporter(target, settings.checkpoint_ca)
+    except WitnessError as problem:
+        raise StartError(f"checkpoint_target: {problem}") from None
+    witness = Witness(checkpoints.make, export, target, settings.checkpoint_interval)
+    witness.start()
+    return witness
+
+
+def _archive(settings: Settings, backups: Backups) -> None:
+    """Begin to add to the backup that the settings name; StartError when its secret cannot be read."""
+    try:
+        secret = secret_of("", "", settings.backup_passphrase, settings.backup_key_file)
+    except BackupError as problem:
+        raise StartError(str(problem)) from None
+    backups.archive(Path(settings.archive_target).absolute(), settings.archive_interval, secret)

@@ -1,0 +1,172 @@
+"""The sessions that are open on a node: who they are, what they run, and how to stop them."""
+
+from __future__ import annotations
+
+import threading
+import time
+from typing import Protocol
+
+from fauna.access.acl import Name
+from fauna.access.redaction import without_secrets
+from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.secret_names import secret_names
+from fauna.errors import error
+from fauna.session.client_info import ClientInfo
+from fauna.session.plan_scope import PlanScope
+from fauna.session.privileges.admission import Admission
+from fauna.session.privileges.security_context import SecurityContext
+from fauna.session.statement import Statement
+from fauna.session.status.global_counters import Counters, PreparedCount
+from fauna.session.status.session_counters import Tally
+from fauna.session.temporary_tables import TemporaryTables
+from fauna.session.transactions import Transactions
+from fauna.session.variables import SessionVariables
+from fauna.shard.interrupt import Watch
+from fauna.sql.information_schema import Process
+
+
+class Connected(Protocol):
+    """What others may know of a session, and do to it, from any thread."""
+
+    client: ClientInfo
+    database: str | None
+    killed: bool
+    scope: PlanScope
+    security: SecurityContext
+    statement: Statement
+    tally: Tally
+    temporaries: TemporaryTables
+    transactions: Transactions
+    variables: SessionVariables
+    watch: Watch
+
+    def ask_rights(self) -> None: ...
+    def interrupt(self) -> None: ...
+    def close(self) -> None: ...
+
+
+def shown_text(session: Connected, catalog: Catalog) -> str | None:
+    """Return the text of a session's statement without its secrets.  Safe to call from any thread."""
+    names = secret_names(catalog, list(session.temporaries.by_name.values()))
+    return without_secrets(session.statement.text, session.scope.flags, names) or None
+
+
+class Sessions:
+    """Safe to use from any thread.
+
+    closing    the node is being closed
+    admission  who may log in, and how often
+    """
+
+    def __init__(self) -> None:
+        self.closing = False
+        self.counters = Counters()
+        self.admission = Admission()
+        self.prepared_count = PreparedCount()
+        self._gone = Tally()  # what sessions have done that are over
+        self.temporaries_left: list[Table] = []  # of sessions that are over
+        self.started = self.flushed = time.monotonic()
+        self._changing = threading.Lock()
+        self._by_id: dict[int, Connected] = {}
+
+    def __len__(self) -> int:
+        return len(self._by_id)
+
+    @property
+    def running(self) -> int:
+        """How many have a statement."""
+        return sum(bool(session.statement.text) for session in list(self._by_id.values()))
+
+    def opened(self, session: Connected) -> None:
+        with self._changing:
+            self._by_id[session.client.connection_id] = session
+
+    def closed(self, session: Connected) -> None:
+        with self._changing:
+            if self._by_id.get(session.client.connection_id) is session:
+                del self._by_id[session.client.connection_id]
+                session.watch.tell_effort()
+                self._gone.add(session.tally)
+
+    def begin_anew(self, tally: Tally) -> None:
+        """FLUSH STATUS: what a session has done counts on for the server alone."""
+        with self._changing:
+            self._gone.add(tally)
+            tally.clear()
+            self.flushed = time.monotonic()
+
+    def tallies(self) -> list[Tally]:
+        """Of all sessions since the start."""
+        with self._changing:
+            untold = Tally()
+            for session in self._by_id.values():
+                effort = session.watch.effort
+                if effort is not None and not session.statement.runs:
+                    untold.worked(effort)
+            return [self._gone, untold, *[session.tally for session in self._by_id.values()]]
+
+    def listed(self) -> list[Connected]:
+        return list(self._by_id.values())
+
+    def owner(self, connection_id: int) -> Name | None:
+        """The account of a connection."""
+        session = self._by_id.get(connection_id)
+        return session.security.account if session is not None else None
+
+    def kill(self, connection_id: int, *, query_only: bool) -> None:
+        """KILL: stop the connection's statement, and end the connection unless `query_only`."""
+        session = self._by_id.get(connection_id)
+        if session is None:
+            raise error("NO_SUCH_THREAD", connection_id)
+        session.interrupt()
+        if not query_only:
+            session.killed = session.security.held_back = True
+            session.ask_rights()  # a reader thread that has its socket answers no more
+            session.client.disconnect()
+
+    def count_of(self, account: Name) -> int:
+        """How many are this account's."""
+        return sum(session.security.account == account for session in list(self._by_id.values()))
+
+    def renamed(self, before: Name, after: Name) -> None:
+        """An account has another name."""
+        for session in list(self._by_id.values()):
+            if session.security.account == before:
+                session.security.renamed(after)
+                session.ask_rights()
+
+    def ask_rights(self) -> None:
+        """Accounts have changed: each session may do what its own may do now."""
+        for session in list(self._by_id.values()):
+            session.ask_rights()
+
+    def statistics(self) -> str:
+        """What COM_STATISTICS answers."""
+        uptime = int(time.monotonic() - self.started)
+        questions = self.counters.questions + self.counters.on_loan().selects
+        return (
+            f"Uptime: {uptime}  Threads: {len(self._by_id)}  Questions: {questions}  "
+            f"Slow queries: {sum(each.get('Slow_queries', 0) for each in self.tallies())}  Opens: 0  Open tables: 0  "
+            f"Queries per second avg: {questions / max(uptime, 1):.3f}"
+        )
+
+    def processes(self, catalog: Catalog) -> list[Process]:
+        """List the sessions.  The catalog tells which statements may hold secrets."""
+        now = time.time()
+        return [
+            Process(
+                s.client.connection_id,
+                s.client.user,
+                s.client.host,
+                s.database,
+                "Query" if s.statement.runs else "Sleep",
+                int(now - s.statement.started_s),
+                "",
+                shown_text(s, catalog) if s.statement.runs else None,
+            )
+            for s in list(self._by_id.values())
+        ]
+
+    def close(self) -> None:
+        for session in list(self._by_id.values()):
+            session.close()

@@ -1,0 +1,33 @@
+"""Syntax trees of short texts that have just been parsed: clients send the same SET and SHOW again and again, and a query whose
+shape is new is looked at twice."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fauna.parser import Parsed, ast, parse_full
+
+TEXTS_MAX: Final = 512
+CHARACTERS_MAX: Final = 512  # of a text that is kept
+# No statement that may hold a password.
+_KEPT: Final = (
+    ast.QueryStatement, ast.SetStatement, ast.Show, ast.Describe, ast.Savepoint, ast.Rollback, ast.Commit, ast.StartTransaction,
+)  # fmt: skip
+
+
+class ParsedTexts:
+    """Used by one thread at a time under the GIL's atomic dictionary operations; a lost entry is only parsed again."""
+
+    def __init__(self) -> None:
+        self._texts: dict[tuple[str, int], Parsed] = {}
+
+    def parse(self, text: str, flags: int) -> Parsed:
+        """The text without markers, under the parser's flags."""
+        found = self._texts.get((text, flags))
+        if found is None:
+            found = parse_full(text, flags, markers=False)
+            if len(text) <= CHARACTERS_MAX and type(text) is str and isinstance(found.statement, _KEPT):
+                if len(self._texts) >= TEXTS_MAX:
+                    self._texts.pop(next(iter(self._texts)), None)
+                self._texts[text, flags] = found
+        return found

@@ -1,0 +1,83 @@
+"""Whether who has proved that an account is his may come in now, and how much each account has used of what it may.
+
+https://mariadb.com/kb/en/create-user/#resource-limit-options
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from fauna.access.acl import Name, Option, StoredAccount
+from fauna.errors import SqlError, error
+from fauna.session.client_info import ClientInfo
+from fauna.session.privileges.account_rules import refusal
+
+HOUR_S: Final = 3600.0
+_READS: Final = frozenset(
+    "SELECT SHOW SET USE BEGIN START COMMIT ROLLBACK DO EXPLAIN DESCRIBE DESC ( VALUES SAVEPOINT RELEASE PREPARE".split()
+)
+"""What statements begin with that are no updates."""
+
+
+@dataclass(slots=True)
+class Usage:
+    """Of one account in this hour."""
+
+    since_s: float
+    connections: int = 0
+    queries: int = 0
+    updates: int = 0
+
+
+class Admission:
+    """For one thread, the event loop's, but for `count`, which is any session's."""
+
+    def __init__(self) -> None:
+        self._usages: dict[Name, Usage] = {}
+
+    def admit(self, account: StoredAccount, client: ClientInfo, connections: int) -> None:
+        """connections: that the account has already.  Errors 1045, 4151 and 1226 for who may not come in."""
+        refused = refusal(account, client)
+        if refused is not None:
+            raise refused
+        options = account.document.options
+        most = int(options.get("max_user_connections", 0))
+        if most and connections >= most:
+            raise _used_up(account.name, "max_user_connections", connections if most > 0 else most)
+        if options.get("max_connections", 0):
+            usage = self.usage(account.name)
+            _must_be_below(account.name, "max_connections_per_hour", usage.connections, options["max_connections"])
+            usage.connections += 1
+
+    def usage(self, name: Name) -> Usage:
+        now_s = time.monotonic()
+        found = self._usages.get(name)
+        if found is None or now_s - found.since_s > HOUR_S:
+            found = self._usages[name] = Usage(now_s)
+        return found
+
+    def count(self, name: Name, options: Mapping[str, Option], text: str) -> None:
+        """One more statement; error 1226 when the hour's are used up."""
+        usage = self.usage(name)
+        _must_be_below(name, "max_queries_per_hour", usage.queries, options.get("max_questions", 0))
+        usage.queries += 1
+        words = text.split(None, 1)
+        if options.get("max_updates", 0) and words and words[0].upper() not in _READS:
+            _must_be_below(name, "max_updates_per_hour", usage.updates, options["max_updates"])
+            usage.updates += 1
+
+    def forget(self) -> None:
+        """FLUSH USER_RESOURCES."""
+        self._usages.clear()
+
+
+def _must_be_below(name: Name, resource: str, used: int, most: Option) -> None:
+    if most and used >= int(most):
+        raise _used_up(name, resource, used)
+
+
+def _used_up(name: Name, resource: str, used: int) -> SqlError:
+    return error("USER_LIMIT_REACHED", name.user, resource, used)

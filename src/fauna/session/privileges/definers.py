@@ -1,0 +1,78 @@
+"""In whose name views are read and procedures are carried out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from fauna.access.acl import NO_RIGHTS, ROOT, Roster
+from fauna.catalog.schema import View
+from fauna.errors import SqlError, error
+from fauna.parser import ast
+from fauna.parser.ast.accounts import UNSAID
+from fauna.session.accounts.names import current_account, definer_named
+from fauna.session.privileges.security_context import Principal
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+def definer_of(session: State, given: tuple[str, str] | None) -> tuple[str, str]:
+    """User and host that are kept with a view or a procedure.  given: by DEFINER =
+
+    root is written as every MySQL and MariaDB has it: a dump can be loaded there."""
+    user, host = current_account(session) if given is None else definer_named(session, given)
+    return user, "localhost" if user == ROOT and host else host
+
+
+def with_kept_clauses(session: State, statement: ast.CreateView) -> ast.CreateView:
+    """Complete ALTER VIEW with the view's present definer, security type and algorithm, where the statement omits them."""
+    view = session.storage.catalog.relation(statement.view.schema or session.database or "", statement.view.name)
+    if not statement.alter or not isinstance(view, View):
+        return statement
+    user, _, host = view.definer.rpartition("@")
+    is_own = (user, host) == definer_of(session, None)
+    return replace(
+        statement,
+        definer=statement.definer or (None if is_own else (user, host or UNSAID)),
+        algorithm=view.algorithm if statement.keeps_algorithm else statement.algorithm,
+        security=view.security if statement.keeps_security else statement.security,
+    )
+
+
+def must_exist(roster: Roster, definer: str) -> None:
+    """Error 1449."""
+    if roster.rights_of_definer(definer) is NO_RIGHTS:
+        user, _, host = definer.rpartition("@")
+        if roster.find(user, host) is None:
+            raise error("NO_SUCH_USER", user, host)
+
+
+def note_missing(session: State, definer: str) -> None:
+    """A note that nobody can do yet what is made in that name."""
+    try:
+        must_exist(session.node.accounts.roster, definer)
+    except SqlError as problem:
+        session.diagnostics.context.warn_error(problem, "Note")
+
+
+@contextmanager
+def in_the_name_of(session: State, definer: str) -> Iterator[None]:
+    """Act with the definer's privileges inside; "" keeps the current ones."""
+    if definer:
+        must_exist(session.node.accounts.roster, definer)
+    security = session.security
+    before = security.principal
+    try:
+        act_as(session, security.principal_of(definer))
+        yield
+    finally:
+        act_as(session, before)
+
+
+def act_as(session: State, principal: Principal) -> None:
+    if principal != session.security.principal:
+        session.security.switch(principal, None, None)
+        session.ask_rights()

@@ -1,0 +1,105 @@
+"""Which privileges SHOW, DESCRIBE and USE take.  Lists need none: they have what one may see."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from fauna.access.acl import Name
+from fauna.access.privileges import Need
+from fauna.access.visibility import is_granted, may_list
+from fauna.catalog.schema import View
+from fauna.errors import error
+from fauna.parser import ast
+from fauna.session.accounts.names import lacks
+from fauna.session.privileges.required import ANY_OF_TABLE, on_server
+from fauna.session.privileges.visibility import INFORMATION_SCHEMA, must_see
+from fauna.sql.show.listings import ANSWERED
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_TABLE_S_OWN: Final = tuple([name for name in ANY_OF_TABLE if name != "DELETE HISTORY"])
+_IN_DATABASE: Final = frozenset({"TABLES", "TABLE STATUS", "TRIGGERS"})
+_SERVER_S: Final = {
+    "MASTER STATUS": on_server("SUPER", "BINLOG MONITOR"),
+    "BINARY LOGS": on_server("SUPER", "BINLOG MONITOR"),
+    "BINLOG EVENTS": on_server("SUPER", "BINLOG MONITOR"),
+    "SLAVE STATUS": on_server("SUPER", "SLAVE MONITOR"),
+    "SLAVE HOSTS": on_server("REPLICATION MASTER ADMIN"),
+    "ENGINE STATUS": on_server("PROCESS"),
+    "ENGINE MUTEX": on_server("PROCESS"),
+    "ENGINE LOGS": on_server("PROCESS"),
+}
+# These have only what the account may see, or check for themselves.
+_FILTERED: Final = frozenset({
+    "DATABASES", "OPEN TABLES", "PROCESSLIST", "PROCEDURE STATUS", "FUNCTION STATUS", "PACKAGE STATUS", "PACKAGE BODY STATUS",
+    "CREATE PROCEDURE", "CREATE FUNCTION", "CREATE PACKAGE", "CREATE PACKAGE BODY", "CREATE TRIGGER", "GRANTS", "CREATE USER",
+    "POLICIES", "CREATE POLICY", "CLIENT_STATISTICS", "INDEX_STATISTICS", "TABLE_STATISTICS", "USER_STATISTICS",
+})  # fmt: skip
+_PUBLIC: Final = frozenset({
+    "ENGINES", "CHARACTER SET", "COLLATION", "USER_VARIABLES", "PLUGINS", "PLUGINS SONAME", "PRIVILEGES", "VARIABLES", "STATUS",
+    "WARNINGS", "ERRORS", "COUNT WARNINGS", "COUNT ERRORS", "PROFILES", "HELP", "AUTHORS", "CONTRIBUTORS",
+})  # fmt: skip
+
+
+def show(session: State, statement: ast.Show) -> Iterator[Need]:
+    what, table = statement.what, statement.table
+    if what in _SERVER_S:
+        yield from _SERVER_S[what](session, statement)
+    elif table is not None and what in ("COLUMNS", "INDEX"):
+        yield from _columns(session, _full(session, table, statement.database))
+    elif table is not None and what in ("CREATE TABLE", "CREATE VIEW", "CREATE SEQUENCE"):
+        yield from _definition(session, *_full(session, table, None), what)
+    elif what == "CREATE EVENT" and table is not None:
+        yield Need("EVENT", _database(session, table.schema))
+    elif what == "EVENTS":
+        yield Need("EVENT", _database(session, statement.database))
+    elif what in _IN_DATABASE:
+        database, rights = _database(session, statement.database), session.security.rights
+        if rights is not None and database.lower() != INFORMATION_SCHEMA and not may_list(rights, database):
+            raise error("DBACCESS_DENIED", *session.security.effective, database)
+    elif what == "CREATE DATABASE":
+        client = Name(session.security.effective.user, session.client.host)
+        must_see(session.security.rights, client, _database(session, statement.database))
+    elif what not in _FILTERED and what not in _PUBLIC and what in ANSWERED:
+        raise error("SPECIFIC_ACCESS_DENIED", "ALL PRIVILEGES")  # it has declared nothing
+
+
+def describe(session: State, statement: ast.Describe) -> Iterator[Need]:
+    return _columns(session, _full(session, statement.table, None))
+
+
+def _columns(session: State, name: tuple[str, str]) -> Iterator[Need]:
+    """What is granted on the very table will do, whatever it is."""
+    if session.security.rights is not None and not _is_free(session, *name) and not is_granted(session.security.rights, *name):
+        yield Need("SELECT", *name)
+
+
+def _definition(session: State, schema: str, name: str, what: str) -> Iterator[Need]:
+    if _is_free(session, schema, name):
+        return
+    if what == "CREATE VIEW":
+        yield Need("SELECT", schema, name, ())
+    else:
+        need = Need("SHOW", schema, name, None, instead=_TABLE_S_OWN)
+        yield need
+        if lacks(session, need):
+            return
+    if what == "CREATE VIEW" or isinstance(session.catalog.relation(schema, name), View):
+        yield Need("SHOW VIEW", schema, name)
+
+
+def _is_free(session: State, schema: str, name: str) -> bool:
+    return schema.lower() == INFORMATION_SCHEMA or (schema, name) in session.temporaries.by_name
+
+
+def _database(session: State, name: str | None) -> str:
+    name = name or session.database
+    if name is None:
+        raise error("NO_DB")
+    return name
+
+
+def _full(session: State, table: ast.TableName, database: str | None) -> tuple[str, str]:
+    return _database(session, database or table.schema), table.name

@@ -1,0 +1,133 @@
+"""What row policies let a session see of what does not pass the binder: change streams, histories, FLASHBACK."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from fauna.access.history_privileges import need_of_past
+from fauna.access.privileges import Rights
+from fauna.access.subjects import Reader
+from fauna.catalog.schema import Table
+from fauna.changes import event as events
+from fauna.changes.transaction_events import Told
+from fauna.errors import error
+from fauna.plan.query import QueryPlan
+from fauna.session import run_plans
+from fauna.session.binding import bind_context
+from fauna.session.privileges.check import must_hold
+from fauna.session.system_time import fate_of
+from fauna.sql.bind.context import SlotTypes
+from fauna.sql.bind.row_visibility import sight_plan
+from fauna.sqltypes import Stored
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+class _Visible(NamedTuple):
+    """What a session may see of a table as it once was.
+
+    plan    tells which rows; None: all
+    masked  the columns that were plain then and are secret now, and that it may not decrypt"""
+
+    table: Table
+    is_granted: bool
+    plan: QueryPlan | None
+    masked: frozenset[str]
+
+
+class RowSight:
+    """Of one session, in its own thread.  The privileges, policies and masks are those that hold when it is asked."""
+
+    def __init__(self, session: State) -> None:
+        self._session = session
+        self._scope = -1
+        self._rights: Rights | None = None
+        self._tables: dict[int, _Visible] = {}  # by the id of a table, which the entry keeps alive
+
+    def sees(self, table: Table, row: Mapping[str, Stored]) -> bool:
+        """row: by physical names."""
+        plan = self._visible(table).plan
+        if plan is None:
+            return True
+        diagnostics = self._session.diagnostics
+        found_rows = diagnostics.found_rows  # which must not tell that a hidden row was looked at
+        with self._in_this_thread():
+            ((seen,),) = run_plans.query(self._session, plan, [row.get(column.physical) for column in table.columns]).rows
+        diagnostics.found_rows = found_rows
+        return seen == 1
+
+    @contextmanager
+    def _in_this_thread(self) -> Iterator[None]:
+        """Prevent MustMove: an event is read only once."""
+        statement = self._session.statement
+        inline, statement.inline = statement.inline, False
+        try:
+            yield
+        finally:
+            statement.inline = inline
+
+    def told(self, event: Told) -> Told | None:
+        """The event as far as its row is seen: one that comes into sight is new, one that leaves it is gone."""
+        visible, shape = self._visible(event.table), event.shape
+        if not visible.is_granted:
+            return None
+        if shape is None or not (event.before or event.after):
+            return event
+        if visible.masked:
+            event = replace(event, shape=shape.masking(visible.masked))
+        if visible.plan is None:
+            return event
+        before = bool(event.before) and self.sees(event.table, shape.stored(event.before))
+        after = bool(event.after) and self.sees(event.table, shape.stored(event.after))
+        if not before and not after:
+            return None
+        if before == bool(event.before) and after == bool(event.after):
+            return event
+        if after:
+            return replace(event, op=events.CREATE, before=b"")
+        return replace(event, op=events.DELETE, after=b"")
+
+    def _visible(self, table: Table) -> _Visible:
+        session = self._session
+        key, rights = session.current_scope().key, session.security.rights
+        if key != self._scope or rights is not self._rights:
+            self._scope, self._rights, self._tables = key, rights, {}
+        found = self._tables.get(id(table))
+        if found is None:
+            found = _Visible(table, True, None, frozenset()) if rights is None else self._restricted(table, rights)
+            self._tables[id(table)] = found
+        return found
+
+    def _restricted(self, table: Table, rights: Rights) -> _Visible:
+        session = self._session
+        with self._in_this_thread():
+            fate = fate_of(session, table, session.scope.catalog)
+        now, may_decrypt = fate.table, session.security.may_decrypt
+        hidden = {each.number for each in now.columns if each.secret and not may_decrypt(now.schema, now.name, each.name)}
+        hidden.update(() if may_decrypt(now.schema, now.name, "") else now.dropped_secrets)
+        masked = frozenset([each.name for each in table.columns if each.number in hidden and not each.secret])
+        plan = sight_plan(bind_context(session, SlotTypes()), table, now)
+        return _Visible(table, not rights.lacks(need_of_past(fate)), plan, masked)
+
+
+def must_read_past(session: State, then: Table) -> Table:
+    """Raise error 1142 unless the session may read all columns of a table's past.  Return its latest definition."""
+    fate = fate_of(session, then, session.storage.catalog)
+    must_hold(session, (need_of_past(fate),))
+    return fate.table
+
+
+def is_held(reader: Reader, table: Table) -> bool:
+    """Tell whether the table's row policies apply to the reader."""
+    return table.row_security.enabled and not reader.passes_by(table.schema, table.name, forced=table.row_security.forced)
+
+
+def must_see_all(session: State, tables: Iterable[Table], what: str) -> None:
+    """Error 1142 for whom row policies hold on one of the tables, of what works on all rows."""
+    for table in tables:
+        if is_held(session.security.reader(), table):
+            raise error("POLICY_HOLDS", what, table.schema, table.name)

@@ -1,0 +1,124 @@
+"""The security context of a session: the account and role in whose name it acts, and their privileges."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+from typing import NamedTuple
+
+from fauna.access.accounts import Accounts
+from fauna.access.acl import NO_RIGHTS, Name, Roster
+from fauna.access.privileges import Rights
+from fauna.access.subjects import Reader
+from fauna.session.client_info import ClientInfo
+from fauna.session.privileges.account_rules import is_held_back
+
+
+class Principal(NamedTuple):
+    """Whose privileges count.  definer: `user@host`, or "" for the account that logged in; role: the active one, or ""."""
+
+    definer: str
+    role: str
+
+
+class SecurityContext:
+    """Views, routines, triggers and events change the principal by `switch` and in no other way.
+
+    account      the one that logged in; access decisions use `effective` instead
+    definer      see Principal
+    role         see Principal
+    held_back    something is asked before each statement: it was killed, its password is expired, or its statements are counted
+    rights       what the principal may do now; None: everything, and nothing need be asked
+    audited      its reads and writes may have to be recorded
+    may_decrypt  whether it sees what a column holds, given its database, table and name
+    policy_for   the principal for which a row policy is calling a stored function; None outside of such a call
+    """
+
+    def __init__(self, accounts: Accounts, client: ClientInfo, is_audited: Callable[[], bool]) -> None:
+        self._accounts = accounts
+        self._is_audited = is_audited
+        self._client = client
+        self._lock = threading.Lock()  # another thread that calls `ask` must not store the rights of a former principal
+        self._dropped_in: Roster | None = None  # the first snapshot without the account
+        self.account: Name = client.account or accounts.owner(client.user, client.host)
+        self.role: str = ""
+        self.definer: str = ""
+        self.rights: Rights | None = None
+        self.held_back = False
+        self.audited = False
+        self.may_decrypt: Callable[[str, str, str], bool]
+        self.policy_for: Principal | None = None
+
+    def begin(self) -> float:
+        """The session is as at its start.  Returns how long its account's statements may run, in seconds; 0: as others'."""
+        roster = self._accounts.roster
+        account = roster.accounts.get(self.account) if self._client.account is not None else None
+        self.role = roster.default_role(account) if account is not None else ""
+        return float(account.document.options.get("max_statement_time", 0)) if account is not None else 0.0
+
+    def may_mask(self) -> bool:
+        """Tell whether a mask may stand for a value.  It may not in a policy's function that runs with the reader's rights."""
+        return self.policy_for is None or self.policy_for != self.principal
+
+    @property
+    def principal(self) -> Principal:
+        return Principal(self.definer, self.role)
+
+    @property
+    def effective(self) -> Name:
+        """The account that CURRENT_USER names.  A session does not stand for a later account that has its name."""
+        if self.definer:
+            return self._account_of(self.definer)
+        return self.account if self._dropped_in is None else Name(self.account.user, "(dropped)")
+
+    def _account_of(self, definer: str) -> Name:
+        found = self._accounts.roster.definer(definer)
+        user, _, host = definer.rpartition("@")
+        return found.name if found is not None else Name(user, host)
+
+    def principal_of(self, definer: str) -> Principal:
+        """Return the principal inside an object of that definer.  As in MariaDB, only the definer keeps an active role there."""
+        if not definer or definer == self.definer:
+            return self.principal
+        return Principal(definer, self.role if self.role and self._account_of(definer) == self.effective else "")
+
+    def switch(self, principal: Principal, rights: Rights | None, roster: Roster | None) -> None:
+        """Act as `principal`.  `rights`, its privileges in `roster`, are used only if that is still the current snapshot."""
+        with self._lock:
+            self.definer, self.role = principal
+            self.rights = rights if roster is self._accounts.roster else self._rights()
+
+    def renamed(self, name: Name) -> None:
+        """Follow RENAME USER, after which the old name is missing as if it had been dropped."""
+        self.account = name
+        if self._dropped_in is not None and name in self._dropped_in.accounts:
+            self._dropped_in = None
+
+    def ask(self, *, killed: bool) -> None:
+        """Have the rights that the account and the role have now."""
+        with self._lock:
+            if self._client.account is not None:
+                roster = self._accounts.roster
+                account = roster.accounts.get(self.account)
+                self.held_back = killed or (account is not None and is_held_back(account.document.options))
+                if account is None and self._dropped_in is None:
+                    self._dropped_in = roster
+            self.rights = self._rights()
+        self.audited = self._is_audited()
+
+    def _rights(self) -> Rights | None:
+        roster = self._accounts.roster
+        if self.definer:
+            return roster.rights(self.effective, self.role) if self.role else roster.rights_of_definer(self.definer)
+        if self._client.account is None:
+            return None
+        return roster.rights(self.account, self.role) if self._dropped_in is None else NO_RIGHTS
+
+    def reader(self) -> Reader:
+        """Whose rows it may see now."""
+        readers = self._accounts.readers
+        if self.definer and not self.role:
+            return readers.definer(self.definer)
+        if self.definer or self._client.account is not None:
+            return readers.of(self.effective, self.role)
+        return readers.program(self.account)

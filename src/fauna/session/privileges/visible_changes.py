@@ -1,0 +1,52 @@
+"""Changes as one account may see them, for who has no session: GET /changes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from fauna.access.acl import Name, Roster
+from fauna.changes.reader import ChangeReader, ChangeSource
+from fauna.changes.transaction_events import Told
+from fauna.session.client_info import ClientInfo
+from fauna.session.privileges.row_visibility import RowSight
+from fauna.session.session import Session
+
+if TYPE_CHECKING:
+    from fauna.session.instance.instance import Node
+
+
+class SeenChanges:
+    """A source of one user's streams."""
+
+    def __init__(self, node: Node, source: ChangeSource, user: str, host: str) -> None:
+        self._node = node
+        self._source = source
+        self._client = user, host
+
+    def open(self, position: str | None, tables: Sequence[str]) -> ChangeReader:
+        return self._source.open(position, tables, sight=_Sight(self._node, *self._client).told)
+
+
+class _Sight:
+    """That of a session which is made for the first event.  It reads single rows, and holds nothing in between."""
+
+    def __init__(self, node: Node, user: str, host: str) -> None:
+        self._node = node
+        self._user = user
+        self._host = host
+        self._session: Session | None = None
+        self._rows: RowSight | None = None
+        self._roster: Roster | None = None
+
+    def told(self, event: Told) -> Told | None:
+        if self._session is None or self._rows is None:
+            account = self._node.accounts.find(self._user, self._host)
+            name = account.name if account is not None else Name(self._user, self._host)
+            self._session = Session(self._node, ClientInfo(0, self._user, self._host, None, account=name))
+            self._node.sessions.closed(self._session)  # it is no connection, to be counted or killed
+            self._rows = RowSight(self._session)
+        if self._roster is not self._node.accounts.roster:  # nobody else tells it of changed accounts
+            self._roster = self._node.accounts.roster
+            self._session.ask_rights()
+        return self._rows.told(event)

@@ -1,0 +1,80 @@
+"""Where a body runs: the database, the settings and the rights that it was made with, and the caller's again after it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from fauna.session.privileges.definers import act_as, must_exist
+from fauna.session.privileges.security_context import Principal
+from fauna.session.routines.linked import Surroundings
+
+if TYPE_CHECKING:
+    from fauna.access.privileges import Rights
+    from fauna.session.plan_scope import PlanScope
+    from fauna.session.state import State
+
+_HOPS_MAX: Final = 64
+
+# What a routine has of its own, as MySQL has it: the caller's are as they were when it is over.
+OWN: Final = ("sql_mode", "character_set_client", "character_set_connection", "collation_connection", "sql_select_limit")
+_ALL_ROWS: Final = (1 << 64) - 1  # a client's sql_select_limit does not cut what a body reads
+
+
+class Inside(NamedTuple):
+    """The session's database, the values of OWN, and in whose name it works."""
+
+    database: str | None
+    settings: tuple[Any, ...]
+    principal: Principal
+
+
+def inside(session: State, surroundings: Surroundings, invoker: str = "") -> Inside:
+    """Of a body that begins now."""
+    values = session.variables.values
+    settings = surroundings.settings or tuple([values[name] for name in OWN[:-1]])
+    return Inside(surroundings.database, (*settings, _ALL_ROWS), session.security.principal_of(surroundings.definer or invoker))
+
+
+class Hop(NamedTuple):
+    """A way that has been gone: from a scope that is still the session's, as long as nobody has changed anything."""
+
+    origin: PlanScope
+    roster: object
+    scope: PlanScope
+    rights: Rights | None
+    audited: bool
+
+
+def exchange(session: State, other: Inside) -> Inside:
+    """Put the session there; returns where it was."""
+    values, security = session.variables.values, session.security
+    present = Inside(session.database, tuple([values[name] for name in OWN]), security.principal)
+    switches = other.principal.definer != security.definer
+    if not switches and other.principal.role != security.role:  # SET ROLE outlasts a body that runs as its caller
+        other = other._replace(principal=present.principal)
+    if present == other:
+        return present
+    origin, hops, roster = session.scope, session.bodies.hops, session.node.accounts.roster
+    is_current = not session.scope_is_old and origin.catalog is session.storage.catalog
+    known = hops.get(other) if is_current else None
+    if isinstance(known, Hop) and known.origin is origin and known.roster is roster:
+        session.database = other.database
+        values.update(zip(OWN, other.settings, strict=True))
+        security.switch(other.principal, known.rights, roster)
+        security.audited = known.audited
+        session.scope, session.diagnostics.reusable = known.scope, None
+        return present
+    if switches and other.principal.definer:
+        must_exist(roster, other.principal.definer)
+    session.database = other.database
+    values.update(zip(OWN, other.settings, strict=True))
+    rights, audited = security.rights, security.audited
+    act_as(session, other.principal)
+    session.scope_changed()
+    if is_current:
+        scope = session.current_scope()
+        if len(hops) >= _HOPS_MAX:
+            hops.clear()
+        hops[other] = Hop(origin, roster, scope, security.rights, security.audited)
+        hops[present] = Hop(scope, roster, origin, rights, audited)
+    return present

@@ -1,0 +1,539 @@
+"""The interpreter: runs instructions until a body is over, or the client has a result to read."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Final
+
+from fauna.errors import SqlError, error, unsupported
+from fauna.parser import ast
+from fauna.parser.ast.routines import TypeOf
+from fauna.plan.context import StatementContext, this_thread
+from fauna.result import LocalInfile, Result
+from fauna.session.failures import failed
+from fauna.session.privileges.masked_values import must_hold_no_mask
+from fauna.session.routines import rows, signals
+from fauna.session.routines.anchors import column_type
+from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
+from fauna.session.routines.cursors import OpenCursor
+from fauna.session.routines.execution_context import Inside, exchange, inside
+from fauna.session.routines.expression_warnings import OwnWarnings
+from fauna.session.routines.frame import Frame, Handling, Value
+from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
+from fauna.shard.postponed import Postponed
+from fauna.sql.convert.timestamp import as_local_time
+from fauna.sql.routines import code
+from fauna.sql.routines.allowed import must_fit_within
+from fauna.sqltypes import MustMove, MustWait, SqlType, Ticket
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+_LOOK_INSTRUCTIONS: Final = 0x3F  # how many run between two looks whether to stop
+FRAMES_MAX: Final = 256
+NESTED_MAX: Final = 32  # by functions, triggers and EXECUTE; each takes some of the thread's stack
+CACHED: Final = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
+
+
+class Running:
+    """A body under way, with the procedures that it calls.
+
+    within    "function" or "trigger": it runs in the middle of a statement, which ends the transaction and answers the client
+    label     what a function's value is called in errors
+    affected  rows that were changed
+    returned  what a function has returned
+    last      the first body's frame, once it is over
+    is_quiet  the client is not told of warnings, for the last instruction only reads them
+    answered  the context whose conditions have had their handler
+    durable   not None: what it has committed is on disk when this is done
+    """
+
+    def __init__(self, session: State, first: Frame, *, within: str = "", label: str = "") -> None:
+        self.session = session
+        self.within = within
+        self.label = label
+        self.affected = 0
+        self.returned: Value | None = None
+        self.last: Frame | None = None
+        self.is_quiet = False
+        self.durable: Ticket | None = None
+        self._frames: list[Frame] = []
+        self._outside: list[Inside] = []  # of each frame: where its caller is
+        self._paused: Inside | None = None  # where it was when the client was answered, or a wait began
+        self.answered: StatementContext | None = None
+        self._looks = 0
+        self._first = first
+
+    # ── frames ──
+
+    def enter(self, frame: Frame) -> None:
+        """Begin a body."""
+        if len(self._frames) >= FRAMES_MAX:
+            raise error("STACK_OVERRUN_NEED_MORE", FRAMES_MAX)
+        self._outside.append(exchange(self.session, inside(self.session, frame.linked.surroundings, frame.invoker)))
+        frame.caller = self.session.bodies.frame
+        frame.around = self._frames[0].around if self._frames else self.session.statement
+        self._frames.append(frame)
+
+    def leave(self) -> Frame:
+        """The body is over, or has failed."""
+        frame = self._frames.pop()
+        frame.close()
+        exchange(self.session, self._outside.pop())
+        return frame
+
+    # ── running ──
+
+    def run(self) -> Result | None:
+        """Up to the next result that has rows; None: it is over.  MustWait: call again to go on."""
+        session, running, around = self.session, self.session.statement, self.session.bodies.frame
+        if session.bodies.nested >= NESTED_MAX:
+            raise error("STACK_OVERRUN_NEED_MORE", NESTED_MAX)
+        if self._paused is not None:
+            callers = exchange(session, self._paused)
+            self._outside[0], self._paused = callers, None
+        elif not self._frames:
+            self.enter(self._first)
+        session.bodies.nested += 1
+        this_thread.context = session.diagnostics.context  # it may go on in a thread that has served another session
+        try:
+            result = self._instructions()
+        except (MustWait, MustMove):
+            self._pause()
+            raise
+        except BaseException:
+            self.give_up()
+            raise
+        finally:
+            session.bodies.nested -= 1
+            running.note = session.statement.note
+            session.statement, session.bodies.frame = running, around
+        if result is not None:
+            self._pause()
+        return result
+
+    def _pause(self) -> None:
+        self._paused = exchange(self.session, self._outside[0])
+
+    def give_up(self) -> None:
+        """Nothing more of it is run."""
+        if self._paused is not None:
+            self._outside[0], self._paused = exchange(self.session, self._paused), None
+        while self._frames:
+            self.leave()
+
+    def _instructions(self) -> Result | None:
+        frame, bodies = self._frames[-1], self.session.bodies
+        while True:
+            bodies.frame = frame
+            instructions = frame.code.instructions
+            self._looks += 1
+            if not self._looks & _LOOK_INSTRUCTIONS:
+                stopped = self.session.watch.stop_reason()
+                if stopped is not None:
+                    raise stopped
+            try:
+                if frame.at >= len(instructions):
+                    if self._over(frame):
+                        return None
+                    frame = self._frames[-1]
+                    if not self.warned(frame):
+                        frame.at += 1
+                    continue
+                instruction = instructions[frame.at]
+                self.is_quiet = False
+                done = _ACTIONS[type(instruction)](self, frame, instruction)
+            except (MustWait, MustMove, Postponed):
+                raise
+            except BaseException as problem:  # noqa: BLE001 (raised again unless a handler is for it)
+                frame = self._handled(problem)
+                continue
+            if done is None:
+                frame.at += 1
+            elif type(done) is int:
+                frame.at = done
+            else:
+                frame = self._frames[-1]
+                if done is not _CALLED:
+                    assert isinstance(done, Result)
+                    return done
+
+    def _over(self, frame: Frame) -> bool:
+        """Go back to the caller; whether there is none."""
+        if frame.code.returns and self.returned is None:
+            raise error("SP_NORETURNEND", frame.linked.name)
+        self.last = self.leave()
+        if frame.leaves is not None:
+            frame.leaves(frame)
+        return not self._frames
+
+    # ── conditions ──
+
+    def _handled(self, problem: BaseException) -> Frame:
+        """The frame that goes on, with a handler; the problem is raised where none is for it."""
+        session = self.session
+        found = failed(session, problem, undoes=not self.within)
+        stopped = session.watch.stop_reason()
+        if not isinstance(found, SqlError) or stopped is not None:
+            raise stopped or found from None
+        caught = of_error(found)
+        while True:
+            frame = self._frames[-1]
+            if self._catch(frame, caught):
+                return frame
+            if len(self._frames) == 1:
+                raise found from None
+            self.leave()
+
+    def _catch(self, frame: Frame, caught: Caught) -> bool:
+        """Go to the handler that there is for it where the frame is."""
+        if frame.at >= len(frame.code.instructions):
+            return False
+        instruction = frame.code.instructions[frame.at]
+        handler = handler_for(caught, instruction.handlers)
+        if handler is None:
+            return False
+        handled = frame.handled
+        while not handler.goes_on and handled and handler.entry < handled[-1].entry < handler.block_end:
+            handled.pop()  # an EXIT handler abandons the running handlers of the block that it ends
+        goes_on = (instruction.after_error or frame.at + 1) if handler.goes_on else handler.block_end
+        handled.append(Handling(goes_on, caught, handler.entry))
+        frame.at = handler.entry
+        self.answered = self.session.diagnostics.context
+        self.session.diagnostics.reusable = None
+        return True
+
+    def warned(self, frame: Frame) -> bool:
+        """After a statement that went well: go to the handler that there is for one of its warnings."""
+        context = self.session.diagnostics.context
+        if frame.code.instructions[frame.at].handlers is None or context is self.answered:
+            return False
+        for warning in reversed(context.warnings):
+            if self._catch(frame, of_warning(warning)):
+                return True
+        return False
+
+
+_CALLED: Final = Result()
+"""Another frame goes on."""
+
+
+# ── variables ────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _declare(run: Running, frame: Frame, it: code.Declare) -> int | None:
+    sql_type = _type_of(run.session, frame, it)
+    frame.values[it.slot] = sql_type, None
+    return _assigned(run, frame, it.slot, it.name, it.default) if it.default is not None else None
+
+
+def _type_of(session: State, frame: Frame, it: code.Declare) -> SqlType:
+    if isinstance(it.type, int):
+        return frame.values[it.type][0]
+    if isinstance(it.type, TypeOf):
+        return column_type(session, session.database or "", it.type.name)
+    assert isinstance(it.type, ast.TypeName)
+    return frame.linked.type(session, it.type, it.name)
+
+
+def _declare_row(run: Running, frame: Frame, it: code.DeclareRow) -> None:
+    rows.declare_row(run.session, frame, it)
+
+
+def _pack(run: Running, frame: Frame, it: code.Pack) -> None:
+    with OwnWarnings(run.session, storing=False):
+        rows.pack(run.session, frame, it)
+
+
+def _unpack(run: Running, frame: Frame, it: code.Unpack) -> None:
+    with OwnWarnings(run.session, storing=True):
+        rows.unpack(run.session, frame, it)
+
+
+def _assign(run: Running, frame: Frame, it: code.Assign) -> int | None:
+    return _assigned(run, frame, it.slot, it.name, it.value)
+
+
+def _assigned(run: Running, frame: Frame, slot: code.Target, name: str, value: code.Expression) -> int | None:
+    session = run.session
+    if type(slot) is int:
+        found, own = quickly(frame, value), frame.values[slot][0]
+        if found is not SLOWLY and own.kind in FITS and not own.unsigned and (found is None or abs(found) < FITS[own.kind]):
+            frame.values[slot] = own, found
+            return None
+    with OwnWarnings(session, storing=True) as context:
+        try:
+            assign(session, frame, slot, name, evaluated(session, frame, value))
+        except SqlError:
+            if type(slot) is int:  # a handler may go on, and must not find the earlier value
+                frame.values[slot] = frame.values[slot][0], None
+            raise
+    return frame.at if context.warnings_count and run.warned(frame) else None
+
+
+def _assign_user(run: Running, frame: Frame, it: code.AssignUser) -> int | None:
+    session = run.session
+    with OwnWarnings(session, storing=False) as context:
+        assign(session, frame, it.name, it.name, evaluated(session, frame, it.value))
+    session.diagnostics.row_count = 0
+    return frame.at if context.warnings_count and run.warned(frame) else None
+
+
+def _keep(run: Running, frame: Frame, it: code.Keep) -> None:
+    with OwnWarnings(run.session, storing=False):
+        frame.values[it.slot] = evaluated(run.session, frame, it.value)
+
+
+def _jump(run: Running, frame: Frame, it: code.Jump) -> int:
+    return it.to
+
+
+def _jump_unless(run: Running, frame: Frame, it: code.JumpUnless) -> int | None:
+    holds = quickly(frame, it.condition)
+    if holds is SLOWLY:
+        with OwnWarnings(run.session, storing=False) as context:
+            holds = is_true(run.session, frame, it.condition)
+        if context.warnings_count and run.warned(frame):
+            return frame.at
+    return None if holds else it.to
+
+
+def _fail(run: Running, frame: Frame, it: code.Fail) -> None:
+    raise error(it.condition, *it.words)
+
+
+def _return(run: Running, frame: Frame, it: code.Return) -> int:
+    """What it returns is of the function's type.  Its warnings are all that the function leaves."""
+    session, linked = run.session, frame.linked
+    context = session.new_context(storing=True)
+    context.row = 0
+    sql_type, value = evaluated(session, frame, it.value)
+    assert linked.returns is not None
+    run.returned = linked.returns, linked.stored(session, sql_type, linked.returns, run.label, value)
+    context.is_of_value = context.warnings_count > 0
+    return len(frame.code.instructions)
+
+
+# ── statements ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _run(run: Running, frame: Frame, it: code.Run) -> int | Result | None:
+    diagnostics = run.session.diagnostics
+    before = diagnostics.context
+    if run.within:
+        must_fit_within(it.statement)
+    result = _next_result(run, frame, it)
+    if it.into is not None:
+        _into(run, frame, it.into, result)
+    elif result.columns is not None:
+        if run.within:
+            result.close()
+            raise error("SP_NO_RETSET", run.within)
+        frame.inner = result.then
+    if not diagnostics.context.warnings_count:
+        if it.keeps_warnings:
+            diagnostics.context = before
+    elif frame.inner is None and run.warned(frame):
+        return result if it.into is None and result.columns is not None else frame.at
+    if it.into is not None or result.columns is None:
+        return None
+    frame.at += frame.inner is None
+    return result
+
+
+def _next_result(run: Running, frame: Frame, it: code.Run) -> Result:
+    """A CALL that EXECUTE has begun goes on where it has answered, or waited."""
+    calls, inner = run.session.calls, frame.inner
+    if frame.waiting is not None:
+        calls.procedure, frame.waiting = frame.waiting, None
+    try:
+        frame.inner = None
+        if inner is not None:
+            return _counted(run, inner(inline=False))
+        return _result_of(run, frame, it.statement, it.slots, takes=it.into is not None)
+    except MustWait:
+        frame.inner, frame.waiting = inner, calls.procedure
+        raise
+
+
+def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tuple[code.Target, ...], *, takes: bool) -> Result:
+    """A statement as if the client had sent it.  takes: its rows go to variables."""
+    session = run.session
+    given = arguments(session, frame, slots)
+    begin_statement(session, frame, given).takes = takes
+    if slots and not isinstance(statement, ast.QueryStatement):
+        must_hold_no_mask(session)
+    result: Result | LocalInfile
+    if isinstance(statement, CACHED):
+        result = session.run_kept(frame.linked.statement(statement, len(slots)), given)
+    else:
+        result = session.run_statement(statement, given, False)
+    if isinstance(result, LocalInfile):
+        raise unsupported("LOAD DATA LOCAL in a procedure")
+    return _counted(run, result)
+
+
+def _counted(run: Running, result: Result) -> Result:
+    """One statement is over, but for the reading of its rows."""
+    session = run.session
+    if result.columns is None:
+        if result.durable is not None and session.storage.gate is not None:
+            result.durable.wait()  # over several shards the next statement sees it only then
+        run.durable = result.durable or run.durable
+        run.affected += result.affected_rows
+    if not run.within:
+        session.transactions.pause()
+    return result
+
+
+def _into(run: Running, frame: Frame, into: tuple[code.Target, ...] | code.Row, result: Result) -> None:
+    session = run.session
+    assert result.columns is not None
+    if not isinstance(into, code.Row) and len(result.columns) != len(into):
+        result.close()
+        raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
+    row, another = next(result.rows, None), next(result.rows, None)
+    result.close()
+    if row is None:
+        session.diagnostics.context.warn("SP_FETCH_NO_DATA")
+        return
+    session.diagnostics.context.row = 0
+    if isinstance(into, code.Row):
+        rows.fill_row(run.session, frame, into, result.columns, row, "WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
+    else:
+        for target, column, value in zip(into, result.columns, row, strict=True):
+            assign(session, frame, target, _name(frame, target), (column.sql_type, value))
+    if another is not None:
+        raise error("TOO_MANY_ROWS")
+    session.diagnostics.row_count = 1
+    run.affected += 1
+
+
+def _name(frame: Frame, target: code.Target) -> str:
+    return frame.code.names[target] if isinstance(target, int) else target
+
+
+def _call(run: Running, frame: Frame, it: code.CallRoutine) -> Result:
+    from fauna.session.routines import procedures
+
+    values = [frame.values[each] if isinstance(each, int) else evaluated(run.session, frame, each) for each in it.arguments]
+    called = procedures.called(run.session, it.name, values, it.targets)
+
+    def leaves(over: Frame) -> None:
+        for target, name, value in called.given_back(over):
+            assign(run.session, frame, target, name, value)
+
+    entered = Frame(called.linked, called.given)
+    entered.leaves = leaves
+    run.enter(entered)
+    return _CALLED
+
+
+# ── cursors ──────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _closed_cursor(run: Running, frame: Frame, it: code.ClosedCursor) -> None:
+    open_ = frame.cursors[it.cursor]
+    if open_ is not None:
+        open_.close()
+        frame.cursors[it.cursor] = None
+
+
+def _open(run: Running, frame: Frame, it: code.Open) -> int | None:
+    if frame.cursors[it.cursor] is not None:
+        raise error("SP_CURSOR_ALREADY_OPEN")
+    for slot, name, type_, value in it.arguments:
+        frame.values[slot] = frame.linked.type(run.session, type_, name), None
+        assign(run.session, frame, slot, name, evaluated(run.session, frame, value))
+    frame.cursors[it.cursor] = OpenCursor(_result_of(run, frame, it.query, it.slots, takes=True))
+    return frame.at if run.session.diagnostics.context.warnings_count and run.warned(frame) else None
+
+
+def _fetch(run: Running, frame: Frame, it: code.Fetch) -> int | None:
+    cursor = frame.cursors[it.cursor]
+    if cursor is None:
+        raise error("SP_CURSOR_NOT_OPEN")
+    if it.into and len(it.into) != len(cursor.columns):
+        raise error("SP_WRONG_NO_OF_FETCH_ARGS")
+    row = cursor.next()
+    if row is None:
+        if it.to:
+            return it.to
+        raise error("SP_FETCH_NO_DATA")
+    run.session.new_context(storing=True).row = 0
+    if it.row is not None:
+        rows.fill_row(run.session, frame, it.row, cursor.columns, row)
+        return None
+    for slot, column, value in zip(it.into, cursor.columns, row, strict=True):
+        assign(run.session, frame, slot, frame.code.names[slot], (column.sql_type, value))
+    return None
+
+
+def _fetch_group(run: Running, frame: Frame, it: code.FetchGroup) -> None:
+    assert frame.group is not None
+    run.session.new_context(storing=True).row = 0
+    parameters = next(frame.group, None)
+    if parameters is None:
+        raise error("SP_FETCH_NO_DATA")
+    frame.values[: len(parameters)] = parameters
+
+
+def _close(run: Running, frame: Frame, it: code.Close) -> None:
+    cursor = frame.cursors[it.cursor]
+    if cursor is None:
+        raise error("SP_CURSOR_NOT_OPEN")
+    frame.cursors[it.cursor] = None
+    cursor.close()
+
+
+# ── conditions ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _end_handler(run: Running, frame: Frame, it: code.EndHandler) -> int:
+    goes_on, caught, _ = frame.handled.pop()
+    signals.forget(run.session, caught)
+    return goes_on
+
+
+def _signal(run: Running, frame: Frame, it: code.Signal) -> int | None:
+    values = {name: as_local_time(*evaluated(run.session, frame, value), run.session.zone()) for name, value in it.items}
+    signals.signal(run.session, frame, it, values)
+    run.answered = None
+    return frame.at if run.warned(frame) else None
+
+
+def _diagnose(run: Running, frame: Frame, it: code.Diagnose) -> None:
+    session = run.session
+    number = evaluated(session, frame, it.number)[1] if it.number is not None else None
+    try:
+        for target, value in signals.diagnosed(session, number, it):
+            assign(session, frame, target, _name(frame, target), value)
+    except SqlError as problem:  # it is no failure: the next one tells of it
+        session.diagnostics.context.warn_error(problem, "Error")
+        return
+    run.is_quiet = True
+
+
+_ACTIONS: Final[dict[type[code.Instruction], Callable[[Running, Frame, Any], int | Result | None]]] = {
+    code.Declare: _declare,
+    code.DeclareRow: _declare_row,
+    code.Pack: _pack,
+    code.Unpack: _unpack,
+    code.Assign: _assign,
+    code.AssignUser: _assign_user,
+    code.Keep: _keep,
+    code.Jump: _jump,
+    code.JumpUnless: _jump_unless,
+    code.Run: _run,
+    code.CallRoutine: _call,
+    code.Return: _return,
+    code.ClosedCursor: _closed_cursor,
+    code.Open: _open,
+    code.Fetch: _fetch,
+    code.FetchGroup: _fetch_group,
+    code.Close: _close,
+    code.Fail: _fail,
+    code.EndHandler: _end_handler,
+    code.Signal: _signal,
+    code.Diagnose: _diagnose,
+}

@@ -1,0 +1,77 @@
+"""Bodies that run in the middle of a statement: of functions and triggers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
+from typing import TYPE_CHECKING, Final
+from typing import Literal as OneOf
+
+from fauna.errors import error
+from fauna.plan.context import StatementContext, current, this_thread
+from fauna.session.routines.frame import Frame, Value
+from fauna.session.routines.interpreter import Running
+from fauna.sqltypes import MustMove
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+WITHIN_MAX: Final = 24  # bodies inside one another; each takes some of the thread's stack
+
+
+def run_within(
+    session: State, frame: Frame, kind: OneOf["function", "trigger"], label: str = ""
+) -> tuple[Frame, Value | None]:
+    """Run a body to its end.  Its frame has what became of its variables; a function has a value, too, of
+    which errors speak as `label`.
+
+    It is a part of the running statement: of its transaction, undone with it, and what that told of the last statement stays.
+    MustWait and MustMove: the whole statement is to be undone, and run again."""
+    if session.statement.inline:
+        raise MustMove
+    linked = frame.linked
+    if linked in session.bodies.running:
+        raise error("SP_NO_RECURSION")
+    running = Running(session, frame, within=kind, label=label)
+    session.bodies.running.append(linked)
+    called_back = int(kind == "function")
+    session.watch.functions += called_back
+    try:
+        with _part_of_statement(session, tells=kind == "function"):
+            running.run()
+    finally:
+        session.watch.functions -= called_back
+        session.bodies.running.pop()
+    assert running.last is not None
+    return running.last, running.returned
+
+
+@contextmanager
+def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
+    """tells: the statement is told of warnings."""
+    diagnostics, transactions = session.diagnostics, session.transactions
+    if transactions.within >= WITHIN_MAX:
+        raise error("STACK_OVERRUN_NEED_MORE", WITHIN_MAX)
+    told = diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows
+    context = current()
+    diagnostics.reusable = None
+    session.new_context(storing=False)
+    transactions.within += 1
+    transaction = transactions.current
+    try:
+        with transaction.aside() if transaction is not None else nullcontext():
+            yield
+        if tells and diagnostics.context.warnings_count:
+            _pass_on(diagnostics.context, context)
+    finally:
+        transactions.leave_body()
+        diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows = told
+        diagnostics.reusable = None
+        this_thread.context = context
+
+
+def _pass_on(own: StatementContext, context: StatementContext) -> None:
+    """What its last statement was warned of is told of the statement around it; of notes that of its value alone."""
+    told = own.warnings if own.is_of_value else [each for each in own.warnings if each.level != "Note"]
+    context.warnings_count += own.warnings_count - len(own.warnings) + len(told)
+    context.warnings += told[: max(context.warnings_max - len(context.warnings), 0)]

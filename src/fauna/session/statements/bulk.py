@@ -1,0 +1,237 @@
+"""A bulk: one prepared INSERT, REPLACE, UPDATE or DELETE with many sets of arguments, done as one statement.
+
+Rows of VALUES go the way of an INSERT that has them all in its text.  Everything else is done set by set, with all shards
+locked before the first: a failure undoes them all.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import nullcontext
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+from fauna.errors import error
+from fauna.execute.executor import Executor
+from fauna.execute.run import Counts, Run
+from fauna.parser import ast
+from fauna.parser.ast.routines import NoArgument
+from fauna.parser.trees import replaced
+from fauna.plan.plan import Plan
+from fauna.plan.query import QueryPlan
+from fauna.plan.steps import WriteOnShards, to_write
+from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan
+from fauna.result import Result
+from fauna.session import locking_reads, run_plans
+from fauna.session.arguments import Absent, BulkRow
+from fauna.session.privileges.check import must_hold_all
+from fauna.session.status.session_counters import change_of
+from fauna.sqltypes import Kind, MustMove, SqlType, Stored, decimal_type, scaled_of, to_wide
+
+if TYPE_CHECKING:
+    from fauna.session.prepared_statement import PreparedStatement
+    from fauna.session.state import State
+
+INLINE_ROWS_MAX: Final = 16
+VARIANTS_MAX: Final = 64  # of one statement, by which of its parameters are absent
+_POINT: Final = "fauna_bulk"
+Args = Sequence[Stored]
+
+
+def run(session: State, statement: PreparedStatement, rows: Sequence[BulkRow]) -> Result:
+    """Run `statement` once for each of `rows`."""
+    tree = statement.statement
+    if not isinstance(tree, (ast.Insert, ast.Update, ast.Delete)) or isinstance(tree, ast.Insert) and tree.query is not None:
+        raise error("UNSUPPORTED_PS")
+    if session.statement.inline and len(rows) > INLINE_ROWS_MAX:
+        raise MustMove
+    planned = _planned(session, statement, _alike(rows))
+    if isinstance(tree, ast.Insert) and not _has_markers(tree.on_duplicate) and not any(plan.locks for plan, _ in planned):
+        return run_plans.insert(session, _grouped(planned))
+    if session.statement.inline:
+        raise MustMove
+    return _one_by_one(session, planned)
+
+
+def _planned(session: State, statement: PreparedStatement, rows: Sequence[BulkRow]) -> list[tuple[Plan, Args]]:
+    """The plan for each set; those of the same types have the same.  A set whose columns are all to be left has none."""
+    found: list[tuple[Plan, Args]] = []
+    plans: dict[Any, Plan] = {}
+    for row in rows:
+        absent = tuple([(i, given) for i, given in enumerate(row) if isinstance(given, Absent)])
+        pairs = [(_NOTHING if isinstance(given, Absent) else given) for given in row] if absent else row
+        types = tuple([sql_type for sql_type, _ in pairs])  # type: ignore[misc]
+        args = [value for _, value in pairs]  # type: ignore[misc]
+        plan = plans.get((types, absent))
+        if plan is None or statement.past_plans or statement.deciding:  # it may depend on the arguments
+            variant = without_absent(statement, dict(absent)) if absent else statement
+            plan = plans[types, absent] = session.plan_prepared(variant, types, args)
+        found.append((plan, args))
+    return found
+
+
+_NOTHING: Final = (SqlType(Kind.NULL), None)
+
+
+def _grouped(planned: list[tuple[Plan, Args]]) -> list[tuple[InsertPlan, list[Args]]]:
+    """Neighbours with the same plan together."""
+    groups: list[tuple[InsertPlan, list[Args]]] = []
+    for plan, args in planned:
+        assert isinstance(plan, InsertPlan)
+        if not groups or groups[-1][0] is not plan:
+            groups.append((plan, []))
+        groups[-1][1].append(args)
+    return groups
+
+
+# ── absent values ──
+
+
+def without_absent(statement: PreparedStatement, absent: dict[int, Absent]) -> PreparedStatement:
+    """Return the statement with DEFAULT or IGNORE where a value is absent."""
+    key = frozenset(absent.items())
+    if key not in statement.variants:
+        if len(statement.variants) >= VARIANTS_MAX:
+            statement.variants.clear()
+        tree = _without(statement.statement, absent)
+        if any(True for marker in _markers(tree) if marker.index in absent):
+            raise error("INVALID_DEFAULT_PARAM")
+        statement.variants[key] = statement.like(tree)
+    return statement.variants[key]
+
+
+def _without(tree: ast.Statement, absent: dict[int, Absent]) -> ast.Statement:
+    def value(node: ast.Expr) -> ast.Expr:
+        if not isinstance(node, ast.Marker) or node.index not in absent:
+            return node
+        return NoArgument(True) if absent[node.index] is Absent.IGNORE and isinstance(tree, ast.Update) else ast.DefaultValue()
+
+    def assigned(assignments: tuple[ast.Assignment, ...]) -> tuple[ast.Assignment, ...]:
+        return tuple([replace(each, value=value(each.value)) for each in assignments])
+
+    if isinstance(tree, ast.Insert):
+        rows = tuple([tuple([value(item) for item in row]) for row in tree.rows])
+        return replace(tree, rows=rows, on_duplicate=assigned(tree.on_duplicate))
+    return replace(tree, assignments=assigned(tree.assignments)) if isinstance(tree, ast.Update) else tree
+
+
+def _markers(tree: object) -> list[ast.Marker]:
+    found: list[ast.Marker] = []
+
+    def seen(node: object) -> object | None:
+        if isinstance(node, ast.Marker):
+            found.append(node)
+        return None
+
+    replaced(tree, seen)
+    return found
+
+
+def _has_markers(tree: object) -> bool:
+    return bool(_markers(tree))
+
+
+# ── numbers of many lengths ──
+
+
+def _alike(rows: Sequence[BulkRow]) -> Sequence[BulkRow]:
+    """DECIMAL arguments in one type for each parameter: theirs have the length of their own digits, and each needs a plan."""
+    lengths: dict[int, set[tuple[int, int]]] = {}
+    for row in rows:
+        for i, given in enumerate(row):
+            if not isinstance(given, Absent) and given[0].kind is Kind.DECIMAL:
+                lengths.setdefault(i, set()).add((given[0].length, given[0].scale))
+    common = {i: _common(found) for i, found in lengths.items() if len(found) > 1}
+    if not common:
+        return rows
+    return [[_as(common[i], given) if i in common else given for i, given in enumerate(row)] for row in rows]
+
+
+def _common(lengths: set[tuple[int, int]]) -> SqlType:
+    scale = max(scale for _, scale in lengths)
+    return decimal_type(max(length - scale for length, scale in lengths) + scale, scale)
+
+
+def _as(wanted: SqlType, given: tuple[SqlType, Stored] | Absent) -> tuple[SqlType, Stored] | Absent:
+    """As it is when it does not fit, or is no DECIMAL."""
+    if isinstance(given, Absent) or given[0].kind is not Kind.DECIMAL or given[1] is None:
+        return given
+    own, value = given
+    if own.length - own.scale > wanted.length - wanted.scale:
+        return given
+    assert isinstance(value, (int, bytes))
+    scaled = scaled_of(value) * 10 ** (wanted.scale - own.scale)
+    return wanted, to_wide(scaled) if wanted.wide else scaled
+
+
+# ── set by set ──
+
+
+def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
+    transaction = run_plans.writable(session)
+    session.executor.lock(transaction, WriteOnShards(range(session.scope.slots.shards)))
+    context = session.new_context(storing=True)
+    for plan in {id(plan): plan for plan, _ in planned}.values():
+        must_hold_all(session, plan.needs)
+        if plan.sequences:
+            session.sequences_ready(plan.sequences)
+    run_ = run_plans.run_of(session, transaction, context)
+    transaction.savepoint(_POINT)
+    total = Counts()
+    try:
+        with session.hashes.ahead() if any(plan.needs.hashes for plan, _ in planned) else nullcontext():
+            for plan, args in planned:
+                change = partial(_change, session.executor, plan, args)
+                locked = locking_reads.with_parts_locked(session, run_, plan.locks, args) if plan.locks else run_
+                _add(total, run_plans.written(session, plan, locked, change))
+    except BaseException:  # MustWait too: a row may be another's, and all is done anew
+        if transaction.is_open:
+            transaction.rollback_to(_POINT)
+            transaction.release(_POINT)
+        raise
+    transaction.release(_POINT)
+    if total.generated_id:
+        session.diagnostics.last_insert_id = total.generated_id
+    returns = (InsertPlan, DeletePlan, RowwiseDeletePlan)
+    returning = next((plan.returning for plan, _ in planned if isinstance(plan, returns)), None)
+    if planned:
+        _count(session, planned[0][0], total)
+    return run_plans.finished(session, total, _info(planned, total, context.warnings_count), returning)
+
+
+def _count(session: State, plan: Plan, total: Counts) -> None:
+    if isinstance(plan, InsertPlan):
+        session.tally.inserted(plan, total)
+    else:
+        deletes = isinstance(plan, (DeletePlan, RowwiseDeletePlan))
+        session.tally.changed(change_of(plan), total.affected if deletes else total.changed)
+
+
+def _change(executor: Executor, plan: Plan, args: Args, run_: Run) -> Counts:
+    context = run_.context
+    context.null_fails = context.strict
+    if isinstance(plan, InsertPlan):
+        return executor.insert(run_, [(plan, (args,))], args)
+    assert not isinstance(plan, QueryPlan)
+    return executor.change(run_, plan, args, to_write(plan, args, run_.supply, run_.shards))
+
+
+def _add(total: Counts, counts: Counts) -> None:
+    total.affected += counts.affected
+    total.matched += counts.matched
+    total.changed += counts.changed
+    total.records += counts.records
+    total.duplicates += counts.duplicates
+    total.insert_id = total.insert_id or counts.insert_id
+    total.generated_id = total.generated_id or counts.generated_id
+    total.rows += counts.rows
+
+
+def _info(planned: list[tuple[Plan, Args]], total: Counts, warnings: int) -> str:
+    plan = planned[0][0] if planned else None
+    if isinstance(plan, InsertPlan):
+        return f"Records: {total.records}  Duplicates: {total.duplicates}  Warnings: {warnings}" if total.records > 1 else ""
+    if isinstance(plan, (DeletePlan, RowwiseDeletePlan, QueryPlan)):
+        return ""
+    return f"Rows matched: {total.matched}  Changed: {total.changed}  Warnings: {warnings}"

@@ -1,0 +1,255 @@
+"""What runs each kind of statement that is no plan, and what that kind is: whether it writes, ends the transaction, takes long,
+and which of MySQL's privileges it is a matter of.  SELECT, INSERT, UPDATE and DELETE are plans: see `run_plans`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any, Final, NamedTuple
+
+from fauna.access.privileges import Need
+from fauna.ddl.plan_ddl import DDL_STATEMENTS
+from fauna.errors import STOPPED, SqlError, error, unsupported
+from fauna.parser import ast
+from fauna.parser.ast import accounts as account_ast
+from fauna.parser.ast import events as event_ast
+from fauna.parser.ast import policies as policy_ast
+from fauna.parser.ast import routines as routine_ast
+from fauna.parser.ast import triggers as trigger_ast
+from fauna.result import LocalInfile, Result
+from fauna.session import table_access
+from fauna.session.accounts import dumped_procedures, dumped_system_tables, grants, roles, routine_grants, users
+from fauna.session.accounts.names import lacks
+from fauna.session.audit import hooks
+from fauna.session.call import stored_procedures
+from fauna.session.ddl import run_ddl
+from fauna.session.evaluation import evaluate, evaluate_all
+from fauna.session.events.schedule import define_event
+from fauna.session.explain import table
+from fauna.session.privileges import required, required_show
+from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.clauses import with_clauses
+from fauna.session.privileges.required import Needs, asks_itself, nothing, on_server
+from fauna.session.state import State
+from fauna.session.statements import flashback, load_data, lock_tables, prepare, show, table_maintenance, transaction, xa
+from fauna.session.statements import set as set_statement
+from fauna.session.status.session_counters import counted
+from fauna.sql.parameter_substitution import filled
+from fauna.sqltypes import MustMove
+
+# What looks at its expressions itself, and is not run often enough to be worth a plan for other values.
+_FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain)
+Run = Callable[[State, Any], Result | LocalInfile]
+
+
+class Kind(NamedTuple):
+    """run    (session, syntax tree); all else of this run is in `session.statement`
+    needs     the privileges that it takes, from the syntax tree: see `statement_needs`.  There is no kind without
+    writes    refused by a server that is read-only
+    ends      commits the open transaction first, which must be an ordinary one
+    long      never on an event loop
+    anew      its warnings replace those of the last statement
+    """
+
+    run: Run
+    needs: Needs
+    writes: bool = False
+    ends: bool = False
+    long: bool = False
+    anew: bool = True
+
+
+def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
+    """Answer `statement`; error 1235 for what is not supported."""
+    running = session.statement
+    if running.params and isinstance(statement, _FILLED):
+        statement, running.params = filled(statement, dict(enumerate(running.params)), session.zone()), ()
+    kind = KINDS.get(type(statement))
+    if kind is None:
+        raise unsupported(type(statement).__name__)
+    if kind.long and running.inline:
+        raise MustMove
+    if session.node.audit.rules.on:
+        hooks.stated(session, statement)
+    if kind.writes:
+        session.must_be_writable()
+    if kind.anew:
+        session.new_context(storing=False)
+    if session.security.rights is not None:
+        must_hold(session, tuple(kind.needs(session, statement)))
+    if kind.writes and table_access.is_restricted(session):
+        table_access.check_statement(session, statement, kind.needs(session, statement))
+    result = kind.run(session, statement)
+    name = counted(statement)
+    if name is not None:
+        session.tally[name] += 1
+    if isinstance(result, Result) and result.columns:
+        session.diagnostics.row_count = -1  # whichever statement the rows are from
+    return result
+
+
+# ── small ones ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _use(session: State, statement: ast.Use) -> Result:
+    session.use(statement.database)
+    return session.done()
+
+
+def _kill(session: State, statement: ast.Kill) -> Result:
+    _, value = evaluate(session, statement.connection)
+    if not isinstance(value, int):
+        raise error("NO_SUCH_THREAD", value)
+    owner = session.node.sessions.owner(value)
+    if owner is not None and owner != session.security.effective and lacks(session, Need("CONNECTION ADMIN", instead=("SUPER",))):
+        raise error("KILL_DENIED", value)
+    session.node.sessions.kill(value, query_only=statement.query_only)
+    return session.done()
+
+
+def _do(session: State, statement: ast.Do) -> Result:
+    """Compute the expressions in one query, so that a failure undoes what the functions of all of them have written."""
+    if not statement.exprs:  # a prepared text that is only a comment
+        return session.done()
+    try:
+        evaluate_all(session, statement.exprs)
+    except SqlError as problem:
+        reason = session.watch.stop_reason()
+        if reason is None or problem.errno not in STOPPED or session.transactions.within:
+            raise
+        explicit = session.transactions.explicit
+        session.transactions.statement_failed(problem)
+        if explicit and not session.transactions.explicit:
+            raise error("STOPPED_WITH_TRANSACTION", reason.message) from None
+        session.diagnostics.context.warn_error(reason, "Error")  # as in MariaDB, an interrupted DO answers OK
+    return session.done()
+
+
+def _set_password(session: State, statement: ast.SetPassword) -> Result:
+    if statement.settings is not None:
+        set_statement.set_variables(session, statement.settings)
+    return users.change_password(session, statement)
+
+
+def _unsupported(session: State, statement: ast.Unsupported) -> Result:
+    raise unsupported(statement.what)
+
+
+def _define(session: State, statement: ast.Statement) -> Result:
+    if session.variables.values["sql_if_exists"] and hasattr(statement, "if_exists"):
+        statement = replace(statement, if_exists=True)  # type: ignore[call-arg]
+    if dumped_system_tables.defines(session, statement):
+        return dumped_system_tables.passed_over(session, statement)
+    result = session.guarded(lambda: run_ddl.run(session, statement))  # it may run a SELECT
+    if isinstance(statement, ast.CreateDatabase) and session.dump.procedures:
+        dumped_procedures.database_made(session, statement.name)
+    return result
+
+
+def _create_routine(session: State, statement: ast.CreateProcedure) -> Result:
+    result = _define(session, statement)
+    routine_grants.routine_made(session, statement)
+    return result
+
+
+def _drop_routine(session: State, statement: ast.DropProcedure) -> Result:
+    result = _define(session, statement)
+    routine_grants.routine_dropped(session, statement)
+    return result
+
+
+def _ddl(needs: Needs, run: Run = _define) -> Kind:
+    return Kind(run, with_clauses(needs), writes=True, ends=True, long=True, anew=False)
+
+
+_CREATE_USER: Final = on_server("CREATE USER")
+
+
+def _of_accounts(run: Run, needs: Needs = _CREATE_USER) -> Kind:
+    return Kind(run, with_clauses(needs), writes=True, ends=True, long=True)
+
+
+KINDS: Final[dict[type[ast.Statement], Kind]] = {
+    # DDL
+    ast.CreateTable: _ddl(required.create_table),
+    ast.AlterTable: _ddl(required.alter_table),
+    ast.DropTable: _ddl(required.drop_table),
+    ast.TruncateTable: _ddl(required.truncate_table),
+    ast.RenameTable: _ddl(required.rename_table),
+    ast.CreateView: _ddl(required.create_view),
+    ast.DropView: _ddl(required.drop_view),
+    ast.CreateDatabase: _ddl(required.create_database),
+    ast.AlterDatabase: _ddl(required.alter_database),
+    ast.DropDatabase: _ddl(required.drop_database),
+    ast.CreateSequence: _ddl(required.create_sequence),
+    ast.DropSequence: _ddl(required.drop_sequence),
+    ast.CreateProcedure: _ddl(required.create_routine, _create_routine),
+    ast.DropProcedure: _ddl(required.drop_routine, _drop_routine),
+    routine_ast.AlterRoutine: _ddl(required.alter_routine),
+    trigger_ast.CreateTrigger: _ddl(required.create_trigger),
+    trigger_ast.DropTrigger: _ddl(required.drop_trigger),
+    event_ast.CreateEvent: _ddl(required.event, define_event),
+    event_ast.AlterEvent: _ddl(required.event, define_event),
+    event_ast.DropEvent: _ddl(required.event),
+    policy_ast.CreatePolicy: _ddl(required.policy),
+    policy_ast.AlterPolicy: _ddl(required.policy),
+    policy_ast.DropPolicy: _ddl(required.policy),
+    # transactions
+    ast.StartTransaction: Kind(transaction.start, nothing, ends=True),
+    ast.Commit: Kind(transaction.commit, nothing),
+    ast.Rollback: Kind(transaction.rollback, nothing),
+    ast.Savepoint: Kind(transaction.savepoint, nothing),
+    ast.ReleaseSavepoint: Kind(transaction.release, nothing),
+    ast.SetTransaction: Kind(transaction.set_transaction, required.set_transaction),
+    ast.LockTables: Kind(lock_tables.lock_tables, required.lock_tables, ends=True, long=True),
+    ast.UnlockTables: Kind(lock_tables.unlock_tables, nothing, long=True),
+    ast.XaStart: Kind(xa.start, nothing),
+    ast.XaEnd: Kind(xa.end, nothing),
+    ast.XaPrepare: Kind(xa.prepare, nothing, long=True),
+    ast.XaCommit: Kind(xa.commit, nothing, long=True),
+    ast.XaRollback: Kind(xa.rollback, nothing, long=True),
+    ast.XaRecover: Kind(xa.recover, nothing),
+    # the session
+    ast.SetStatement: Kind(set_statement.set_variables, asks_itself),
+    ast.SetForStatement: Kind(set_statement.set_for, asks_itself),
+    ast.Use: Kind(_use, asks_itself),
+    ast.Do: Kind(_do, asks_itself, long=True),
+    ast.PrepareStatement: Kind(prepare.prepare, asks_itself, anew=False),
+    ast.ExecuteStatement: Kind(prepare.execute, asks_itself, anew=False),
+    ast.ExecuteImmediate: Kind(prepare.execute, asks_itself, anew=False),
+    ast.DeallocateStatement: Kind(prepare.deallocate, nothing, anew=False),
+    ast.CallProcedure: Kind(stored_procedures.call, asks_itself, anew=False),
+    routine_ast.Compound: Kind(stored_procedures.run_compound, asks_itself, anew=False),
+    # what there is
+    ast.Show: Kind(show.show, required_show.show, anew=False),
+    ast.Describe: Kind(show.show, required_show.describe, anew=False),
+    ast.Explain: Kind(table.explain, asks_itself, long=True),
+    # rows
+    ast.LoadData: Kind(load_data.start, required.load_data, writes=True),
+    ast.FlashbackTable: Kind(flashback.table, required.flashback_table, writes=True, ends=True, long=True),
+    ast.FlashbackTransaction: Kind(flashback.transaction, asks_itself, writes=True, ends=True, long=True),
+    # the server
+    ast.AdminTables: Kind(table_maintenance.admin_tables, required.admin_tables, ends=True, long=True),
+    ast.Flush: Kind(table_maintenance.flush, on_server("RELOAD"), ends=True, long=True),
+    ast.Kill: Kind(_kill, asks_itself),
+    # accounts
+    ast.SetPassword: Kind(_set_password, asks_itself, writes=True, ends=True, long=True),
+    account_ast.CreateUser: _of_accounts(users.create_user),
+    account_ast.AlterUser: _of_accounts(users.alter_user, asks_itself),
+    account_ast.DropUser: _of_accounts(users.drop_user),
+    account_ast.RenameUser: _of_accounts(users.rename_user),
+    account_ast.CreateRole: _of_accounts(roles.create_role),
+    account_ast.DropRole: _of_accounts(roles.drop_role),
+    account_ast.Grant: _of_accounts(grants.grant, asks_itself),
+    account_ast.GrantProxy: _of_accounts(grants.grant_proxy, asks_itself),
+    account_ast.RevokeProxy: _of_accounts(grants.revoke_proxy, asks_itself),
+    account_ast.Revoke: _of_accounts(grants.revoke, asks_itself),
+    account_ast.RevokeAll: _of_accounts(grants.revoke_all, required.revoke_all),
+    account_ast.GrantRole: _of_accounts(roles.grant_role, asks_itself),
+    account_ast.RevokeRole: _of_accounts(roles.revoke_role, asks_itself),
+    account_ast.SetDefaultRole: _of_accounts(roles.set_default_role, asks_itself),
+    account_ast.SetRole: Kind(roles.set_role, asks_itself),
+    ast.Unsupported: Kind(_unsupported, nothing),
+}
+"""By the class of the syntax tree."""

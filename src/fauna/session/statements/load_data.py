@@ -1,0 +1,392 @@
+"""LOAD DATA LOCAL INFILE: the records of the client's file, inserted by an ordinary INSERT plan."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, fields, is_dataclass, replace
+from itertools import chain
+from typing import TYPE_CHECKING, Any, Final
+
+from fauna import native
+from fauna.access.secrets.hashes import HashesWanted
+from fauna.catalog.charsets import charset_of, must_charset
+from fauna.catalog.schema import Column, Table
+from fauna.errors import STOPPED, SqlError, error, unsupported
+from fauna.parser import ast
+from fauna.plan.context import StatementContext
+from fauna.plan.writing import InsertPlan
+from fauna.result import LocalInfile, Result
+from fauna.session import run_plans
+from fauna.session.audit import hooks
+from fauna.session.binding import bind, bind_context
+from fauna.session.failures import failed
+from fauna.session.fastpath.bulk_insert import stored_fields
+from fauna.session.statements.loaded_values import ColumnField, variable_reader, variable_type
+from fauna.shard.postponed import Postponed
+from fauna.shard.shard import Transaction
+from fauna.sql.bind.context import SlotTypes
+from fauna.sql.bind.insert_target import loaded_table
+from fauna.sql.bind.merge import display_length
+from fauna.sql.convert.plain import UTF8_SETS
+from fauna.sql.infile.layout import Layout
+from fauna.sql.infile.records import Front, records
+from fauna.sql.infile.text import RAW, FileText, separator
+from fauna.sql.user_variables import kept
+from fauna.sqltypes import BLOBS, BYTES, BYTES_MAX, STRINGS, TEXTS, Kind, MustWait, SqlType, Stored
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+BLOB_WIDTH: Final = 256  # what a text of any length counts for in a row of a fixed size
+DOUBLE_WIDTH: Final = 22
+FRONT_ROWS: Final = 256
+HASHED_AHEAD_BYTES: Final = 16 * 1024 * 1024  # of a file, which are in memory meanwhile
+_PASSWORD: Final = SqlType(Kind.LONGTEXT, BYTES_MAX[Kind.LONGTEXT], collation="utf8mb4_bin")
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """What takes a field: a column, or a user variable; a generated column takes none."""
+
+    column: Column | None = None
+    variable: str = ""
+
+
+def start(session: State, statement: ast.LoadData) -> Any:
+    """Ask the client for the file; the rows are inserted when its bytes come."""
+    if not statement.local:
+        raise unsupported("LOAD DATA without LOCAL")
+    if not session.node.variables.values["local_infile"]:
+        raise error("LOCAL_INFILE_DISABLED")
+    if not session.client.local_infile:
+        raise error("UNKNOWN_ERROR", "LOAD DATA LOCAL is switched off at the client")
+    load = _Load(session, statement)
+    return LocalInfile(statement.filename, load.run)
+
+
+def as_insert(session: State, statement: ast.LoadData) -> ast.Insert:
+    """Return the INSERT whose privileges a LOAD DATA needs."""
+    return _Load(session, statement).insert
+
+
+class _Load:
+    """One LOAD DATA, checked before the file is asked for."""
+
+    def __init__(self, session: State, statement: ast.LoadData) -> None:
+        self.session = session
+        self.statement = statement
+        self.table = loaded_table(bind_context(session, SlotTypes()), statement.table)
+        self.targets = [_whole(target) for target in _targets(self.table, statement)]
+        self.file = FileText(must_charset(statement.charset or str(session.variables.values["character_set_database"])))
+        self.layout = self._layout()
+        self.copies: list[tuple[int, Column]] = []
+        self.insert = self._insert()
+
+    def _layout(self) -> Layout:
+        statement = self.statement
+        fixed = not statement.fields_terminated and not statement.fields_enclosed
+        escape = statement.fields_escaped
+        if escape is None:
+            escape = "" if "NO_BACKSLASH_ESCAPES" in self.session.variables.values["sql_mode"] else "\\"
+        if any(len(char.encode("utf-8", "surrogateescape")) > 1 for char in (escape, statement.fields_enclosed)):
+            raise error("WRONG_FIELD_TERMINATORS")
+        line_end, skipped = statement.lines_terminated, statement.ignore_lines
+        if line_end and line_end == statement.fields_terminated:
+            line_end, skipped = "", 0  # lines have no end of their own, and nothing is passed by
+        widths = tuple([_width(target) for target in self.targets]) if fixed else ()
+        if fixed and not line_end and any(_is_long(target) for target in self.targets):
+            raise error("BLOBS_AND_NO_TERMINATED")
+        return Layout(
+            tuple([_has_characters(target) for target in self.targets]),
+            separator(statement.fields_terminated),
+            separator(line_end),
+            separator(statement.lines_starting),
+            separator(statement.fields_enclosed),
+            separator(escape),
+            skipped,
+            widths,
+            sum(BLOB_WIDTH if _is_long(target) else width for target, width in zip(self.targets, widths, strict=False)),
+        )
+
+    def _insert(self) -> ast.Insert:
+        """An INSERT with one marker for each field.
+
+        IGNORE also for REPLACE: to leave out a column that has no default is worth a warning, never an error."""
+        statement = self.statement
+        markers: dict[str, ast.Expr] = {}  # by '@name', or by the name of a column that SET has not changed yet
+        values: dict[str, ast.Expr] = {}
+        assigned = [_column(self.table, assignment.column) for assignment in statement.assignments]
+        for i, target in enumerate(self.targets):
+            column = target.column
+            if column is None:
+                markers[f"@{target.variable}"] = ast.Marker(i)
+            elif not column.generated:
+                values[column.name] = ast.Marker(i)
+                if column.secret or column in assigned:  # INSERT itself reads the others, as the columns that they are
+                    markers[column.name.lower()] = ast.Marker(i)
+        for assignment in statement.assignments:
+            column = _column(self.table, assignment.column)
+            value = self._copied(column, _with_fields(assignment.value, markers))
+            before = values.pop(column.name, None)  # to be computed after what it is made of
+            if before is not None and column.name.lower() not in markers:
+                value = _with_fields(assignment.value, {**markers, column.name.lower(): before})
+            values[column.name] = value
+            markers.pop(column.name.lower(), None)
+        replacing = statement.duplicates == "REPLACE"
+        return ast.Insert(statement.table, tuple(values), (tuple(values.values()),), replace=replacing, ignore=True)
+
+    def _copied(self, column: Column, value: ast.Expr) -> ast.Expr:
+        """`SET name = @field`: what the file's bytes are in the column is decided there, as if it had been named itself."""
+        if not isinstance(value, ast.Marker) or self.targets[value.index].column is not None:
+            return value
+        if column.generated or column.is_hashed:
+            return value
+        self.copies.append((value.index, column))
+        return ast.Marker(len(self.targets) + len(self.copies) - 1)
+
+    def run(self, pieces: Iterator[bytes]) -> Result:
+        session, replacing = self.session, self.insert.replace
+        session.statement.inline = False  # the file comes to a thread that may wait
+        try:
+            plan = bind(session, self.insert, self._types())
+            assert isinstance(plan, InsertPlan)
+            plan = replace(plan, ignore=not replacing)
+            if session.security.audited:
+                hooks.planned(session, plan)
+            pieces = self._hashed_ahead(plan, pieces) if plan.needs.hashes else pieces
+            transaction = _locked(session, plan)
+            context = session.new_context(storing=True)
+            context.strict = context.null_fails = context.strict and replacing
+            self._warn(plan, context)
+            if plan.sequences:
+                session.sequences_ready(plan.sequences)
+            plan, front = self._plain(plan)
+            rows = self._rows(pieces, context, front)
+            with session.hashes.at_once():
+                run, file = run_plans.run_of(session, transaction, context), [(plan, rows)]
+                try:
+                    counts = run_plans.written(session, plan, run, lambda run: session.executor.insert(run, file, ()))
+                except Postponed as postponed:
+                    postponed.let_go()
+                    raise
+            if counts.generated_id:
+                session.diagnostics.last_insert_id = counts.generated_id
+            session.tally["Innodb_rows_inserted"] += counts.records - (0 if replacing else counts.duplicates)
+            counts.insert_id = 0
+            deleted, skipped = (counts.duplicates, 0) if replacing else (0, counts.duplicates)
+            info = f"Records: {counts.records}  Deleted: {deleted}  Skipped: {skipped}  Warnings: {context.warnings_count}"
+            return run_plans.finished(session, counts, info, None)
+        except BaseException as problem:  # noqa: BLE001
+            raise failed(session, problem) from None
+        finally:
+            if session.statement.note is not None:
+                hooks.ended(session)
+
+    def _hashed_ahead(self, plan: InsertPlan, pieces: Iterator[bytes]) -> Iterator[bytes]:
+        """The file, of whose beginning the passwords are hashed: nobody is to wait for that as soon as the table is locked."""
+        values, session, hashes = plan.rows[0].values, self.session, self.session.hashes
+        if values is None:
+            return pieces  # the engine makes them, row by row
+        begun: list[bytes] = []
+        size = 0
+        for piece in pieces:
+            begun.append(piece)
+            size += len(piece)
+            if size >= HASHED_AHEAD_BYTES:
+                break
+        context = session.new_context(storing=True)
+        context.muted, context.strict = True, False  # what is to be said of the rows is said when they are written
+        while True:
+            try:
+                with hashes.ahead():
+                    for args in self._rows(iter(begun), context):
+                        values.build(args, session.supply)
+            except HashesWanted:
+                hashes.begin(session.watch.stop_reason).ticket.wait()
+                continue
+            except SqlError as problem:
+                if problem.errno in STOPPED:
+                    raise
+            return chain(begun, pieces)
+
+    def _types(self) -> tuple[SqlType, ...]:
+        """Of the arguments: the fields, as their columns keep them, and the copies."""
+        variable = variable_type(self.file)
+        fields = [target.column.sql_type if target.column is not None else variable for target in self.targets]
+        return (*fields, *[column.sql_type for _, column in self.copies])
+
+    def _warn(self, plan: InsertPlan, context: StatementContext) -> None:
+        """What is to be said of the statement itself."""
+        statement = self.statement
+        separators = (statement.fields_terminated, statement.lines_terminated, statement.lines_starting)
+        if not all(separator.isascii() for separator in (*separators, statement.fields_enclosed, statement.fields_escaped or "")):
+            context.warn("WARN_NON_ASCII_SEPARATOR")
+        for condition, *parts in plan.notes:
+            if context.strict and condition == "GENERATED_COLUMN_NON_DEFAULT":
+                raise error(condition, *parts)
+            context.warn(condition, *parts)
+
+    # ── records to arguments ───────────────────────────────────────────────────────────────────────────────────────
+
+    def _rows(self, pieces: Iterator[bytes], context: StatementContext, front: Front | None = None) -> Iterator[Sequence[Stored]]:
+        """One list of arguments for each record; a tuple: it is a row as it is stored, which `front` has read."""
+        file, table, now = self.file, self.table, self.session.now()
+        columns = [
+            ColumnField(file, table, target.column, context, _now_of(now, target.column)) if target.column is not None else None
+            for target in self.targets
+        ]
+        copies = [(at, ColumnField(file, table, column, context, "", named=True).read) for at, column in self.copies]
+        variable = variable_reader(file)
+        readers = [column.read if column is not None else variable for column in columns]
+        count, fixed = len(readers), bool(self.layout.widths)
+        row: list[Stored] = []
+        try:
+            for record, more in _stoppable(records(pieces, self.layout, file.charset.name, front), context):
+                if more is None:
+                    for row in record:
+                        number, left_out = context.row, context.left_out
+                        yield row
+                        if context.left_out > left_out:
+                            context.row = number
+                    continue
+                row = [read(field) for read, field in zip(readers, record, strict=False)]
+                if len(row) < count:
+                    row += [None if column is None else column.missing(fixed=fixed) for column in columns[len(row) :]]
+                row += [read(record[at] if at < len(record) else None) for at, read in copies]
+                number, left_out = context.row, context.left_out
+                yield row
+                if context.left_out > left_out:  # not counted
+                    context.row = number
+                elif more:
+                    if context.strict:
+                        raise error("WARN_TOO_MANY_RECORDS", number)
+                    context.warn("WARN_TOO_MANY_RECORDS", number)
+        finally:
+            self._keep_variables(row)
+
+    def _plain(self, plan: InsertPlan) -> tuple[InsertPlan, Front | None]:
+        """What reads plain lines, for columns alone, and the plan that takes their rows as they are stored."""
+        library, layout = native.compiled(), self.layout
+        columns = [target.column for target in self.targets if target.column is not None]
+        if library is None or self.copies or self.statement.assignments or len(columns) < len(self.targets):
+            return plan, None
+        if plan.table.columns != self.table.columns:  # a view
+            return plan, None
+        stored = stored_fields(self.session, plan, columns, utf8=self.file.charset.name in UTF8_SETS)
+        if stored is None or layout.escape and layout.escape == layout.quote:
+            return plan, None
+        made, supply = library.Stores(stored.stores, stored.places), self.session.supply
+        constants = tuple([make((), supply) for make in stored.constants])
+        separators = tuple([each.encode(RAW) for each in (layout.field_end, layout.line_end, layout.quote, layout.escape)])
+        read_lines: Callable[..., tuple[Sequence[object], int]] = library.read_lines
+        encoded: list[tuple[str, bytes]] = [("", b"")]
+
+        def front(text: str, at: int) -> tuple[Sequence[object], int]:
+            if text.isascii():
+                return read_lines(made, constants, text, at, separators, FRONT_ROWS)
+            if encoded[0][0] is not text:
+                encoded[0] = text, text.encode(RAW)
+            return read_lines(made, constants, encoded[0][1], at, separators, FRONT_ROWS)
+
+        values = plan.rows[0].values
+        assert values is not None
+        build = values.build
+        as_stored = replace(values, build=lambda args, supply: args if type(args) is tuple else build(args, supply))
+        return replace(plan, rows=(replace(plan.rows[0], values=as_stored),)), front
+
+    def _keep_variables(self, row: list[Stored]) -> None:
+        """User variables have the last record's fields afterwards."""
+        named = {target.variable: value for target, value in zip(self.targets, row, strict=False) if target.variable}
+        if named:
+            sql_type = variable_type(self.file)
+            self.session.variables.user_defined.update({name: kept(sql_type, value) for name, value in named.items()})
+            self.session.scope_changed()
+
+
+def _now_of(now: str, column: Column) -> str:
+    """The time as the column keeps it."""
+    scale = column.sql_type.scale
+    return now[: 20 + scale] if scale else now[:19]
+
+
+def _stoppable(found: Iterator[Any], context: StatementContext) -> Iterator[Any]:
+    """KILL QUERY ends the file."""
+    interrupted = context.session.interrupted
+    for number, record in enumerate(found):
+        if (not number & 1023 or record[1] is None) and interrupted is not None and interrupted():
+            raise error("QUERY_INTERRUPTED")
+        yield record
+
+
+def _locked(session: State, plan: InsertPlan) -> Transaction:
+    """The transaction with the write locks: the file is on its way, so this thread waits."""
+    while True:
+        try:
+            return run_plans.locked(session, plan)
+        except MustWait as waiting:
+            with contextlib.suppress(SqlError):  # told on the next try
+                waiting.ticket.wait()
+
+
+# ── what takes the fields ────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _whole(target: Target) -> Target:
+    """A HASHED column takes a text of any length, whatever room its hash has."""
+    column = target.column
+    return Target(replace(column, sql_type=_PASSWORD)) if column is not None and column.is_hashed else target
+
+
+def _targets(table: Table, statement: ast.LoadData) -> list[Target]:
+    if not statement.columns:
+        return [Target(column) for column in table.columns if not column.invisible]
+    return [
+        Target(variable=each.name.lower()) if isinstance(each, ast.UserVariable) else Target(_column(table, each))
+        for each in statement.columns
+    ]
+
+
+def _column(table: Table, name: ast.Expr) -> Column:
+    assert isinstance(name, ast.Name)
+    found = table.column(name.parts[-1])
+    if found is None or len(name.parts) > 1 and name.parts[-2].lower() != table.name.lower():
+        raise error("BAD_FIELD", ".".join(name.parts), "SELECT")
+    return found
+
+
+def _has_characters(target: Target) -> bool:
+    return target.column is not None and target.column.sql_type.kind in STRINGS - BYTES
+
+
+def _is_long(target: Target) -> bool:
+    return target.column is not None and target.column.sql_type.kind in BLOBS | TEXTS | {Kind.JSON}
+
+
+def _width(target: Target) -> int:
+    """Bytes that a field takes in a row of a fixed size."""
+    if target.column is None:
+        raise error("LOAD_FROM_FIXED_SIZE_ROWS_TO_VAR")
+    sql_type = target.column.sql_type
+    if _is_long(target):
+        return 65535
+    if sql_type.kind is Kind.DOUBLE:
+        return DOUBLE_WIDTH
+    return display_length(sql_type) * (charset_of(sql_type.collation).maxlen if _has_characters(target) else 1)
+
+
+def _with_fields(node: Any, markers: dict[str, ast.Expr]) -> Any:
+    """`node` with the record's fields as markers; a subquery has columns of its own."""
+    if isinstance(node, ast.UserVariable):
+        return markers.get(f"@{node.name.lower()}", node)
+    if isinstance(node, ast.Name):
+        return markers.get(node.parts[-1].lower(), node)
+    if isinstance(node, ast.Query):
+        markers = {name: marker for name, marker in markers.items() if name.startswith("@")}
+    if isinstance(node, tuple):
+        return tuple(_with_fields(item, markers) for item in node)
+    if is_dataclass(node) and not isinstance(node, type):
+        given = {f.name: getattr(node, f.name) for f in fields(node)}
+        changes = {name: new for name, old in given.items() if (new := _with_fields(old, markers)) is not old}
+        return replace(node, **changes) if changes else node
+    return node

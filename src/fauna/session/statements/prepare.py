@@ -1,0 +1,70 @@
+"""PREPARE, EXECUTE, EXECUTE IMMEDIATE, DEALLOCATE PREPARE."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+
+from fauna.catalog.collation_revisions import current_revision
+from fauna.errors import error
+from fauna.parser import ast
+from fauna.parser.ast.routines import NoArgument
+from fauna.result import LocalInfile, Result
+from fauna.session.arguments import Absent
+from fauna.session.evaluation import evaluate, evaluated_text
+from fauna.session.prepared_statement import PreparedStatement
+from fauna.session.state import State
+from fauna.session.statement import Params
+from fauna.session.statements import bulk
+from fauna.sqltypes import CHARS, NULL_TYPE
+
+
+@contextmanager
+def _beside_warnings(session: State) -> Iterator[None]:
+    """What the last statement was warned of stays for SHOW WARNINGS, unless there is something to say."""
+    before = session.diagnostics.context
+    session.new_context(storing=False)
+    yield
+    if not session.diagnostics.context.warnings_count:
+        session.diagnostics.context = before
+
+
+def prepare(session: State, statement: ast.PrepareStatement) -> Result:
+    with _beside_warnings(session):
+        session.named.name(statement.name, evaluated_text(session, statement.source))
+        return session.done(info="Statement prepared")
+
+
+def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmediate) -> Result | LocalInfile:
+    with _beside_warnings(session):
+        if isinstance(statement, ast.ExecuteImmediate):
+            prepared = session.named.once(evaluated_text(session, statement.source))
+        else:
+            prepared = session.named.must_named(statement.name, "EXECUTE")
+        arguments = _arguments(session, prepared, statement.using)
+        absent = {
+            place: Absent.IGNORE if each.ignore else Absent.DEFAULT
+            for place, each in enumerate(statement.using) if isinstance(each, NoArgument)
+        }  # fmt: skip
+        if absent:
+            prepared = bulk.without_absent(prepared, absent)
+    session.calls.using = statement.using
+    try:
+        return session.run_named(prepared, arguments)
+    finally:
+        session.calls.using = None
+
+
+def _arguments(session: State, prepared: PreparedStatement, using: Sequence[ast.Expr]) -> Params:
+    """What USING gives; a text is compared as a literal of the statement is."""
+    if len(using) != prepared.param_count:
+        raise error("WRONG_ARGUMENTS", "EXECUTE")
+    collation = current_revision((prepared.home or session.scope.home).literal_collation)
+    values = [(NULL_TYPE, None) if isinstance(each, NoArgument) else evaluate(session, each) for each in using]
+    return [(t.with_(collation=collation) if t.kind in CHARS else t, value) for t, value in values]
+
+
+def deallocate(session: State, statement: ast.DeallocateStatement) -> Result:
+    with _beside_warnings(session):
+        session.named.drop(statement.name)
+        return session.done()

@@ -1,0 +1,147 @@
+"""SET, and SET STATEMENT … FOR."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any, Final
+
+from fauna.catalog.values import to_python
+from fauna.errors import error
+from fauna.parser import ast
+from fauna.result import LocalInfile, Result
+from fauna.session import as_of
+from fauna.session.audit import hooks
+from fauna.session.evaluation import argument_value, evaluate
+from fauna.session.privileges.check import must_hold
+from fauna.session.privileges.required_set import needs_to_set
+from fauna.session.state import State
+from fauna.session.statements import stop_words
+from fauna.session.variables import checked, must_variable
+from fauna.sql.user_variables import kept
+from fauna.sqltypes import Kind, MustMove
+
+AUDIT: Final = "server_audit_"
+# Variables that neither plans nor functions depend on; a dump sets them for each table.
+_OF_NO_PLAN = frozenset({"character_set_results", "sql_quote_show_create"})
+
+
+def set_variables(session: State, statement: ast.SetStatement) -> Result:
+    """All assignments or none: values are computed and checked before the first takes effect."""
+    audits = any(isinstance(item, ast.SetSystemVariable) and item.name.lower().startswith(AUDIT) for item in statement.items)
+    if audits and session.statement.inline:
+        raise MustMove
+    before = dict(session.variables.values), dict(session.variables.user_defined), dict(session.node.variables.values)
+    ticket = None
+    try:
+        for item in statement.items:
+            if isinstance(item, ast.SetNames):
+                _set_names(session, item)
+            elif isinstance(item, ast.SetUserVariable):
+                session.variables.user_defined[item.name.lower()] = kept(*evaluate(session, item.value))
+            else:
+                ticket = _set_variable(session, item) or ticket
+    except BaseException:
+        session.variables.values, session.variables.user_defined, session.node.variables.values = before
+        session.variables.names_set = {}
+        raise
+    if not all(isinstance(item, ast.SetSystemVariable) and item.name.lower() in _OF_NO_PLAN for item in statement.items):
+        session.scope_changed()
+    if audits:
+        try:
+            session.node.audit.follow(session.node.variables.values)
+        except BaseException:
+            session.node.variables.values = before[2]
+            raise
+        if session.statement.note is None and session.node.audit.rules.on:
+            hooks.stated(session, statement)  # with this it begins
+    if session.node.variables.values["event_scheduler"] != before[2]["event_scheduler"]:
+        session.node.event_runs.changed()
+    result = session.done()
+    result.durable = ticket
+    return result
+
+
+def _set_names(session: State, item: ast.SetNames) -> None:
+    if item.character_set_only:
+        charset = item.charset or "utf8mb4"
+        values = session.variables.values
+        session.variables.names(charset, None)
+        values["collation_connection"] = values["collation_database"]
+        values["character_set_connection"] = values["collation_database"].partition("_")[0]
+        return
+    session.variables.names(item.charset or "utf8mb4", item.collation)
+
+
+def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
+    variable = must_variable(item.name)
+    name, of_server = variable.name, item.scope == "GLOBAL"
+    if session.security.rights is not None and not variable.read_only and (variable.scope != "session" or not of_server):
+        must_hold(session, needs_to_set(name, of_server=of_server))
+    given = item.name
+    variables = session.variables
+    if item.value is None:
+        value = variables.default(name, of_global=of_server)
+    else:
+        value = _variable_value(session, item.value)
+        if name == "system_versioning_asof":
+            value = as_of.as_of_value(given, value, str(variables.values["time_zone"]))
+        elif name in stop_words.TABLE_VARIABLES:
+            stop_words.check_table(session, name, value)
+    if of_server:
+        if name == "read_only" and session.storage.read_only:
+            raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
+        session.node.variables.set(given, value)
+        return None
+    if item.for_next_transaction:
+        value = checked(variable, value, given)
+        session.transactions.set_next(*((value, None) if isinstance(value, str) else (None, bool(value))))
+        return None
+    was_auto = variables.values["autocommit"]
+    variables.set(given, value)
+    if name == "autocommit" and variables.values["autocommit"] and not was_auto:
+        return session.transactions.commit()
+    if name == "last_insert_id":
+        session.diagnostics.last_insert_id = int(variables.values[name])
+    return None
+
+
+def _variable_value(session: State, expr: ast.Expr) -> Any:
+    if isinstance(expr, ast.Name) and len(expr.parts) == 1:
+        return expr.parts[0]
+    if isinstance(expr, ast.Literal) and expr.kind is ast.LiteralKind.STRING and expr.charset is None:
+        return expr.value
+    if isinstance(expr, ast.Literal) and isinstance(expr.value, int) and abs(expr.value) < 1 << 63:
+        return expr.value
+    sql_type, value = argument_value(session, expr)
+    if value is None:
+        return None
+    plain = to_python(sql_type)(value)
+    if sql_type.kind is Kind.DECIMAL:
+        return float(plain)
+    return plain.decode("utf-8", "replace") if isinstance(plain, bytes) else plain
+
+
+def set_for(session: State, statement: ast.SetForStatement) -> Result | LocalInfile:
+    with holding(session, statement.settings):
+        return session.run_inner(statement.statement)
+
+
+@contextmanager
+def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterator[None]:
+    """SET STATEMENT … FOR: the settings hold inside."""
+    before, told = dict(session.variables.values), dict(session.variables.names_set)
+    insert_id = session.diagnostics.last_insert_id
+    try:
+        for item in settings:
+            _set_variable(session, item)
+        session.scope_changed()
+        session.current_scope()
+        if session.bodies.frame is None:  # in a body the time is that of the client's statement
+            session.watch.clear(max_statement_time_s=session.variables.values["max_statement_time"])
+        yield
+    finally:
+        session.variables.values, session.variables.names_set = before, told
+        if any(item.name.lower() in ("last_insert_id", "identity") for item in settings):
+            session.diagnostics.last_insert_id = insert_id
+        session.scope_changed()

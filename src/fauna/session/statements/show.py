@@ -1,0 +1,92 @@
+"""SHOW and DESCRIBE."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import lru_cache
+
+from fauna.parser import ast
+from fauna.result import Result
+from fauna.session.accounts import show_accounts, show_policies
+from fauna.session.explain.table import EXPLAIN_COLUMNS
+from fauna.session.state import State
+from fauna.session.status.information import show_context
+from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, Row, SqlType, varchar
+
+_OPENS_TABLE = frozenset({"COLUMNS", "INDEX", "CREATE TABLE", "CREATE VIEW"})
+
+
+def columns_of(session: State, statement: ast.Statement) -> tuple[ResultColumn, ...] | None:
+    """Result columns of a SHOW and the like, for the binary protocol's prepare."""
+    if isinstance(statement, ast.Explain):
+        return None if statement.analyze or statement.format else EXPLAIN_COLUMNS
+    if isinstance(statement, ast.Show):
+        return show(session, replace(statement, where=None, limit=None)).columns
+    if isinstance(statement, ast.Describe):
+        return show(session, statement).columns
+    return None
+
+
+def table_result(names: Sequence[str], rows: list[Row], session: State) -> Result:
+    """A small result of texts and integers."""
+    columns = []
+    for i, name in enumerate(names):
+        values = [r[i] for r in rows if r[i] is not None]
+        number = bool(values) and all(isinstance(v, int) for v in values)
+        if name == "Msg_text":
+            columns.append(ResultColumn(name, SqlType(Kind.MEDIUMTEXT, collation="utf8mb3_general_ci")))
+            continue
+        columns.append(ResultColumn(name, BIGINT_TYPE if number else varchar(max([64, *(len(str(v)) for v in values)]))))
+    return Result(tuple(columns), iter(rows), status=session.status, ready=True)
+
+
+def show(session: State, statement: ast.Show | ast.Describe) -> Result:
+    from fauna.sql.show import listings as show
+
+    if isinstance(statement, ast.Show) and statement.what in ("WARNINGS", "ERRORS", "COUNT WARNINGS", "COUNT ERRORS"):
+        return _show_warnings(session, statement)
+    if isinstance(statement, ast.Show) and statement.what in ("GRANTS", "CREATE USER"):
+        session.new_context(storing=False)
+        return show_accounts.show(session, statement)
+    if isinstance(statement, ast.Show) and statement.what in ("POLICIES", "CREATE POLICY"):
+        session.new_context(storing=False)
+        return show_policies.show(session, statement)
+    if isinstance(statement, ast.Describe) or statement.what in _OPENS_TABLE:
+        session.transactions.must_open_tables()
+    context = show_context(session)
+    session.new_context(storing=False)
+    result = show.show(statement, context)
+    rows = result.rows
+    if result.filter is not None:
+        kept = session.run_statement(ast.QueryStatement(result.filter), (), False)
+        assert isinstance(kept, Result)
+        rows = result.kept([int(position) for (position,) in kept.rows])  # type: ignore[arg-type]
+    return Result(_of_tables(result.columns), iter(rows), status=session.status, ready=True)
+
+
+@lru_cache(maxsize=256)
+def _of_tables(columns: tuple[ResultColumn, ...]) -> tuple[ResultColumn, ...]:
+    """As columns of tables, not expressions; the same tuple each time, by which the wire knows how they are written."""
+    return tuple([c if c.org_name else replace(c, org_name=c.name) for c in columns])
+
+
+def _show_warnings(session: State, statement: ast.Show) -> Result:
+    wanted = [w for w in session.diagnostics.context.warnings if statement.what.endswith("WARNINGS") or w.level == "Error"]
+    if statement.what.startswith("COUNT"):
+        column = ResultColumn(
+            f"@@session.{'warning' if statement.what.endswith('WARNINGS') else 'error'}_count",
+            SqlType(Kind.BIGINT, 21, unsigned=True),
+        )
+        return Result((column,), iter([(len(wanted),)]), status=session.status, ready=True)
+    rows: list[Row] = [(w.level, w.errno, w.message) for w in wanted]
+    if statement.limit is not None:
+        count = getattr(statement.limit.count, "value", len(rows))
+        offset = getattr(statement.limit.offset, "value", 0) if statement.limit.offset is not None else 0
+        rows = rows[offset : offset + count]
+    columns = (
+        ResultColumn("Level", varchar(7), False),
+        ResultColumn("Code", SqlType(Kind.INT, 4, unsigned=True), False),
+        ResultColumn("Message", varchar(512), False),
+    )
+    return Result(columns, iter(rows), warnings=len(session.diagnostics.context.warnings), status=session.status, ready=True)

@@ -1,0 +1,67 @@
+"""CHECKSUM TABLE: one number for the rows of a table, whatever their order, which is MariaDB's for the same rows."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from dataclasses import replace
+
+from fauna.catalog.schema import Table
+from fauna.errors import SqlError, error
+from fauna.parser import ast
+from fauna.plan.query import QueryPlan
+from fauna.result import Result
+from fauna.session import reading
+from fauna.session.binding import bind_context, planned
+from fauna.session.state import State
+from fauna.session.statements.row_checksum import RowChecksum
+from fauna.sql.bind.context import SlotTypes
+from fauna.sql.bind.query import find_relation
+from fauna.sqltypes import BIGINT_TYPE, ResultColumn, Row, varchar
+
+_COLUMNS = (ResultColumn("Table", varchar(128)), ResultColumn("Checksum", BIGINT_TYPE))
+_BATCH = 500
+
+
+def checksum_tables(session: State, statement: ast.AdminTables) -> Result:
+    """Of each table; NULL, with an error among the warnings, for what has none."""
+    rows: list[Row] = []
+    for name in statement.tables:
+        schema = name.schema or session.database
+        if schema is None:
+            raise error("NO_DB")
+        try:
+            relation = find_relation(session.catalog, schema, name.name)
+            if not isinstance(relation, Table):
+                raise error("WRONG_OBJECT", schema, name.name, "BASE TABLE")
+            # InnoDB keeps no such number, which is all that QUICK would tell.
+            counted = None if "QUICK" in statement.options else _checksum(session, relation)
+        except SqlError as problem:
+            if problem.errno not in _TOLD:
+                raise
+            session.diagnostics.context.warn_error(problem, "Error")
+            counted = None
+        rows.append((f"{schema}.{name.name}", counted))
+    warnings = session.diagnostics.context.warnings_count
+    return Result(_COLUMNS, iter(rows), warnings=warnings, status=session.status, ready=True)
+
+
+_TOLD = frozenset({1146, 1347})
+
+
+def _checksum(session: State, table: Table) -> int:
+    kept = [column for column in table.columns if column.stored or not column.generated]
+    items = tuple(ast.SelectItem(ast.Name((column.name,)), None, column.name) for column in kept)
+    source = ast.NamedTable(ast.TableName(table.name, table.schema))
+    context = bind_context(session, SlotTypes())
+    if not table.row_security.enabled:  # a policy compares times in the session's zone
+        context.scope = replace(context.scope, time_zone="UTC")  # the sum is of the stored instants
+    plan = planned(session, context, ast.QueryStatement(ast.Select(items, source)))
+    assert isinstance(plan, QueryPlan)
+    total = RowChecksum(kept)
+    transaction = session.transactions.for_reading()
+    rows = reading.read(session, transaction, plan.statement, plan.distribution, (), plan.reads((), session.supply))
+    with closing(rows):
+        while batch := rows.fetch(_BATCH):
+            for row in batch:
+                total.add(row)
+    return total.total

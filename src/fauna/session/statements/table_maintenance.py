@@ -1,0 +1,127 @@
+"""ANALYZE, CHECK, OPTIMIZE and REPAIR TABLE; FLUSH."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from fauna.access.acl import Roster
+from fauna.catalog.partitioning import Partitioning
+from fauna.catalog.schema import Table
+from fauna.errors import SqlError, error
+from fauna.parser import ast
+from fauna.result import Result
+from fauna.session.accounts.changed_accounts import change
+from fauna.session.state import State
+from fauna.session.statements.lock_tables import lock_for_flush
+from fauna.session.statements.show import table_result
+from fauna.session.statements.table_checksum import checksum_tables
+from fauna.shard.engine_errors import EngineError
+from fauna.sql.bind.query import find_relation
+from fauna.sqltypes import Row
+from fauna.txn.statistics import analyze
+
+_LOCK_WAIT_S: Final = 50.0
+
+
+def flush(session: State, statement: ast.Flush) -> Result:
+    """What is counted of accounts and of who fails to log in begins anew, the server's certificate is read again; else there is
+    nothing to flush.  It ends the open transaction, as in MariaDB."""
+    session.transactions.must_be_ordinary()
+    if statement.read_lock:
+        lock_for_flush(session, statement)
+    if "USER_RESOURCES" in statement.what:
+        session.node.sessions.admission.forget()
+    if "PRIVILEGES" in statement.what:
+        session.node.accounts.blocked.forget()
+        if any(account.document.until_flush for account in session.node.accounts.roster.accounts.values()):
+            change(session, Roster.flushed)
+    if "STATUS" in statement.what:
+        session.node.sessions.begin_anew(session.tally)
+    if "USER_VARIABLES" in statement.what:
+        session.variables.user_defined.clear()
+        session.scope_changed()
+    if "SSL" in statement.what:
+        _read_certificate(session)
+    if "HOSTS" in statement.what:
+        session.node.accounts.delays.forget()
+    ticket = session.transactions.commit()
+    result = session.done()
+    result.durable = ticket
+    return result
+
+
+def _read_certificate(session: State) -> None:
+    try:
+        session.node.read_certificate()
+    except (OSError, ValueError) as problem:  # an SSLError is an OSError
+        raise error("UNKNOWN_ERROR", f"Failed to refresh SSL, error: {problem}") from None
+
+
+def admin_tables(session: State, statement: ast.AdminTables) -> Result:
+    """ANALYZE gathers the engine's statistics; CHECK reads the whole file's structure.  They end the open transaction, as in
+    MariaDB."""
+    session.transactions.must_be_ordinary()
+    if statement.action == "CHECKSUM":
+        return checksum_tables(session, statement)
+    ticket = session.transactions.commit()
+    if ticket is not None:
+        ticket.wait()
+    rows: list[Row] = []
+    for name in statement.tables:
+        schema = name.schema or session.database
+        if schema is None:
+            raise error("NO_DB")
+        label = f"{schema}.{name.name}"
+        verb = statement.action.lower()
+        try:
+            relation = find_relation(session.catalog, schema, name.name)
+        except SqlError as problem:
+            rows.append((label, verb, "Error", problem.message))
+            rows.append((label, verb, "status", "Operation failed"))
+            continue
+        by = relation.partitioning if isinstance(relation, Table) else None
+        if by is None and statement.partitions is not None:
+            raise error("PARTITION_MGMT_ON_NONPARTITIONED")
+        if by is not None and (found := _of_partitions(by, statement)):
+            rows += [(label, verb, *each) for each in found]
+        else:
+            rows.extend(_admin_rows(session, statement.action, label, verb, relation))
+    return table_result(("Table", "Op", "Msg_type", "Msg_text"), rows, session)
+
+
+def _of_partitions(by: Partitioning, statement: ast.AdminTables) -> list[tuple[str, str]]:
+    """What is answered otherwise than of a table without; the rows of all partitions are analysed and checked together."""
+    if any(by.place(name) is None for name in statement.partitions or ()):
+        return [("error", error("DROP_PARTITION_NON_EXISTENT").message)]
+    if statement.action == "OPTIMIZE" and statement.partitions is not None:
+        note = "Table does not support optimize on partitions. All partitions will be rebuilt and analyzed."
+        return [("note", note), ("status", "OK")]
+    return [("status", "OK")] if statement.action == "REPAIR" else []
+
+
+def _admin_rows(session: State, action: str, label: str, verb: str, relation: object) -> Iterator[Row]:
+    physical = getattr(relation, "physical", "")
+    if action in ("ANALYZE", "OPTIMIZE") and isinstance(relation, Table) and not session.storage.read_only:
+        analyze(session.storage.shards, session.catalog, relation, _LOCK_WAIT_S)
+    if action == "ANALYZE" and isinstance(relation, Table) and session.storage.read_only:
+        yield (label, verb, "note", "Not on a read-only server")
+    elif action == "CHECK" and physical.startswith("t"):
+        try:
+            check = f"PRAGMA integrity_check({physical})"
+            shards = session.storage.shards[: 1 if isinstance(relation, Table) and relation.temporary else None]
+            found = [row for shard in shards for row in shard.autocommit_query(check, (), inline=False)]
+            found = [row for row in found if row != ("ok",)] or [("ok",)]
+        except EngineError as problem:
+            found = [(problem.text,)]
+        if found == [("ok",)]:
+            yield (label, verb, "status", "OK")
+        else:
+            for (text,) in found[:10]:
+                yield (label, verb, "error", text)
+    elif action == "REPAIR":
+        yield (label, verb, "note", "The storage engine for the table doesn't support repair")
+    else:
+        if action == "OPTIMIZE":
+            yield (label, verb, "note", "Table does not support optimize, doing recreate + analyze instead")
+        yield (label, verb, "status", "OK")

@@ -1,0 +1,97 @@
+"""BEGIN, COMMIT, ROLLBACK, SAVEPOINT, SET TRANSACTION."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from fauna.parser import ast
+from fauna.result import Result
+from fauna.session.instance.table_locks import EVERYTHING
+from fauna.session.state import State
+from fauna.shard.shard import Isolation
+from fauna.sqltypes import MustMove, MustWait, Ticket
+
+
+def _may_be_here(session: State) -> None:
+    """What ends a long transaction is not for an event loop."""
+    if session.statement.inline and session.transactions.takes_long:
+        raise MustMove
+
+
+def start(session: State, statement: ast.StartTransaction) -> Result:
+    _may_be_here(session)
+    ticket = session.transactions.commit()
+    if ticket is not None and not ticket.done() and statement.consistent_snapshot and session.storage.gate is not None:
+        raise MustWait(ticket)  # over several shards it is visible only then
+    if session.table_locks.active:
+        _release_table_locks(session, ticket)
+    session.transactions.begin(read_only=statement.read_only, consistent_snapshot=statement.consistent_snapshot)
+    result = session.done()
+    result.durable = ticket
+    return result
+
+
+def _release_table_locks(session: State, committed: Ticket | None) -> None:
+    """BEGIN ends LOCK TABLES, but not the global read lock."""
+    locks, number = session.table_locks, session.client.connection_id
+    held = locks.held_by(number)
+    if held is not None and EVERYTHING not in held:
+        if committed is not None and not committed.done():
+            raise MustWait(committed)
+        locks.release(number)
+
+
+def _complete(session: State, statement: ast.Commit | ast.Rollback, ended: tuple[Isolation | None, bool | None]) -> Result:
+    """Apply AND CHAIN and RELEASE, or completion_type where the statement is silent.
+
+    ended  the level and the access mode of the transaction that has ended"""
+    transactions = session.transactions
+    transactions.stood_alone()
+    default = session.variables.values["completion_type"]
+    if statement.chain or statement.chain is None and default == "CHAIN":
+        transactions.next.isolation, read_only = ended
+        transactions.begin(read_only=read_only)
+    if statement.release or statement.release is None and default == "RELEASE":
+        session.client.disconnect()
+    return session.done()
+
+
+def commit(session: State, statement: ast.Commit) -> Result:
+    _may_be_here(session)
+    ended = session.transactions.characteristics()
+    ticket = session.transactions.commit()
+    result = _complete(session, statement, ended)
+    result.durable = ticket
+    return result
+
+
+def rollback(session: State, statement: ast.Rollback) -> Result:
+    _may_be_here(session)
+    if statement.savepoint is not None:
+        session.transactions.rollback_to(statement.savepoint)
+        return session.done()
+    ended = session.transactions.characteristics()
+    session.transactions.rollback()
+    return _complete(session, statement, ended)
+
+
+def savepoint(session: State, statement: ast.Savepoint) -> Result:
+    session.transactions.savepoint(statement.name)
+    return session.done()
+
+
+def release(session: State, statement: ast.ReleaseSavepoint) -> Result:
+    session.transactions.release(statement.name)
+    return session.done()
+
+
+def set_transaction(session: State, statement: ast.SetTransaction) -> Result:
+    if statement.scope is None:
+        session.transactions.set_next(statement.isolation, statement.read_only)
+        return session.done()
+    target: Any = session.node.variables if statement.scope == "GLOBAL" else session.variables
+    if statement.isolation is not None:
+        target.set("transaction_isolation", statement.isolation.replace(" ", "-"))
+    if statement.read_only is not None:
+        target.set("transaction_read_only", statement.read_only)
+    return session.done()

@@ -1,0 +1,1 @@
+"""Status variables and the live views of sessions and transactions."""

@@ -1,0 +1,189 @@
+"""What information_schema, SHOW and the tables of `fauna` are told of the server and of the session that asks."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections import Counter
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import apsw
+
+from fauna.access.privileges import Need
+from fauna.access.subjects import Reader
+from fauna.access.visibility import seen_by
+from fauna.catalog.partitions import number as partition_number
+from fauna.catalog.partitions import sub_number
+from fauna.catalog.placement import SINGLE_SHARD, placement_of
+from fauna.catalog.schema import Table
+from fauna.chain.checkpoint import CheckpointError
+from fauna.errors import error
+from fauna.execute.table_sizes import size_of
+from fauna.follow import status as follower_status
+from fauna.session.accounts import show_policies
+from fauna.session.accounts.names import lacks
+from fauna.session.ddl.table_expressions import compile_expression, parse_expression
+from fauna.session.instance.instance import Node
+from fauna.session.privileges.row_visibility import is_held
+from fauna.session.state import State
+from fauna.session.status.open_transactions import open_transactions, with_waits
+from fauna.session.status.show_status import status_rows
+from fauna.session.table_readers import readers_of
+from fauna.session.variables import SERVER_VERSION
+from fauna.shard.engine_errors import NoSuchObject
+from fauna.sql import fauna_schema
+from fauna.sql.information_schema import InfoContext, Process, TableStatistics
+from fauna.sql.show.listings import ShowContext
+from fauna.sqltypes import MustMove
+
+SIZES_INLINE_MAX = 4
+
+
+def info_context(session: State) -> InfoContext:
+    """Return what the current principal sees.  Its callbacks may be called after a view's definer has been left."""
+    node, reader = session.node, session.security.reader()
+    only_of = session.security.effective.user if session.security.definer else session.client.user
+    return InfoContext(
+        session.catalog if session.security.rights is None else seen_by(session.security.rights, session.catalog),
+        session.security.effective,
+        session.database,
+        _Statistics(session, reader),
+        session.variables.rows,
+        partial(status_rows, session),
+        lambda: (),
+        partial(_processes, session, only_of if lacks(session, Need("PROCESS")) else None),
+        node.accounts.roster,
+        session.security.role,
+        lambda: session.now()[:19],
+        SERVER_VERSION,
+        next_auto_increment=partial(_next_auto_increment, session),
+        user_variables=lambda: [(name, *kept) for name, kept in session.variables.user_defined.items()],
+        names_of=node.names.of,
+        rights=session.security.rights,
+        is_hidden=lambda name: session.storage.catalog.database(name) is not None,
+        last_executed=node.event_runs.last_executed,
+        transactions=partial(open_transactions, session),
+        partition_rows=partial(_partition_rows, session, reader),
+    )
+
+
+def _processes(session: State, only_of: str | None) -> list[Process]:
+    """List the connections of one user, or of all."""
+    found = with_waits(session, session.node.sessions.processes(session.storage.catalog))
+    return [process for process in found if only_of in (None, process.user)]
+
+
+def info_argument(session: State) -> Any:
+    """What the virtual tables of information_schema are handed."""
+    return apsw.pyobject(info_context(session))
+
+
+def show_context(session: State) -> ShowContext:
+    warnings = session.diagnostics.context.warnings
+    follower = session.node.follower
+    return ShowContext(
+        info_context(session),
+        warnings,
+        session.diagnostics.context.warnings_count,
+        sum(w.level == "Error" for w in warnings),
+        follower_status.replica(follower.status()) if follower is not None else None,
+        session.current_scope().settings.sql_mode,
+        session.variables.values["sql_quote_show_create"],
+    )
+
+
+def fauna_rows(name: str, session: State) -> str:
+    """All rows of a table of `fauna`, as a JSON array; of one whose rows are made while they are read, the time up to
+    which they are."""
+    node = session.node
+    if name in fauna_schema.STREAMED:
+        return _settled(session)
+    if name == "checkpoints":
+        outcomes = node.witness.outcomes() if node.witness is not None else {}
+        try:
+            kept = node.checkpoints.kept()
+        except CheckpointError as problem:
+            raise error("UNKNOWN_ERROR", str(problem)) from None
+        return json.dumps(list(fauna_schema.checkpoints(kept, outcomes)))
+    if name == "policies":
+        return json.dumps(list(show_policies.rows(session)))
+    if name == "audit":
+        return "[]"
+    if name == "follower":
+        return json.dumps(list(follower_status.rows(node.follower.status())) if node.follower is not None else [])
+    return json.dumps(list(fauna_schema.shards(node.storage.catalog.slots, partial(_shard_facts, node))))
+
+
+def _settled(session: State) -> str:
+    """Up to now; "0" without a chain."""
+    if session.statement.inline:
+        raise MustMove
+    chain = session.node.chain
+    if chain is None:
+        return "0"
+    past = chain.past
+    now_us = past.now_us()
+    past.settle(now_us)
+    return str(now_us)
+
+
+def _shard_facts(node: Node, number: int) -> fauna_schema.ShardFacts:
+    shard, rows = node.storage.shards[number], 0
+    for table in node.storage.catalog.tables():
+        if placement_of(table).kind != "SINGLE" or number == SINGLE_SHARD:
+            sql = f"SELECT count(*) FROM {table.physical}"
+            rows += int(list(shard.autocommit_query(sql, (), inline=False))[0][0])  # type: ignore[arg-type]
+    files = [path for path in (shard.path, Path(f"{shard.path}-wal")) if path.exists()]
+    size = sum(path.stat().st_size for path in files)
+    return fauna_schema.ShardFacts(rows, size, shard.position, time.monotonic() - node.sessions.started)
+
+
+# ── tables ───────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+class _Statistics:
+    """Sizes of tables for one question.  They are read from the shards, so the event loop does it for a few at most."""
+
+    __slots__ = ("_left", "_reader", "_session")
+
+    def __init__(self, session: State, reader: Reader) -> None:
+        self._session = session
+        self._reader = reader
+        self._left = SIZES_INLINE_MAX
+
+    def __call__(self, table: Table) -> TableStatistics:
+        self._left -= 1
+        if self._left < 0 and self._session.statement.inline:
+            raise MustMove
+        if is_held(self._reader, table):
+            return TableStatistics()  # how many rows there are is nobody's business who does not see them
+        try:
+            size = size_of(table, readers_of(self._session, table))
+        except NoSuchObject:
+            return TableStatistics()  # a temporary table whose making was rolled back, not yet missed
+        return TableStatistics(size.rows, size.data_bytes, size.index_bytes)
+
+
+def _partition_rows(session: State, reader: Reader, table: Table) -> dict[tuple[int, int], int]:
+    if table.partitioning is None or is_held(reader, table):
+        return {}
+    if session.statement.inline:
+        raise MustMove
+    by = table.partitioning
+    number, sub = [compile_expression(session, table, parse_expression(of(by)))[0] for of in (partition_number, sub_number)]
+    counted: Counter[tuple[int, int]] = Counter()
+    for read in readers_of(session, table):
+        for at, sub_at, rows in read(f"SELECT {number}, {sub}, count(*) FROM {table.physical} GROUP BY 1, 2", ()):
+            counted[int(at), int(sub_at)] += int(rows)
+    return dict(counted)
+
+
+def _next_auto_increment(session: State, table: Table) -> int:
+    following = session.node.numbers.auto_increments.peek(table) or 0
+    if following:
+        return following
+    kept = "SELECT next FROM auto_increment WHERE table_id = ?1"
+    found = [int(each) for read in readers_of(session, table) for each, in read(kept, (table.id,))]
+    return max(found, default=1)

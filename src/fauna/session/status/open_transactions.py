@@ -1,0 +1,102 @@
+"""Which transactions are open, what they have locked, and who waits for whom: for `information_schema` and SHOW PROCESSLIST."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Hashable, Mapping
+from dataclasses import replace
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+from fauna.catalog.literals import quote_name
+from fauna.catalog.schema import Catalog, Table
+from fauna.session.instance.process_list import Connected, shown_text
+from fauna.shard.lock_report import LockWait
+from fauna.shard.shard import Transaction
+from fauna.sql.convert.timestamp import zone
+from fauna.sql.information_schema import Process
+from fauna.sql.information_schema.open_transactions import OpenTransaction, WantedLock
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+
+def open_transactions(session: State) -> list[OpenTransaction]:
+    """Of all clients."""
+    found = _running(session)
+    numbers = {transaction.lock_owner: each.transactions.opened.number for each, transaction in found}
+    return [_described(session, each, transaction, numbers) for each, transaction in found]
+
+
+def waiting_count(session: State) -> int:
+    """How many of them wait for a lock."""
+    shards = session.storage.shards
+    return sum([any(shard.wait_of(each.lock_owner) is not None for shard in shards) for _, each in _running(session)])
+
+
+def _running(session: State) -> list[tuple[Connected, Transaction]]:
+    found = [(each, each.transactions.current) for each in session.node.sessions.listed()]
+    return [(each, transaction) for each, transaction in found if transaction is not None and not each.killed]
+
+
+def _described(session: State, each: Connected, transaction: Transaction, numbers: Mapping[Hashable, int]) -> OpenTransaction:
+    opened, values, client = each.transactions.opened, each.variables.values, each.client
+    shards, owner = session.storage.shards, transaction.lock_owner
+    waits = ((number, shard.wait_of(owner)) for number, shard in enumerate(shards))
+    wanted = next((_wanted(session, number, wait, numbers) for number, wait in waits if wait is not None), None)
+    runs = each.statement.runs or wanted is not None  # who waits is called again when it may go on
+    text = shown_text(each, session.storage.catalog) if runs else None
+    return OpenTransaction(
+        opened.number, client.connection_id, client.user, client.host,
+        _time(session, opened.at_s), int(time.time() - opened.at_s),
+        opened.isolation + 1, text, sum([shard.locks_count(owner) for shard in shards]),
+        transaction.changes_count, each.transactions.read_only, int(values["unique_checks"]), int(values["foreign_key_checks"]),
+        wanted,
+    )
+
+
+def _wanted(session: State, shard: int, wait: LockWait, numbers: Mapping[Hashable, int]) -> WantedLock:
+    table, index, data = _named(session.storage.catalog, wait.key) if wait.key is not None else ("", "", None)
+    waited_s = time.monotonic() - wait.since_s
+    holders = tuple(sorted([numbers[holder] for holder in wait.holders if holder in numbers]))
+    return WantedLock(shard, table, index, data, wait.shared, _time(session, time.time() - waited_s), int(waited_s), holders)
+
+
+def _named(catalog: Catalog, key: tuple[Hashable, ...]) -> tuple[str, str, str | None]:
+    """Table, index and value of what is locked."""
+    physical = str(key[0])
+    table = catalog.table_by_id(int(physical[1:])) if physical[1:].isdigit() else None
+    if table is None:
+        return physical, "PRIMARY", None
+    name = f"{quote_name(table.schema)}.{quote_name(table.name)}"
+    if len(key) == 2:
+        return name, "PRIMARY" if table.primary_key is not None else "GEN_CLUST_INDEX", _number(table, key[1])
+    return name, next((index.name for index in table.indexes if index.physical == key[1]), str(key[1])), None
+
+
+def _number(table: Table, rowid: Hashable) -> str | None:
+    return str(rowid) if table.rowid_column is not None else None
+
+
+def _time(session: State, moment: float) -> str:
+    stamp = datetime.fromtimestamp(moment, UTC)
+    return stamp.astimezone(zone(str(session.variables.values["time_zone"]))).strftime("%Y-%m-%d %H:%M:%S")
+
+
+def with_waits(session: State, processes: list[Process]) -> list[Process]:
+    """With what each waits for, and who waits for it, as their State."""
+    if not any(each.transactions.current is not None for each in session.node.sessions.listed()):
+        return processes
+    states: dict[int, str] = {}
+    waiting: dict[int, str | None] = {}
+    listed = open_transactions(session)
+    connections = {each.number: each.connection for each in listed}
+    for each in listed:
+        for holder in each.wanted.holders if each.wanted is not None else ():
+            states.setdefault(connections[holder], f"Has a lock that {each.connection} waits for")
+    for each in listed:
+        if each.wanted is not None and each.wanted.holders:
+            states[each.connection] = f"Waiting for lock of {connections[each.wanted.holders[0]]}"
+            waiting[each.connection] = each.query
+    found = [replace(process, state=states.get(process.id, process.state)) for process in processes]
+    return [replace(one, command="Query", info=waiting[one.id]) if one.id in waiting else one for one in found]

@@ -1,0 +1,105 @@
+"""The rows of SHOW STATUS: only what is counted."""
+
+from __future__ import annotations
+
+import os
+import stat
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+
+from fauna.follow import status as follower_status
+from fauna.metrics.engine_counters import Paging
+from fauna.session.state import State
+from fauna.session.status.global_counters import NEVER, OF_ENGINE
+from fauna.session.status.open_transactions import waiting_count
+from fauna.session.status.session_counters import shown
+
+
+def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
+    """Clients of a query node share connections to the primary, so that has no counters of theirs."""
+    rows, of_primary = _counted_here(session, scope), session.node.sessions.counters.of_primary
+    if of_primary is None:
+        return rows
+    sees_efforts = scope != "SESSION" and session.watch.counts_effort
+    told = [row for row in of_primary.items() if sees_efforts or row[0].startswith("Innodb_")]
+    return [row for row in rows if not row[0].startswith(OF_ENGINE)] + told
+
+
+def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
+    """Ssl_… is the session's own, whatever the scope."""
+    node, sessions = session.node, session.node.sessions
+    counters = sessions.counters
+    on_loan = counters.on_loan()
+    queries = counters.questions + on_loan.selects
+    if scope == "SESSION":
+        own = session.tally
+        counted, questions, (received, sent) = shown([own], own.on_loan), own.questions, session.client.traffic()
+    else:
+        counted, questions = shown(sessions.tallies(), on_loan), queries
+        received, sent = counters.traffic()
+    return [
+        *counted,
+        *[(name, "0") for name in NEVER],
+        *_paging([shard.paging() for shard in node.storage.shards]),
+        ("Aborted_clients", str(counters.aborted_clients)),
+        ("Aborted_connects", str(counters.aborted_connects)),
+        ("Bytes_received", str(received)),
+        ("Bytes_sent", str(sent)),
+        ("Connections", str(counters.connections)),
+        ("Innodb_row_lock_current_waits", str(waiting_count(session))),
+        ("Max_used_connections", str(counters.connections_max)),
+        ("Open_files", str(_open_files())),
+        ("Prepared_stmt_count", str(node.sessions.prepared_count.count)),
+        ("Queries", str(queries)),
+        ("Questions", str(questions)),
+        ("Ssl_cipher", session.client.tls_cipher),
+        ("Ssl_version", session.client.tls_version),
+        # A client is served by the event loop: no thread is made for it, and so none is kept for the next one.
+        ("Threads_cached", "0"),
+        ("Threads_created", "0"),
+        ("Threads_connected", str(len(sessions))),
+        ("Threads_running", str(sessions.running)),
+        ("Uptime", str(int(time.monotonic() - node.sessions.started))),
+        ("Uptime_since_flush_status", str(int(time.monotonic() - sessions.flushed))),
+        *(follower_status.variables(node.follower.status()) if node.follower is not None else ()),
+    ]
+
+
+def _paging(shards: Sequence[Paging]) -> list[tuple[str, str]]:
+    """Under InnoDB's names, which monitors know: the buffer pool is the caches of all shards."""
+    total, page_bytes = Paging(*map(sum, zip(*shards, strict=True))), shards[0].page_bytes
+    counted = {
+        "page_size": page_bytes,
+        "buffer_pool_pages_total": total.pages_max,
+        "buffer_pool_pages_data": total.pages_cached,
+        "buffer_pool_pages_free": total.pages_max - total.pages_cached,
+        "buffer_pool_pages_dirty": total.pages_dirty,
+        "buffer_pool_pages_flushed": total.pages_flushed,
+        "buffer_pool_bytes_data": total.pages_cached * page_bytes,
+        "buffer_pool_bytes_dirty": total.pages_dirty * page_bytes,
+        "buffer_pool_read_requests": total.hits + total.misses,
+        "buffer_pool_reads": total.misses,
+        "buffer_pool_write_requests": total.pages_logged,
+        "pages_read": total.misses,
+        "pages_written": total.pages_flushed,
+        "data_reads": total.misses,
+        "data_read": total.misses * page_bytes,
+        "data_writes": total.pages_flushed,
+        "data_written": total.pages_flushed * page_bytes,
+        "data_fsyncs": total.syncs,
+        "log_write_requests": total.pages_logged,
+        "log_writes": total.commits,
+        "os_log_written": total.pages_logged * page_bytes,
+    }
+    return [(f"Innodb_{name}", str(value)) for name, value in counted.items()]
+
+
+def _open_files() -> int:
+    """Of the process; sockets are none."""
+    files = 0
+    with suppress(OSError):
+        for descriptor in os.listdir("/dev/fd"):
+            with suppress(OSError):
+                files += stat.S_ISREG(os.fstat(int(descriptor)).st_mode)
+    return files

@@ -1,1 +1,0 @@
-"""The engines that a shard can live in, one package each."""

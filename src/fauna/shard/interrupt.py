@@ -1,0 +1,102 @@
+"""How a statement is stopped from outside, and tells what it has taken."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable
+from typing import Final
+
+from fauna.errors import SqlError, error
+from fauna.metrics.engine_counters import Effort
+from fauna.shard.process_memory import used_bytes
+
+_MEASURED_BYTES: Final = 4 << 20  # handled between two measurements of the process
+_GROWTH_PER_BYTE: Final = 8  # at most; growth beyond that is another statement's
+
+
+class Watch:
+    """One per session; handed to every call that may run long.
+
+    functions: how many stored functions the engine has called, which are not over: see `Postponed`
+    waited: told for how many seconds a row's lock was waited for
+    effort: of the running statement, or the last; `worked` is told when the next one starts
+    counts_effort: else it would tell of rows that the session may not see
+    memory_max: max_statement_memory, in bytes; 0: none"""
+
+    __slots__ = (
+        "_adding", "counts_effort", "deadline_s", "effort", "functions", "interrupted", "stop_waiting", "waited", "worked",
+        "_held", "_unmeasured", "_used", "memory_max",
+    )  # fmt: skip
+
+    def __init__(self, memory_max: int = 0) -> None:
+        self.memory_max = memory_max
+        self._held = 0  # by the running statement
+        self._unmeasured = 0
+        self._used = 0  # by the process at the last measurement; 0: there was none in this statement
+        self.interrupted = False
+        self.functions = 0
+        self.deadline_s = 0.0  # on time.monotonic(); 0: none
+        self.stop_waiting: Callable[[], None] | None = None  # while a lock is waited for
+        self.waited: Callable[[float], None] | None = None
+        self._adding = threading.RLock()  # the collector may close a forgotten result in a thread that has it
+        self.counts_effort = True
+        self.effort: Effort | None = None
+        self.worked: Callable[[Effort], None] | None = None
+
+    def interrupt(self) -> None:
+        """Stop the running statement, or its wait for a lock, with error 1317.  Any thread may call it."""
+        self.interrupted = True
+        stop_waiting = self.stop_waiting
+        if stop_waiting is not None:
+            stop_waiting()
+
+    def clear(self, *, max_statement_time_s: float = 0.0) -> None:
+        """A new statement starts."""
+        if self.effort is not None:
+            self.tell_effort()
+        self.interrupted = False
+        self.stop_waiting = None
+        self._held = self._unmeasured = self._used = 0
+        self.deadline_s = time.monotonic() + max_statement_time_s if max_statement_time_s else 0.0
+
+    def add_effort(self, more: Effort) -> None:
+        """From any thread: shards are read at the same time."""
+        if not self.counts_effort:
+            return
+        with self._adding:
+            effort = self.effort
+            self.effort = more if effort is None else effort.plus(more)
+
+    def tell_effort(self) -> None:
+        effort, self.effort = self.effort, None
+        if effort is not None and self.worked is not None:
+            self.worked(effort)
+
+    def stop_reason(self) -> SqlError | None:
+        if self.interrupted:
+            return error("QUERY_INTERRUPTED")
+        if self.deadline_s and time.monotonic() > self.deadline_s:
+            return error("STATEMENT_TIMEOUT")
+        return None
+
+    def handled(self, size: int) -> None:
+        """Count values that the statement has made or read; raise when it is to stop, or holds too much memory.
+
+        Nobody reports what is freed, so a statement is charged with the process's growth, as far as its values explain it."""
+        reason = self.stop_reason()
+        self._unmeasured += size
+        if reason is None and self._unmeasured >= _MEASURED_BYTES and self.memory_max:
+            before, self._used = self._used, used_bytes()
+            if before:
+                self._held = max(self._held + min(self._used - before, self._unmeasured * _GROWTH_PER_BYTE), 0)
+            self._unmeasured = 0
+            reason = self.memory_error(0)
+        if reason is not None:
+            raise reason
+
+    def memory_error(self, more: int) -> SqlError | None:
+        """Return error 1041 if the statement cannot have `more` bytes besides what it holds."""
+        if not self.memory_max or self._held + more <= self.memory_max:
+            return None
+        return error("OUT_OF_RESOURCES", f"the statement needs more than max_statement_memory ({self.memory_max} bytes)")

@@ -1,0 +1,549 @@
+"""A transaction on the embedded engine.
+
+    READ COMMITTED            each statement reads the latest state, with the transaction's own writes over it
+    REPEATABLE READ           a reader connection holds the snapshot of the first read; writes go to the latest state, and a row
+                              that others have changed since the snapshot is moved past (when nothing that was read has
+                              changed) or is error 1213: first committer wins, unless `Terms.overwrites` says otherwise
+    SERIALIZABLE              as REPEATABLE READ, but the first write keeps the write lock to the end, and asks `shard.conflict`
+                              whether all that was read is still so, or the transaction must end with error 1213
+
+The write lock is for moments, except at SERIALIZABLE and for large transactions.  Between statements (`pause`) a transaction
+offers it; its rows stay its own by row locks, which others wait for.
+
+A *worker* has passed over locked rows (SKIP LOCKED), and other workers are not to wait for it.  It may change more rows and still
+offer the write lock; the rows that it takes are its own as they are now, whatever its snapshot; and at SERIALIZABLE, if it begins
+so, it offers the lock until it reads something that row locks do not keep as it is.
+
+Here is a transaction's course: when it locks, waits, gives way and ends.  Its parts:
+
+    statements.py     running statements: reads, locking reads, writes, definitions
+    snapshot.py       what it reads from REPEATABLE READ on; how a conflict is found
+    work.py           what it has written, which is in the engine only as long as it has the write lock
+    savepoints.py     what it can go back to; how a statement is undone
+    transaction_row_locks.py      its row locks
+    waiting.py        what it waits for
+    open_results.py   results that are still being read
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence, Set
+from contextlib import contextmanager
+from functools import partial
+from typing import TYPE_CHECKING, Final, NoReturn
+
+from fauna.catalog.slot_map import SlotMap
+from fauna.errors import SqlError, error
+from fauna.shard.deadlocks import Owner
+from fauna.shard.postponed import Postponed
+from fauna.shard.row_locks import Key, RowTicket
+from fauna.shard.shard import Isolation, Siblings, Statements, TableAccess, Terms
+from fauna.shard.sqlite.chain.block_sealer import BY_ITSELF, Stamp
+from fauna.shard.sqlite.errors import has_ended
+from fauna.shard.sqlite.mvcc.lock_waits import Waiting
+from fauna.shard.sqlite.mvcc.pending_writes import Work
+from fauna.shard.sqlite.mvcc.row_locks import TransactionRowLocks
+from fauna.shard.sqlite.mvcc.row_ownership import are_at_home
+from fauna.shard.sqlite.mvcc.snapshot import Snapshot
+from fauna.shard.sqlite.open_results import OpenResults
+from fauna.shard.sqlite.two_phase.prepared_branches import PreparedBranch, RecordedBranch
+from fauna.shard.write_lock import COMMIT_WAIT_S, LockTicket
+from fauna.sqltypes import MustWait, Ticket
+from fauna.ticket import done_ticket
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard_parts import ShardParts
+
+_DEADLOCK: Final = 1213
+
+
+class SqliteBranch:
+    """pausable            others may write between its statements
+    reads_lock          it is pausable at SERIALIZABLE: it reads under the write lock, which it keeps from then on
+    placed              the version of the homes by which its rows have been placed, or an older one
+    may_wait_for_rows   what was found under the write lock is among what it has read
+    """
+
+    __slots__ = (
+        "_is_prepared", "_shard", "_statements", "is_open", "lock_wait_timeout_s", "may_wait_for_rows", "pausable",
+        "_made", "placed", "published", "reads_latest", "reads_lock", "results", "rows", "siblings", "snapshot", "terms",
+        "waiting", "work",
+    )  # fmt: skip
+
+    spans_shards = False
+    slots: SlotMap | None = None
+
+    def __init__(
+        self, shard: ShardParts, terms: Terms, siblings: Siblings | None,
+        statements: Callable[[ShardParts, SqliteBranch], Statements],
+    ) -> None:  # fmt: skip
+        """statements: makes what runs on it."""
+        self._shard = shard
+        self._statements = statements
+        self.terms = terms
+        self.siblings = siblings
+        self.lock_wait_timeout_s = terms.lock_wait_timeout_s
+        self.reads_latest = terms.isolation <= Isolation.READ_COMMITTED
+        self.pausable = pausable = not terms.alone and terms.isolation < Isolation.SERIALIZABLE
+        self.reads_lock = False
+        self.is_open = True
+        self._is_prepared = False
+        self._made: Statements | None = None
+        self.may_wait_for_rows = True
+        self.placed = shard.homes.version if shard.homes is not None else 0
+        self.published: Callable[[], None] | None = None
+        self.results = OpenResults(shard.settings, terms.watch)
+        self.waiting = Waiting(terms.watch)
+        self.snapshot = Snapshot(shard, self.results, siblings, self.abort, shard.starts if terms.gated else None, terms)
+        self.work = Work(shard.writer, shard.queue, shard.settings, pausable=pausable, two_phase=terms.two_phase)
+        owner = siblings if siblings is not None else self.waiting
+        self.rows = TransactionRowLocks(shard.row_locks, owner, shard.writer, self.give_way, pausable=pausable, alone=terms.alone)
+
+    @property
+    def holds_lock(self) -> bool:
+        return self.work.locked
+
+    @property
+    def has_written(self) -> bool:
+        return not self.work.is_empty
+
+    @property
+    def written(self) -> Sequence[int]:
+        return () if self.work.is_empty else (0,)
+
+    @property
+    def lock_owner(self) -> Owner:
+        return self.rows.owner
+
+    @property
+    def changes_count(self) -> int:
+        work = self.work
+        return len(work.writer.noted.changes if work.locked or work.offered else work.changes)
+
+    @property
+    def is_large(self) -> bool:
+        return self.work.is_large
+
+    @property
+    def keeps_lock(self) -> bool:
+        return self.rows.keeps_lock or not self.pausable and self.work.locked
+
+    def keep_lock(self) -> None:
+        self.rows.keeps_lock = True
+
+    @property
+    def has_locked(self) -> bool:
+        return self.keeps_lock or self.rows.locks.count(self.rows.owner) > 0
+
+    @property
+    def statements(self) -> Statements:
+        """Kept until the end: a transaction that has ended is freed when nobody asks for it any more."""
+        made = self._made
+        if made is None:
+            made = self._statements(self._shard, self)
+            if self.is_open:
+                self._made = made
+        return made
+
+    def reader(self, shard: int) -> Statements:
+        return self.statements
+
+    def writer(self, shard: int) -> Statements:
+        return self.statements
+
+    def open_snapshot(self) -> None:
+        if not self.reads_latest:
+            self.snapshot.open()
+
+    def keep_snapshot(self) -> None:
+        self.snapshot.remember_everything()
+
+    def go_on(self, ticket: LockTicket | RowTicket) -> None:
+        """Return when it is granted; raises MustWait, or what it failed with.  A deadlock ends the transaction."""
+        try:
+            self.waiting.go_on(ticket)
+        except SqlError as failed:
+            if failed.errno == _DEADLOCK:
+                self._not_in_a_function(self.deadlock)
+                self.rollback()
+            raise
+
+    def _not_in_a_function(self, let_go: Callable[[], object]) -> None:
+        watch = self.terms.watch
+        if watch is not None and watch.functions:
+            raise Postponed(let_go)
+
+    # -- the write lock
+
+    def lock(self) -> None:
+        work = self.work
+        if work.locked or work.offered and work.take_back():
+            return
+        if not self.is_open:
+            raise has_ended()
+        waiting = self.waiting
+        try:
+            self._shard.check_writable()
+        except SqlError:
+            waiting.give_place_up()  # for nobody goes on with it
+            raise
+        ticket, queue = waiting.ticket, self._shard.queue
+        if isinstance(ticket, RowTicket):
+            self.go_on(ticket)
+            ticket = None
+        if ticket is None and not queue.try_acquire(self.rows.owner):
+            ticket = self._queue_up()
+        if ticket is not None:
+            self.go_on(ticket)
+        try:
+            self._shard.check_writable()  # again: the sync may have failed while we waited
+            work.begin()
+        except BaseException as failed:
+            self._shard.writer.rollback()
+            self._shard.queue.release()
+            if isinstance(failed, SqlError) and work.changes:
+                self.rollback()
+            raise
+        work.locked = True
+        if self.snapshot.reader is not None and (self.reads_lock or not self.pausable):
+            self.snapshot.settle(self.terms.isolation)
+
+    def _queue_up(self) -> LockTicket:
+        """For the write lock.  A circle of waits that its siblings' write locks close is no deadlock: they let go, and the
+        statement begins anew."""
+        queue, siblings = self._shard.queue, self.siblings
+        timeout_s = max(self.lock_wait_timeout_s, queue.moment_s)
+        if siblings is None:
+            return queue.enqueue(timeout_s, self.rows.owner)
+        siblings.give_places_up(self)
+        ticket = queue.enqueue(timeout_s, self.rows.owner)
+        if not _closes_circle(ticket):
+            return ticket
+        siblings.let_go(self)
+        ticket = self.waiting.ticket = queue.enqueue(timeout_s, self.rows.owner)
+        if _closes_circle(ticket):
+            return ticket
+        self.go_on(ticket)
+        self.waiting.ticket = ticket  # granted already, but the siblings have undone their part of the statement
+        raise MustWait(ticket)
+
+    def lock_to_write(self) -> None:
+        """As `lock`, which locking reads use also in READ ONLY transactions."""
+        if self.terms.read_only:
+            raise error("READ_ONLY_TRANSACTION")
+        self.lock()
+
+    def pause(self) -> None:
+        """The statement is over and the client's next one may take its time: others may write meanwhile."""
+        work, rows, results = self.work, self.rows, self.results
+        if not work.locked or not self.pausable:
+            return
+        if results.streams and work.has_room_for_many and not rows.keeps_lock:
+            results.read_ahead(self._shard.writer.handle, work.rows_max)
+        is_read = bool(results.streams) and results.reads_from(self._shard.writer.handle)
+        if rows.keeps_lock or is_read or not work.can_be_repeated():
+            rows.keeps_lock = True
+            return
+        if self.reads_lock:
+            self.snapshot.open()  # it is settled with the next lock, and with it those of its siblings
+        elif self.snapshot.found_rows and not self.reads_latest and not self.snapshot.queues:
+            self.snapshot.pin()
+        work.offer()
+
+    def stop_waiting(self) -> None:
+        self.waiting.give_up()
+
+    # -- workers
+
+    @property
+    def is_worker(self) -> bool:
+        return bool(self.snapshot.queues)
+
+    def become_worker(self, tables: Set[str]) -> None:
+        """With the write lock: it is going to pass over locked rows of these."""
+        work, rows, snapshot = self.work, self.rows, self.snapshot
+        snapshot.queues = snapshot.queues.union(tables)
+        if self.pausable or self.terms.alone or work.savepoints.statements:
+            return
+        if work.is_empty and self.may_wait_for_rows and not snapshot.reads and not rows.relies_on_write_lock:
+            self.pausable = self.reads_lock = True
+            work.become_pausable()
+            rows.become_pausable()
+
+    def rely_on(self, reads: Sequence[TableAccess]) -> None:
+        """With the write lock, of what is locked or written: at SERIALIZABLE which rows match has to stay so, but in a queue."""
+        if self.reads_lock:
+            self.read_locked([access for access in reads if access.table not in self.snapshot.queues])
+        elif not self.pausable:
+            self.snapshot.remember(reads)
+
+    def read_locked(self, reads: Sequence[TableAccess]) -> None:
+        """Where `reads_lock`: these stay as they are now until its end."""
+        if reads:
+            self.lock()
+            self.snapshot.remember(reads)
+            self.keep_lock()
+
+    # -- others' rows
+
+    def give_way(self, key: Key, *, shared: bool = False) -> NoReturn:
+        """The statement needs what another transaction has: undo it, let the write lock go, wait."""
+        self._not_in_a_function(partial(self.give_way, key, shared=shared))
+        work, rows, snapshot = self.work, self.rows, self.snapshot
+        undone = self.terms.alone or self.pausable and not rows.keeps_lock
+        if not undone and not (work.base == 0 and self.may_wait_for_rows):
+            self.deadlock()
+        if self.siblings is not None:
+            self.siblings.let_go(self)
+        # A transaction of one statement reads everything again, so its reads need not stay valid.
+        if (self.reads_lock or not self.pausable and not self.terms.alone) and snapshot.reads and snapshot.reader is None:
+            snapshot.open_all()  # nobody else can commit just now: what was read is still so
+        work.undo_statement()
+        work.locked = False
+        snapshot.mixed = None
+        rows.unbar()
+        # First let the lock go: whoever wants it meanwhile does not wait for one who waits.
+        self._shard.queue.release()
+        try:
+            ticket = rows.locks.wait_for(rows.owner, key, self.lock_wait_timeout_s, shared=shared)
+        except SqlError:
+            self.rollback()
+            raise
+        self.go_on(ticket)
+        raise MustWait(ticket)
+
+    def deadlock(self) -> NoReturn:
+        self.abort("LOCK_DEADLOCK")
+
+    def abort(self, condition: str) -> NoReturn:
+        """Roll back, and raise that error."""
+        self._not_in_a_function(partial(self.abort, condition))
+        self.rollback()
+        raise error(condition)
+
+    # -- savepoints
+
+    def savepoint(self, name: str) -> None:
+        if not self.is_open:
+            raise has_ended()
+        self.work.take_back()
+        self.work.savepoints.set(name)
+
+    def rollback_to(self, name: str) -> None:
+        if not self.is_open:
+            raise has_ended()
+        self.work.take_back()
+        self.results.detach()
+        self.work.rollback_to(name)
+
+    def release(self, name: str) -> None:
+        if not self.is_open:
+            raise has_ended()
+        self.work.take_back()
+        self.work.savepoints.release(name)
+
+    def begin_statement(self) -> None:
+        self.lock_to_write()
+        if self.results.streams:
+            self.results.detach()
+        self.work.begin_statement()
+        self.work.savepoints.begin_statement()
+
+    @contextmanager
+    def aside(self) -> Iterator[None]:
+        results, reader = self.results, self.snapshot.reader
+        if self.work.locked:
+            self.work.writer.handle.renew_cursor()
+        if reader is not None:
+            reader.renew_cursor()
+        streams, results.streams = results.streams, []  # they cannot be read on while they are being read
+        try:
+            yield
+        finally:
+            results.streams = [*streams, *results.streams]
+
+    def end_statement(self, *, keep: bool) -> None:
+        """Does nothing when the statement's failure has ended the transaction."""
+        if self.is_open:
+            self.work.savepoints.end_statement(keep=keep)
+
+    def write_failed(self) -> None:
+        """The engine has refused a write, and may have undone the whole transaction with it."""
+        work = self.work
+        if self._shard.writer.in_transaction:
+            return
+        if self.pausable and not self.rows.keeps_lock:
+            work.undo_statement()  # and what earlier statements did is done again
+        elif work.savepoints.wrote:
+            _let_go(self)
+            return
+        # Nothing but this statement is lost: begin again, the lock is still ours.
+        try:
+            work.begin()
+        except BaseException:
+            _let_go(self)
+            raise
+
+    # -- the end
+
+    def hold(self) -> dict[int, SqliteBranch]:
+        return {0: self}  # the only shard's number
+
+    def retreat(self) -> None:
+        """It has undone what it did when it began to wait."""
+
+    def record(self, gtrid: str, shards: Sequence[int]) -> RecordedBranch | None:
+        shard, work, rows = self._shard, self.work, self.rows
+        if not self.is_open or not self.pausable or work.locked or rows.keeps_lock or self.waiting.ticket is not None:
+            return None
+        if shard.writer.sealer is None:
+            return None  # it is known by its block whether it is here
+        recorded = shard.prepared.record(gtrid, rows.owner, work, user=self.terms.user, shards=tuple(shards))
+        homes = shard.homes  # looked at now: who moves rows has looked at what is prepared after it had said so
+        if recorded is not None and homes is not None and (homes.are_moving or homes.version != self.placed):
+            recorded.leave()
+            return None
+        return recorded
+
+    def recorded(self) -> None:
+        if self.results.streams:
+            self.results.detach()
+        self._is_prepared = True
+        self.is_open = False
+        self._made = None
+        self.snapshot.end()
+        self.rows.end()
+
+    def prepare(self, gtrid: str, shards: Sequence[int] = ()) -> PreparedBranch:
+        if self._is_prepared or not self.terms.two_phase:
+            raise error("XAER_RMFAIL", "PREPARED" if self._is_prepared else "ACTIVE")
+        if not self.is_open:
+            raise has_ended()
+        self.lock_wait_timeout_s = COMMIT_WAIT_S
+        self.lock()
+        shard, snapshot = self._shard, self.snapshot
+        writer = shard.writer
+        if not writer.noted.knows_every_row():
+            self.rollback()
+            raise error("TRANS_CACHE_FULL")
+        if snapshot.mixed is not None and not snapshot.mixed.are_mine(writer.noted.changes, 0, writer.noted.whole):
+            self.deadlock()
+        if shard.homes is not None and not are_at_home(shard, shard.homes, self.placed, self.results):
+            self.deadlock()
+        self.results.detach()
+        keeps_lock = self.keeps_lock or bool(writer.noted.many)
+        try:
+            prepared = shard.prepared.prepare(
+                gtrid, self.rows.owner, user=self.terms.user, shards=tuple(shards), keeps_lock=keeps_lock
+            )
+        except BaseException:
+            writer.rollback()
+            _let_go(self)
+            raise
+        # What it has locked is the prepared branch's from now on.
+        self._is_prepared = True
+        self.is_open = self.work.locked = False
+        self._made = None
+        snapshot.end()
+        self.rows.end()
+        if not keeps_lock:
+            shard.queue.release()
+        return prepared
+
+    def write_ahead(self) -> None:
+        if not self.work.locked:
+            return
+        try:
+            self._shard.writer.write_ahead()
+        except BaseException:
+            self.rollback()
+            raise
+
+    def commit(self, at_us: int = 0) -> Ticket:
+        if not self.is_open:
+            raise has_ended()
+        self.lock_wait_timeout_s = COMMIT_WAIT_S
+        work = self.work
+        if work.changes and self.pausable and not work.locked and not work.offered:
+            ticket = self._commit_rows(at_us)
+            if ticket is not None:
+                return ticket
+        if not work.locked and not work.take_back() and work.changes:
+            self.lock()
+        homes = self._shard.homes
+        if work.locked and homes is not None and not are_at_home(self._shard, homes, self.placed, self.results):
+            self.deadlock()
+        if self.results.streams:
+            self.results.detach()
+        if not work.locked:
+            _let_go(self)
+            return done_ticket()
+        try:
+            user = self.terms.user
+            ticket = self._shard.writer.commit(Stamp(at_us, user) if at_us or user else BY_ITSELF)
+            if self.published is not None:
+                self.published()
+        finally:
+            _let_go(self)
+        return ticket
+
+    def _commit_rows(self, at_us: int) -> Ticket | None:
+        """Of rows that the engine has not seen yet, or not any more, if nobody has to be waited for.  None: nothing is done."""
+        shard, work = self._shard, self.work
+        homes = shard.homes
+        if work.savepoints.are_set or self.results.streams or self.waiting.ticket is not None or self.published is not None:
+            return None
+        shard.check_writable()
+        if not shard.queue.try_acquire(self.rows.owner):
+            return None
+        ticket: Ticket | None = None
+        try:
+            if homes is None or homes.version == self.placed:
+                ticket = shard.writer.commit_rows(work.changes, Stamp(at_us, self.terms.user))
+        finally:
+            if ticket is None:
+                shard.queue.release()
+        if ticket is not None:
+            work.locked = True
+            _let_go(self)
+        return ticket
+
+    def rollback(self) -> None:
+        """What is prepared is left as it is: `PreparedBranch.undo` ends it."""
+        if not self.is_open:
+            return
+        if self.results.streams:
+            self.results.detach(keep=False)
+        try:
+            if self.work.locked or self.work.take_back():
+                self._shard.writer.rollback()
+        finally:
+            _let_go(self)
+
+
+def _closes_circle(ticket: LockTicket) -> bool:
+    try:
+        if ticket.done():
+            ticket.check()
+    except SqlError as failed:
+        return failed.errno == _DEADLOCK
+    return False
+
+
+def _let_go(branch: SqliteBranch) -> None:
+    """Of everything.  The writer's transaction is over already."""
+    branch.is_open = False
+    branch._made = None
+    work, rows = branch.work, branch.rows
+    work.changes = []
+    work.savepoints.give_up(0)
+    if branch.waiting.ticket is not None:
+        branch.waiting.give_up()
+    if work.locked:
+        work.locked = False
+        rows.locks.release_all(rows.owner)
+        branch._shard.queue.release()
+    else:
+        rows.locks.release_all(rows.owner)
+    rows.end()
+    branch.snapshot.end()

@@ -1,0 +1,99 @@
+"""Rows of one INSERT written by `fauna.native`, where nobody looks at a row between two.
+
+That is so in a table without computed columns, of which nobody else has locked rows.  What the pre-update hook would
+tell of each row is known from its values.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any, Final
+
+import apsw
+
+from fauna import native
+from fauna.chain.encoding import INSERT, text
+from fauna.shard.shard import Into, Params
+from fauna.shard.sqlite.errors import translate
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.branch import SqliteBranch
+
+ROWS_MAX: Final = 1_024
+"""So many are written before somebody looks whether to stop."""
+MORE: Final = True
+_OF_ROWID: Final = -1
+_CLASSES: Final = {"ANY": 0, "INTEGER": 1, "REAL": 2, "TEXT": 3, "BLOB": 4}
+
+
+class ManyInserts:
+    """last_rowid: of the row that was written last."""
+
+    __slots__ = ("_branch", "_connection", "_insert", "_is_sealed", "_table", "last_rowid")
+
+    def __init__(self, branch: SqliteBranch, table: str, insert: Any, *, is_sealed: bool) -> None:
+        """insert: `library.Insert`."""
+        self._branch = branch
+        self._table = table
+        self._insert = insert
+        self._is_sealed = is_sealed
+        self._connection = branch.work.writer.handle.connection
+        self.last_rowid = 0
+
+    def write(self, rows: Iterator[Params]) -> tuple[int, Any]:
+        """How many were written, and what ended it: None, there are no more; `MORE`, there may be; a row that has to be written
+        by itself, which may tell why."""
+        branch = self._branch
+        writer, noted = branch.work.writer, branch.work.writer.noted
+        found: list[Any] = []
+        writer.handle.guard.start(None, inline=False)
+        if writer.relied_on:
+            writer.relied_on.clear()
+        self._connection.preupdate_hook(None)
+        try:
+            count, changes, ended = self._insert.write(rows, found, ROWS_MAX)
+        except BaseException:
+            branch.work.savepoints.written()  # computing a row has failed: the rows before it have to be undone
+            raise
+        finally:
+            self._connection.preupdate_hook(noted.note)
+        if ended is not None and ended is not MORE and not writer.in_transaction:
+            branch.write_failed()  # the disk is full, or worse: the engine has undone everything
+            raise translate(apsw.FullError("database or disk is full"))
+        if count:
+            mark = len(noted.changes)
+            noted.note_many(self._table, found)
+            if self._is_sealed and writer.sealer is not None:
+                writer.sealer.captured.capture_inserted(self._table, changes)
+            branch.work.savepoints.written()
+            branch.snapshot.found_rows = True
+            branch.rows.lock_relied_on()
+            if branch.pausable and branch.snapshot.checks_writes:
+                branch.snapshot.check_written(mark)
+            self.last_rowid = found[-1][2]
+        return count, ended
+
+    def close(self) -> None:
+        self._insert.close()
+
+
+def many_inserts(branch: SqliteBranch, sql: str, into: Into) -> ManyInserts | None:
+    """For rows that `sql` writes; None: they are written one by one."""
+    writer, rows, table = branch.work.writer, branch.rows, into.table
+    library = native.library(writer.handle.connection)
+    sealer = writer.sealer
+    if library is None or branch.snapshot.mixed is not None or sealer is not None and sealer.captured.defining:
+        return None
+    shape = writer.shapes.of(table)
+    if shape.computed or shape.has_triggers or shape.rowid < 0 or not set(shape.classes) <= _CLASSES.keys():
+        return None
+    if not rows.try_whole(table):
+        return None
+    places = [into.columns.index(name) if name in into.columns else _OF_ROWID for name in shape.columns]
+    if places.count(_OF_ROWID) > (places[shape.rowid] == _OF_ROWID):
+        return None
+    places[shape.rowid] = _OF_ROWID
+    head = bytes((INSERT,)) + text(table)
+    classes = bytes([_CLASSES[each] for each in shape.classes])
+    insert = library.Insert(writer.handle.connection, sql, table, tuple(places), classes, head)
+    return ManyInserts(branch, table, insert, is_sealed=sealer is not None and sealer.captured.is_sealed(table))

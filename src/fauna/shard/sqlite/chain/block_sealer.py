@@ -1,0 +1,330 @@
+"""Sealing: what a transaction has changed becomes a block, in the transaction itself.
+
+    fauna_blocks(height, header, payload, hash)  one row per block; payload: codec byte, then the changes; hash: of the header,
+                                                 which no later block confirms as long as this one is the latest
+    fauna_block_parts(height, part, payload)     of a block too large for one row: its payload in parts, each with a codec byte
+    fauna_transactions(gtrid, height)            the blocks of transactions that have a name; a client may use one again
+    fauna_pruned(name, until_us, height, looked, changes)   what retention has taken out of the blocks, see pruning.py
+
+What has changed is in `captured.py`, row by row; it is netted at the end (`netting.py`), so that a block says what each row was
+before and is after.  A large block is written in parts before its commit has its time.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Iterator
+from hashlib import sha256
+from itertools import chain, islice
+from typing import Any, Final
+
+from fauna import native
+from fauna.chain.encoding import DELETE, Header, block_hash, decode_header, genesis, text, varint
+from fauna.chain.merkle import Frontier, root_of
+from fauna.chain.packing import IN_PARTS, Packer
+from fauna.clock import HybridClock
+from fauna.shard.sqlite.chain.captured import Captured
+from fauna.shard.sqlite.chain.leaves import add_changes
+from fauna.shard.sqlite.chain.netting import Image, netted
+from fauna.shard.sqlite.chain.rows_to_read import RowsToRead
+from fauna.shard.sqlite.chain.sealed_tables import ANY, SealedTables
+from fauna.shard.sqlite.connection import LARGE_BYTES, Handle
+from fauna.shard.sqlite.mvcc.write_set import Change
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.sqltypes import Stored
+
+CREATE: Final[tuple[str, ...]] = (
+    "CREATE TABLE IF NOT EXISTS fauna_blocks (height INTEGER PRIMARY KEY, header BLOB NOT NULL, payload BLOB NOT NULL, "
+    "hash BLOB NOT NULL) STRICT",
+    "CREATE TABLE IF NOT EXISTS fauna_block_parts (height INTEGER NOT NULL, part INTEGER NOT NULL, payload BLOB NOT NULL, "
+    "PRIMARY KEY (height, part)) STRICT, WITHOUT ROWID",
+    "CREATE TABLE IF NOT EXISTS fauna_transactions (gtrid TEXT NOT NULL, height INTEGER NOT NULL, PRIMARY KEY (gtrid, height)) "
+    "STRICT, WITHOUT ROWID",
+    "CREATE TABLE IF NOT EXISTS fauna_pruned (name TEXT PRIMARY KEY, until_us INTEGER NOT NULL, height INTEGER NOT NULL, "
+    "looked INTEGER NOT NULL, changes INTEGER NOT NULL) STRICT, WITHOUT ROWID",
+)
+_PART_BYTES: Final = 1 << 20
+_AT_ONCE_BYTES: Final = 1 << 16
+_IN_C_MAX: Final = 64
+_INSERT_BLOCK: Final = "INSERT INTO fauna_blocks VALUES (?1, ?2, ?3, ?4)"
+_INSERT_PART: Final = "INSERT INTO fauna_block_parts VALUES (?1, ?2, ?3)"
+_INSERT_TRANSACTION: Final = "INSERT INTO fauna_transactions VALUES (?1, ?2)"
+_NO_NAME: Final = b"\0\0"
+_HEAD: Final = "SELECT header FROM fauna_blocks ORDER BY height DESC LIMIT 1"
+
+class Stamp:
+    """What a block says of its transaction besides the changes.  time_us 0: the clock's next; user: who commits; gtrid and
+    shards: of one that is on several shards, or that a client has named."""
+
+    __slots__ = ("gtrid", "shards", "time_us", "user")
+
+    def __init__(self, time_us: int = 0, user: str = "", gtrid: str = "", shards: tuple[int, ...] = ()) -> None:
+        self.time_us: Final = time_us
+        self.user: Final = user
+        self.gtrid: Final = gtrid
+        self.shards: Final = shards
+
+    def name(self) -> bytes:
+        """gtrid and shards, as a header has them."""
+        if not self.gtrid and not self.shards:
+            return _NO_NAME
+        return b"".join([text(self.gtrid), varint(len(self.shards)), *[varint(number) for number in self.shards]])
+
+
+BY_ITSELF: Final = Stamp()
+"""The server's own transactions, on one shard."""
+
+
+class Sealer:
+    """Used only by the holder of the write lock, on the writing connection.
+
+    captured        what the open transaction has changed
+    tables          which are sealed, and how their rows are
+    rows            what writes rows in C; None: nothing does
+    height, hash    of the latest block that is committed
+    """
+
+    def __init__(
+        self, handle: Handle, number: int, clock: HybridClock, settings: EngineSettings, committed: Callable[[], Handle]
+    ) -> None:
+        """committed: a connection that reads what was committed last."""
+        self._execute = handle.connection.cursor().execute
+        self._guard = handle.guard
+        self._number = number
+        self._clock = clock
+        self._rows_max = settings.sealer_rows_max
+        self._packer = Packer()
+        self._library: Any = native.compiled()
+        self.rows: Any = None
+        self.tables = SealedTables(self._execute, committed, settings)
+        self._to_read = RowsToRead(handle, self.tables, committed)
+        self.captured = Captured(self.tables, self._to_read, settings)
+        self._ahead: tuple[Frontier, bytes, bool] | None = None  # what `seal_ahead` has written: hashes, payload, DDL?
+        self._sealing: Header | None = None  # of the latest block that is in the open transaction
+        self._sealing_hash = b""
+        self.height = 0
+        self.hash = b""
+        self.time_us = 0
+        self._schema = 0
+        self._load()
+
+    def _load(self) -> None:
+        self._guard.start(None, inline=False)
+        rows = self._execute(_HEAD).fetchall()
+        if rows:
+            encoded: bytes = rows[0][0]  # type: ignore[assignment]
+            header = decode_header(encoded)
+            self.height, self.hash, self.time_us = header.height, block_hash(encoded), header.time_us
+            self._schema = header.schema
+            self._clock.observe(header.time_us)
+
+    def begin(self) -> None:
+        """Nothing has changed yet."""
+        self._sealing = None
+        self._ahead = None
+        self.captured.clear()
+        if self.tables.redefined:
+            self.tables.forget_redefined()  # what it was is as good as gone: the transaction before has been undone
+
+    @property
+    def is_large(self) -> bool:
+        """Whether `seal_ahead` has something to do."""
+        captured = self.captured
+        return (captured.size > _PART_BYTES or captured.spool is not None) and self._ahead is None and self._sealing is None
+
+    def seal_ahead(self) -> None:
+        """Write the changes of a large transaction, which are most of its block, before it has its time.  Nothing else is
+        changed until `seal`."""
+        self._guard.start(None, inline=False)
+        captured = self.captured
+        if captured.spool is None:
+            few, defines = netted(captured.images, self.tables, self._to_read)
+            changes: Iterator[bytes] = iter(few)
+        else:
+            changes, defines = chain(captured.spool, self._to_read.changes()), captured.defines
+        frontier = Frontier()
+        self._ahead = frontier, self._put_parts(self.height + 1, changes, frontier), defines
+
+    def seal(self, stamp: Stamp) -> None:
+        """Write the block of what has changed, if anything has, into the open transaction, whose COMMIT comes next.
+
+        One that is on several shards has a block on each of them, also where it has changed nothing in the end: the others'
+        blocks say so, and its time is known from any of them."""
+        if self._sealing is not None:
+            return  # it has been adopted
+        captured = self.captured
+        if not captured.images and captured.spool is None and not stamp.shards:
+            return
+        self._guard.start(None, inline=False)
+        if self._ahead is None and captured.spool is None:
+            if self._library is not None and self._seal_in_c(stamp, captured.images):
+                return
+            changes, defines = netted(captured.images, self.tables, self._to_read)
+            if not changes and not stamp.shards:
+                return
+            if sum(map(len, changes)) <= _PART_BYTES:
+                self._seal_small(stamp, changes, defines)
+                return
+            frontier = Frontier()
+            payload = self._put_parts(self.height + 1, changes, frontier)
+        else:
+            if self._ahead is None:
+                self.seal_ahead()
+            assert self._ahead is not None
+            frontier, payload, defines = self._ahead
+        if frontier.size or stamp.shards:
+            self._put(stamp, frontier.root(), frontier.size, payload, defines)
+
+    def _seal_in_c(self, stamp: Stamp, images: list[Image]) -> bool:
+        """The block of a small transaction that has changed rows alone.  False: nothing was done."""
+        if len(images) > _IN_C_MAX:
+            return False
+        for image in images:
+            if image[0] > DELETE:  # of a definition, which has its statement where others have their table
+                return False
+        tables = self.tables
+        found = self._library.changes_of(images, tables.readers([image[1] for image in images]), tables.names)
+        if found is None:
+            return False
+        payload, leaves = found
+        if not leaves and not stamp.shards:
+            return True
+        root = root_of([sha256(leaf).digest() for leaf in leaves])
+        height, time_us = self.height + 1, stamp.time_us or self._clock.next_us()
+        previous = self.hash or self._genesis()
+        encoded = self._library.header(
+            self._number, height, previous, root, len(leaves), time_us, stamp.name(), stamp.user, self._schema
+        )
+        header = Header(
+            self._number, height, previous, root, len(leaves), time_us, stamp.gtrid, stamp.shards, stamp.user, 0, self._schema
+        )
+        self._store(header, encoded, self._packer.packed(payload))
+        return True
+
+    def _seal_small(self, stamp: Stamp, changes: list[bytes], defines: bool) -> None:
+        parts: list[bytes] = []
+        if len(changes) == 1:
+            change = changes[0]
+            root = sha256(b"\x00" + change).digest()
+            parts.append(varint(len(change)))
+            parts.append(change)
+        else:
+            frontier = Frontier()
+            parts.append(add_changes(frontier, changes))
+            root = frontier.root()
+        self._put(stamp, root, len(changes), self._packer.pack(parts), defines)
+
+    def _put_part(self, height: int, part: int, packed: bytes) -> None:
+        self._execute(_INSERT_PART, (height, part, packed), can_cache=len(packed) < LARGE_BYTES)
+
+    def _put_parts(self, height: int, changes: Iterable[bytes], frontier: Frontier) -> bytes:
+        """Store changes in parts, and add them to the frontier; the payload that says so."""
+        parts: list[bytes] = []
+        few: list[bytes] = []  # that are not in `parts` yet
+        size = of_few = part = 0
+        for change in changes:
+            length = len(change)
+            size += length
+            if length < _AT_ONCE_BYTES:
+                few.append(change)
+                of_few += length
+                if of_few < _AT_ONCE_BYTES:
+                    continue
+            time.sleep(0)  # compiled code lets nobody else run by itself, and readers must not wait for a large commit
+            if few:
+                parts.append(add_changes(frontier, few))
+                few, of_few = [], 0
+            if length >= _AT_ONCE_BYTES:
+                leaf = sha256(b"\x00")
+                leaf.update(change)  # it is hashed from where it is, while others have the interpreter
+                frontier.add(leaf.digest())
+                parts.append(varint(length))
+                parts.append(change)
+            if size >= _PART_BYTES:
+                del change  # of a large one there is no more than one copy at a time, beside the engine's
+                self._put_part(height, part, self._packer.pack(parts))
+                size = 0
+                part += 1
+        if few:
+            parts.append(add_changes(frontier, few))
+        if parts:
+            self._put_part(height, part, self._packer.pack(parts))
+        return IN_PARTS
+
+    def _put(self, stamp: Stamp, root: bytes, changes: int, payload: bytes, defines: bool) -> None:
+        height = self.height + 1
+        time_us = stamp.time_us or self._clock.next_us()
+        header = Header(
+            self._number, height, self.hash or self._genesis(), root, changes, time_us, stamp.gtrid, stamp.shards, stamp.user,
+            0, height if defines else self._schema,
+        )  # fmt: skip
+        self._store(header, header.encode(), payload)
+
+    def _store(self, header: Header, encoded: bytes, payload: bytes) -> None:
+        self._sealing_hash = block_hash(encoded)
+        block = header.height, encoded, payload, self._sealing_hash
+        self._insert(_INSERT_BLOCK, block)
+        if header.gtrid:
+            self._insert(_INSERT_TRANSACTION, (header.gtrid, header.height))
+        self._sealing = header
+
+    def _insert(self, sql: str, row: tuple[Stored, ...]) -> None:
+        if self.rows is None or not self.rows.run(sql, row):
+            self._execute(sql, row)
+
+    def _genesis(self) -> bytes:
+        rows = self._execute("SELECT value FROM fauna_meta WHERE key = 'database'").fetchall()
+        return genesis(str(rows[0][0]) if rows else "", self._number)
+
+    def commit_rows(self, changes: list[Change], stamp: Stamp) -> bool:
+        """Do a few frozen changes and commit them with their block, in one call of C.  False: nothing was done."""
+        tables = self.tables
+        height, time_us = self.height + 1, stamp.time_us or self._clock.next_us()
+        name = (stamp.name(), _INSERT_TRANSACTION, (stamp.gtrid, height)) if stamp.gtrid else None
+        found: bytes | None = self.rows.commit(
+            changes, tables.readers([change[0] for change in changes]), tables.names, _INSERT_BLOCK, self._packer.packed,
+            self._number, height, self.hash or self._genesis(), time_us, name, stamp.user, self._schema,
+        )  # fmt: skip
+        if found:  # else each row is as it was
+            self.hash, self.height, self.time_us = found, height, time_us
+        return found is not None
+
+    def committed(self) -> None:
+        """The transaction has been committed."""
+        sealing = self._sealing
+        if sealing is not None:
+            self.hash = self._sealing_hash
+            self.height = sealing.height
+            self.time_us, self._schema = sealing.time_us, sealing.schema
+            self._sealing = None
+            if self.tables.redefined:
+                self.tables.forget_redefined()
+
+    # -- blocks that were sealed elsewhere
+
+    @property
+    def latest(self) -> tuple[int, int]:
+        """Height and time of the latest block, the open transaction's own included."""
+        sealing = self._sealing
+        return (sealing.height, sealing.time_us) if sealing is not None else (self.height, self.time_us)
+
+    def previous(self) -> bytes:
+        """What the next block has as the hash before it."""
+        if self._sealing is not None:
+            return self._sealing_hash
+        return self.hash or self._genesis()
+
+    def adopt(self, header: bytes, changes: Iterable[bytes]) -> None:
+        """Write a block that was sealed elsewhere, which the caller has checked, into the open transaction; it may be one of
+        several."""
+        self._guard.start(None, inline=False)
+        self.tables.redefined.add(ANY)
+        decoded = decode_header(header)
+        left = iter(changes)
+        stored = list(islice(left, self._rows_max))
+        if len(stored) < self._rows_max and sum(map(len, stored)) <= _PART_BYTES:
+            payload = self._packer.pack([varint(len(change)) + change for change in stored])
+        else:
+            payload = self._put_parts(decoded.height, chain(stored, left), Frontier())
+        self._store(decoded, header, payload)
+        self._clock.observe(decoded.time_us)

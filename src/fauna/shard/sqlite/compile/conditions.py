@@ -1,0 +1,96 @@
+"""Comparisons and logic."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from fauna.catalog.literals import sqlite_literal
+from fauna.ir.expressions import ColumnRef, Typed
+from fauna.ir.operations import Among, Between, Comparison, Free, Is, Like, Logic, NotZero, Operation, Tied
+from fauna.shard.sqlite.compile.text import chained, collated
+from fauna.sqltypes import CHARS, to_wide
+
+COMPARISONS: Final = {"=": "=", "<=>": "IS", "<>": "<>", "<": "<", "<=": "<=", ">": ">", ">=": ">="}
+_COLLATE: Final = " COLLATE "
+
+
+def with_column_collation(operation: Operation, first: Typed, operands: Sequence[str]) -> Operation:
+    """Name the collation of a comparison that relies on its column's, if another operand contains a COLLATE.
+
+    SQLite lets a COLLATE at any depth of an operand, even in the condition of a CASE, override the column's collation."""
+    if not isinstance(operation, (Comparison, Between, Among)) or not isinstance(first, ColumnRef):
+        return operation
+    if first.table is None or first.type.kind not in CHARS:
+        return operation
+    if not any(_may_override(operand, first.type.collation) for operand in operands):
+        return operation
+    if isinstance(operation, Among):
+        return replace(operation, collations=(first.type.collation,)) if operation.collations == ("",) else operation
+    return operation if operation.collation else replace(operation, collation=first.type.collation)
+
+
+def _may_override(operand: str, collation: str) -> bool:
+    return _COLLATE in operand and not operand.endswith(_COLLATE + collation)
+
+
+def comparison(operation: Comparison, operands: Sequence[str]) -> str:
+    left, right = operands
+    if _may_override(left, operation.collation):  # a COLLATE on the left wins over one on the right
+        left = collated(left, operation.collation)
+    return f"({left} {COMPARISONS[operation.operator]} {collated(right, operation.collation)})"
+
+
+def between(operation: Between, operands: Sequence[str]) -> str:
+    value, low, high = operands
+    return f"({collated(value, operation.collation)} {'NOT BETWEEN' if operation.negated else 'BETWEEN'} {low} AND {high})"
+
+
+def among(operation: Among, operands: Sequence[str]) -> str:
+    count = len(operation.collations)
+    return f"({looked_for(operation, operands)} ({', '.join(operands[count:])}))"
+
+
+def looked_for(operation: Among, operands: Sequence[str]) -> str:
+    """`a COLLATE x IN`, `(a, b) NOT IN`."""
+    values = ", ".join([collated(value, collation) for value, collation in zip(operands, operation.collations, strict=False)])
+    return f"{f'({values})' if len(operation.collations) > 1 else values} {'NOT IN' if operation.negated else 'IN'}"
+
+
+def like(operation: Like, operands: Sequence[str]) -> str:
+    escape = "" if operation.escaped else ", ''"
+    test = f"lk({sqlite_literal(operation.collation)}, {', '.join(operands)}{escape})"
+    return f"(NOT {test})" if operation.negated else test
+
+
+def logic(operation: Logic, operands: Sequence[str]) -> str:
+    operator = operation.operator
+    if operator == "NOT":
+        return f"(NOT {operands[0]})"
+    if operator == "XOR":
+        return f"(({operands[0]} <> 0) <> ({operands[1]} <> 0))"
+    return f"({chained(f' {operator} ', operands)})"
+
+
+def is_test(operation: Is, operands: Sequence[str]) -> str:
+    return f"({operands[0]} IS {'NOT ' if operation.negated else ''}{operation.what})"
+
+
+def not_zero(operation: NotZero, operands: Sequence[str]) -> str:
+    return f"({operands[0]} <> {_WIDE_ZERO if operation.wide else 0})"
+
+
+_WIDE_ZERO: Final = sqlite_literal(to_wide(0))
+
+
+def free(operation: Free, operands: Sequence[str]) -> str:
+    """See `free_rows`.  What is in a subquery is computed once."""
+    table = sqlite_literal(operation.table)
+    are_free, listed = f"(SELECT fauna_free({table}))", f"SELECT value FROM json_each(fauna_listed({table}))"
+    return f"({are_free} IS NOT NULL AND ({operands[0]} IN ({listed})) = {are_free})"
+
+
+def tied(operation: Tied, operands: Sequence[str]) -> str:
+    limit, offset, rank, number = operands
+    return f"({limit} > 0 AND {number} > {offset} AND {rank} <= {limit} + {offset})"

@@ -1,0 +1,36 @@
+"""What is looked up in the indexes that triggers keep: MATCH … AGAINST, a row's relevance; and shapes near another."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from fauna.catalog.literals import sqlite_literal
+from fauna.ir.operations import Near, Searched
+
+
+def searched(operation: Searched, operands: Sequence[str]) -> str:
+    """operands: what is looked for, the row's number, and its texts."""
+    text, rowid, *texts = operands
+    index, rules = operation.index, sqlite_literal(operation.words)
+    if not index:
+        relevance = f"ft_relevance({rules}, '{operation.mode}', {text}, {', '.join(texts)})"
+        return f"({relevance} <> 0)" if operation.tests else relevance
+    mode = operation.mode
+    matching = f"FROM {index} WHERE {index} MATCH ft_search({rules}, '{mode}', {text})"
+    if operation.tests:
+        return f"({rowid} IN (SELECT rowid {matching}) AND {rowid} IS NOT NULL)"  # false of a row that an outer join has not
+    rank = f"ft_rank({index}, '{index}', {rules}, '{mode}', {text}, {int(operation.alone)})"
+    # All rows are ranked at once, the first time that one is asked for.
+    rows = f"WITH ranked(d, r) AS MATERIALIZED (SELECT rowid, {rank} {matching}) SELECT r FROM ranked WHERE d = {rowid}"
+    return f"coalesce(({rows}), 0.0)"
+
+
+def near(operation: Near, operands: Sequence[str]) -> str:
+    """operands: the shape, and the row's number."""
+    shape, rowid = operands
+    tests = " AND ".join(
+        [f"{mine} {test} shape_bound('{its}', {shape})" for mine, test, its in (
+            ("x0", "<=", "x1"), ("x1", ">=", "x0"), ("y0", "<=", "y1"), ("y1", ">=", "y0"),
+        )]
+    )  # fmt: skip
+    return f"({rowid} IN (SELECT id FROM {operation.index} WHERE {tests}))"

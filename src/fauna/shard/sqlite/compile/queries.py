@@ -1,0 +1,514 @@
+"""Queries and expressions to SQLite's text, and the list of what their parameters are.
+
+Nothing is decided here: types, conversions and collations were settled when binding.  Parameters are numbered `?N`, so that
+one used twice is bound once.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from fauna import native
+from fauna.catalog.sqlite.encrypted_columns import granted, looked_for, revealed
+from fauna.ir.expressions import (
+    DIRECT_MAX,
+    RECURSIVE,
+    UNPACKED_WIDTHS,
+    AggregateOp,
+    BoundCte,
+    BoundQuery,
+    BoundSelect,
+    BoundSetOperation,
+    BoundValues,
+    ColumnRef,
+    Const,
+    CteSource,
+    DerivedSource,
+    GatheredSource,
+    InfoSource,
+    JoinSource,
+    Op,
+    OrderKey,
+    OutputColumn,
+    ParamSource,
+    QueryOp,
+    SessionValue,
+    Slot,
+    Source,
+    TableSource,
+    Typed,
+    ValueList,
+    WindowOp,
+    has_aggregate,
+    has_lateral,
+    has_window,
+    indexed,
+    is_associative,
+    is_volatile_call,
+    of_definer,
+    place_of,
+)
+from fauna.ir.operations import SAME, Arithmetic, Count, InTurn, Is, Named, Native, OnlyValue, Operation, Ours
+from fauna.shard.sqlite.compile.conditions import with_column_collation
+from fauna.shard.sqlite.compile.deciding import as_value
+from fauna.shard.sqlite.compile.distinct import counts_texts, few_doubles
+from fauna.shard.sqlite.compile.index_rewrites import for_indexes
+from fauna.shard.sqlite.compile.past_rows import past_rows
+from fauna.shard.sqlite.compile.rollup import at_level
+from fauna.shard.sqlite.compile.secrets import by_column, known, referring, searched
+from fauna.shard.sqlite.compile.set_operations import COMPOUND_MAX, compared, in_turn, united, without_doubles
+from fauna.shard.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
+from fauna.shard.sqlite.compile.text import sql_literal
+from fauna.sqltypes import CHARS, Kind, SqlType
+
+_AS_IT_IS: Final = (SAME, Arithmetic("NEG", "FITTING"), Native("COALESCE"))  # of one operand
+
+
+def _is_integer(node: Typed) -> bool:
+    """Whether SQLite's parser makes an integer of it: of one with a sign, of a constant's test for NULL, of `0 AND x`."""
+    if isinstance(node, Const):
+        return isinstance(node.value, int)
+    if not isinstance(node, Op):
+        return False
+    if node.name == "AND" or isinstance(node.operation, Is) and node.operation.what == "NULL":
+        return True
+    return len(node.args) == 1 and node.operation in _AS_IT_IS and _is_integer(node.args[0])
+
+
+def _has_volatile_call(node: Typed) -> bool:
+    return isinstance(node, Op) and (is_volatile_call(node) or any(map(_has_volatile_call, node.args)))
+
+
+def _no_position(text: str, node: Typed) -> str:
+    """`text` as a sort or group key; SQLite would read an integer alone as the number of a column."""
+    return f"({text})+0" if _is_integer(node) else text
+
+
+class Emitter:
+    """Collects parameters while it writes one statement.
+
+    whole   the statement, where it is a query: it runs once, which its subqueries may not
+    params  in the order of their numbers
+    given   how many come before them, which whoever runs it has: the values of a row
+    """
+
+    def __init__(self, whole: object = None) -> None:
+        self.whole = whole
+        self.params: list[ParamSource] = []
+        self.given = 0
+        self._numbers: dict[ParamSource, int] = {}
+        self._volatile = 0  # how many volatile calls have been written
+
+    def place(self, source: ParamSource) -> str:
+        """The `?N` under which `source` will be bound."""
+        number = self._numbers.get(source)
+        if number is None:
+            self.params.append(source)
+            number = self._numbers[source] = self.given + len(self.params)
+        return f"?{number}" if number <= DIRECT_MAX else f"pick(?{DIRECT_MAX + 1}, {number - DIRECT_MAX - 1})"
+
+    # ── expressions ──
+
+    def expr(self, node: Typed, over: str = "") -> str:
+        if isinstance(node, ColumnRef):
+            source = f"{node.source}." if node.source else ""
+            if node.table is not None and node.column is not None and node.column.is_encrypted:
+                if node.authority:
+                    return granted(node.table, node.column, source, node.authority)
+                return (known if node.unmasked else revealed)(node.table, node.column, source)
+            return source + node.physical
+        if isinstance(node, Op):
+            operation = node.operation
+            pair = referring(operation, node.args)
+            if pair is not None:
+                return pair
+            column = searched(operation, node.args)
+            before = self._volatile
+            args = [self.expr(a) for a in node.args] if column is None else self._looked_for(column, node.args)
+            if column is not None:
+                operation = by_column(operation)
+            elif args:
+                operation = with_column_collation(operation, node.args[0], args)
+            if over:
+                return over_rows(operation, args, over, "")
+            # InTurn repeats an operand's text, but evaluates it at most once, and only if it is needed.
+            if self._volatile == before or isinstance(operation, InTurn):
+                text = EXPRESSIONS[type(operation)](operation, args)
+            else:
+                text = self._once(node, operation, args)
+            if not node.deterministic and is_volatile_call(node):
+                self._volatile += 1
+            return text
+        if isinstance(node, Const):
+            literal = sql_literal(node.value)
+            return literal if literal is not None else self.place(node)
+        if isinstance(node, (Slot, SessionValue)):
+            return self.place(node)
+        if isinstance(node, ValueList):
+            columns = ", ".join([f"value->>{i}" for i in range(node.width)]) if node.width > 1 else "value"
+            return f"SELECT {columns} FROM json_each({self.place(node)})"
+        if isinstance(node, AggregateOp):
+            return self._aggregate(node, over)
+        if isinstance(node, WindowOp):
+            return self.expr(node.function, " OVER (" + self._window(node) + ")")
+        if isinstance(node, QueryOp):
+            return self._query_op(node)
+        raise AssertionError(type(node).__name__)
+
+    def _once(self, node: Op, operation: Operation, args: list[str]) -> str:
+        """Write an operation over volatile operands.  One that the operation's text repeats is evaluated once, before it."""
+        write = EXPRESSIONS[type(operation)]
+        saved = []
+        for place, arg in enumerate(node.args):
+            if _has_volatile_call(arg):
+                self._volatile += 1
+                recalled = f"recall_({self._volatile})"
+                if write(operation, [*args[:place], recalled, *args[place + 1 :]]).count(recalled) > 1:
+                    saved.append(f"save_({self._volatile}, {args[place]})")
+                    args[place] = recalled
+        text = write(operation, args)
+        return f"CASE WHEN {' AND '.join(saved)} THEN {text} END" if saved else text
+
+    def value(self, node: Typed) -> str:
+        """Of what is shown or stored, and is no condition."""
+        return self.expr(as_value(node))
+
+    def _looked_for(self, column: ColumnRef, args: tuple[Typed, ...]) -> list[str]:
+        """Of a column whose values are compared as they are stored."""
+        table, definition = column.table, column.column
+        assert table is not None and definition is not None
+        texts = []
+        for arg in args:
+            if arg is column:
+                texts.append(f"{column.source}.{column.physical}" if column.source else column.physical)
+            elif isinstance(arg, ValueList):
+                texts.append(f"SELECT {looked_for(table, definition, 'value')} FROM json_each({self.place(arg)})")
+            else:
+                texts.append(looked_for(table, definition, self.expr(arg)))
+        return texts
+
+    def _aggregate(self, node: AggregateOp, over: str) -> str:
+        args = [self.expr(a) for a in node.args]
+        order = " ORDER BY " + ", ".join(self.key(k) for k in node.order_by) if node.order_by else ""
+        return over_rows(node.operation, args, over, order)
+
+    def _window(self, node: WindowOp) -> str:
+        parts = []
+        if node.partition_by:
+            parts.append("PARTITION BY " + ", ".join(self._collated(p) for p in node.partition_by))
+        if node.order_by:
+            parts.append("ORDER BY " + ", ".join(self.key(k) for k in node.order_by))
+        if node.frame:
+            parts.append(node.frame)
+        return " ".join(parts)
+
+    def _query_op(self, node: QueryOp) -> str:
+        args, query = [self.expr(a) for a in node.args], node.query
+        if isinstance(node.operation, OnlyValue) and query.limit is None and not isinstance(query, BoundValues):
+            query = replace(query, limit=Const(SqlType(Kind.BIGINT), False, 2))  # a second row is enough to refuse it
+        return subquery(node.operation, args, self.query(query))
+
+    def _collated(self, node: Typed) -> str:
+        text = self.expr(node)
+        if node.type.kind in CHARS and node.type.collation and not (isinstance(node, ColumnRef) and node.table is not None):
+            return f"{text} COLLATE {node.type.collation}"
+        return text
+
+    def _sort_key(self, node: Typed) -> str:
+        """Text by its sort key: computed once per row, where a collation's comparison would be called n log n times."""
+        if node.type.kind in CHARS and node.type.collation and not indexed(node):
+            return f"sk('{node.type.collation}', {self.expr(node)})"
+        return self._collated(node)
+
+    def key(self, key: OrderKey) -> str:
+        """One term of ORDER BY."""
+        if key.expr is not None and key.collation and not indexed(key.expr):
+            text = self._sort_key(key.expr)
+        elif key.position:
+            text = str(key.position)
+            if key.collation:
+                text += f" COLLATE {key.collation}"
+        else:
+            assert key.expr is not None
+            text = self._collated(key.expr)
+            if isinstance(key.expr, Const):
+                text = f"({text})+0" if key.expr.value is not None else "NULL"
+            else:
+                text = _no_position(text, key.expr)
+        return text + (" DESC" if key.descending else "")
+
+    def _compared(self, key: OrderKey) -> str:
+        """One term of an ORDER BY of which only the first rows are wanted: most rows are compared once, with the last of them,
+        which takes C less than to make a key."""
+        node = key.expr
+        if not isinstance(node, ColumnRef) or node.table is None or indexed(node):
+            return self.key(key)
+        return f"{self.expr(node)} COLLATE {key.collation}{' DESC' if key.descending else ''}" if key.collation else self.key(key)
+
+    # ── row sources ──
+
+    def source(self, source: Source) -> str:
+        if isinstance(source, TableSource):
+            if source.past is not None:
+                return f"({past_rows(source, source.past, self.place, self.expr)}) AS {source.alias}"
+            return f"{source.table.physical} AS {source.alias}"
+        if isinstance(source, InfoSource):
+            name = "info" if source.rows == "TABLE" else f"info:{source.name}"
+            rows = self.place(SessionValue(SqlType(Kind.LONGTEXT), False, of_definer(name, source.definer)))
+            if source.rows == "TABLE":
+                return f"info_{source.name}({rows}) AS {source.alias}"
+            if source.rows == "STREAM":
+                columns = ", ".join([f"{c} AS {c}" for c in source.columns])
+                return f"(SELECT {columns} FROM chain_{source.name}({rows})) AS {source.alias}"
+            columns = ", ".join(f"json_extract(value, '$[{i}]') AS {c}" for i, c in enumerate(source.columns))
+            return f"(SELECT {columns} FROM json_each({rows})) AS {source.alias}"
+        if isinstance(source, CteSource):
+            return f"{source.cte} AS {source.alias}"
+        if isinstance(source, GatheredSource):
+            return f"{source.table} AS {source.alias}"
+        if isinstance(source, DerivedSource) and source.unpacked:
+            width = next(width for width in UNPACKED_WIDTHS if width >= source.unpacked)
+            return f"unpack_{width}(({self.query(source.query)})) AS {source.alias}"
+        if isinstance(source, DerivedSource):
+            return f"({self._derived(source)}) AS {source.alias}"
+        return self._join(source)
+
+    def _derived(self, source: DerivedSource) -> str:
+        text = self.query(source.query)
+        return f"WITH m AS MATERIALIZED ({text}) SELECT * FROM m" if source.materialized else text
+
+    def _join(self, join: JoinSource) -> str:
+        right = self.source(join.right)
+        if isinstance(join.right, JoinSource) and join.kind == "INNER" and has_lateral(join.right):
+            if is_associative(join.right):  # parentheses would hide the left side from the lateral source
+                on = f" JOIN (SELECT 1) ON {self.expr(join.on)}" if join.on is not None else ""
+                return f"{self.source(join.left)} JOIN {right}{on}"
+        if isinstance(join.right, JoinSource):
+            right = f"({right})"
+        left = self.source(join.left)
+        word = {"INNER": "JOIN", "LEFT": "LEFT JOIN", "RIGHT": "RIGHT JOIN"}[join.kind]
+        on = f" ON {self.expr(join.on)}" if join.on is not None else " ON 1" if join.kind != "INNER" else ""
+        return f"{left} {word} {right}{on}"
+
+    # ── queries ──
+
+    def query(self, query: BoundQuery) -> str:
+        """The text of a query whose output columns are named by their aliases."""
+        with_ = self._ctes(query.ctes)
+        if isinstance(query, BoundSelect):
+            select = for_indexes(query)
+            self.whole = select if query is self.whole else self.whole
+            return with_ + (self._rollup(select) if select.rollup and select.group_by else self._select(select))
+        if isinstance(query, BoundSetOperation):
+            return with_ + self._set_operation(query)
+        return with_ + self._values(query)
+
+    def _ctes(self, ctes: tuple[BoundCte, ...]) -> str:
+        if not ctes:
+            return ""
+        texts = [f"{c.name}({', '.join(c.columns)}) AS ({self.query(c.query)})" for c in ctes]
+        return "WITH RECURSIVE " + ", ".join(texts) + " "
+
+    def _select(self, select: BoundSelect) -> str:
+        if select is self.whole and native.compiled() is not None and counts_texts(select):
+            return self._count_of_texts(select)
+        grouped = select.distinct and not select.aggregate and self._distinct_by_key(select)
+        if grouped and not select.order_by:
+            return self._distinct_texts(select)
+        if grouped and select is self.whole:
+            places = [place_of(select, key) for key in select.order_by]
+            if None not in places:
+                return self._sorted_distinct_texts(select, places)
+        distinct = select.distinct and not grouped
+        outputs = ", ".join(self._output(o, distinct) for o in self._first_of_group(select))
+        one_group = not select.group_by and (select.aggregate or select.having is not None)
+        if one_group and not any(has_aggregate(o.expr) for o in select.outputs):
+            outputs = self._made_aggregate(select)
+        text = f"SELECT {'DISTINCT ' if distinct else ''}{outputs}"
+        if select.source is not None:
+            text += f" FROM {self.source(select.source)}"
+        if select.where is not None:
+            text += f" WHERE {self.expr(select.where)}"
+        if grouped:
+            text += " GROUP BY " + ", ".join(self._group_key(OrderKey(o.expr)) for o in select.outputs)
+        if select.group_by:
+            text += " GROUP BY " + ", ".join(self._group_key(k) for k in select.group_by)
+        if select.having is not None:
+            text += f" HAVING {self.expr(select.having)}"
+        return text + self._tail(select)
+
+    def _count_of_texts(self, select: BoundSelect) -> str:
+        """COUNT(DISTINCT …), by sorting: the engine would look for each text in a tree, which may be larger than its cache."""
+        count = select.outputs[0].expr
+        assert isinstance(count, AggregateOp) and isinstance(count.operation, Count)
+        column = OutputColumn("", "d", count.args[0])
+        rows = self._select(replace(select, outputs=(column,), aggregate=False, limit=None, offset=None))
+        groups = f"SELECT d FROM ({few_doubles(rows, ['d'])}) GROUP BY sk('{count.operation.collations[0]}', d)"
+        return f"SELECT count(d) AS {select.outputs[0].alias} FROM ({groups}){self._tail(select)}"
+
+    def _distinct_texts(self, select: BoundSelect) -> str:
+        """DISTINCT without an order of its own."""
+        rows, names, shown = self._before_distinct(select)
+        return without_doubles(rows, names, [self._sort_key(column) for column in shown]) + self._tail(select)
+
+    def _sorted_distinct_texts(self, select: BoundSelect, places: list[int | None]) -> str:
+        """DISTINCT, sorted by these columns of the result."""
+        rows, names, shown = self._before_distinct(select)
+        sorted_by = [shown[place] for place in places if place is not None]
+        order = tuple([replace(key, expr=by, position=0) for key, by in zip(select.order_by, sorted_by, strict=True)])
+        keys = ", ".join([self._sort_key(column) for column in shown])
+        return f"SELECT {', '.join(names)} FROM ({rows}) GROUP BY {keys}{self._tail(replace(select, order_by=order))}"
+
+    def _before_distinct(self, select: BoundSelect) -> tuple[str, list[str], list[Typed]]:
+        """(The rows with their doubles, but for many that are easily known; their columns' names; the columns)"""
+        rows = self._select(replace(select, distinct=False, order_by=(), limit=None, offset=None))
+        names = [o.alias for o in select.outputs]
+        if select is self.whole:
+            rows = few_doubles(rows, names)
+        return rows, names, [Op(o.expr.type, o.expr.nullable, "DISTINCT", (), Named(o.alias)) for o in select.outputs]
+
+    def _made_aggregate(self, select: BoundSelect) -> str:
+        """The select list of a query of one group that has no aggregate in it: they are in HAVING or ORDER BY, or only their type
+        was asked for.  SQLite wants one here, which is not NULL."""
+        first, *rest = select.outputs
+        texts = [f"iif(count(*) IS NULL, NULL, {self.expr(first.expr)}) AS {first.alias}"]
+        return ", ".join(texts + [self._output(o, False) for o in rest])
+
+    def _first_of_group(self, select: BoundSelect) -> tuple[OutputColumn, ...]:
+        """Beside MIN or MAX, SQLite takes a group's other columns from the row of the extreme; the text that a group is
+        shown by must be that of its first row."""
+        keys = [k.expr for k in select.group_by]
+        if not keys or not any(has_extreme(o.expr) for o in select.outputs):
+            return select.outputs
+        return tuple(
+            replace(o, expr=Op(o.expr.type, o.expr.nullable, "FIRST", (o.expr,), Ours("first_")))
+            if o.expr in keys and o.expr.type.kind in CHARS
+            else o
+            for o in select.outputs
+        )
+
+    def _distinct_by_key(self, select: BoundSelect) -> bool:
+        """DISTINCT over text is done as GROUP BY of sort keys."""
+        if any(isinstance(o.expr, (WindowOp, QueryOp)) for o in select.outputs) or select.source is None:
+            return False
+        return any(o.expr.type.kind in CHARS and not indexed(o.expr) for o in select.outputs) and not has_window(select)
+
+    def _group_key(self, key: OrderKey) -> str:
+        assert key.expr is not None
+        text = self._sort_key(key.expr)
+        return _no_position(text, key.expr)
+
+    def _tail(self, query: BoundQuery) -> str:
+        text = ""
+        if query.order_by:
+            first = query.limit is not None and isinstance(query, BoundSelect) and not (query.group_by or query.distinct)
+            terms = [self._compared(key) if first else self.key(key) for key in query.order_by]
+            if native.compiled() is None:  # Python compares slowly.  The later terms stay, and with them the plan
+                terms[0] = self.key(query.order_by[0])
+            text += " ORDER BY " + ", ".join(terms)
+        if query.limit is not None:
+            text += f" LIMIT {self.expr(query.limit)}"
+            if query.offset is not None:
+                text += f" OFFSET {self.expr(query.offset)}"
+        return text
+
+    def _output(self, output: OutputColumn, distinct: bool) -> str:
+        text = self._collated(as_value(output.expr)) if distinct else self.value(output.expr)
+        return f"{text} AS {output.alias}"
+
+    def _member(self, query: BoundQuery) -> str:
+        """One side of a UNION ALL."""
+        plain = query.limit is None and not query.order_by and not query.ctes
+        if isinstance(query, BoundSelect):
+            plain = plain and not query.rollup and not query.distinct
+        else:
+            plain = plain and isinstance(query, BoundSetOperation) and query.op == "UNION ALL"
+        return self.query(query) if plain else f"SELECT * FROM ({self.query(query)})"
+
+    def _set_operation(self, query: BoundSetOperation) -> str:
+        if query.op.startswith(RECURSIVE):
+            return self._recursion(query) + self._tail(query)
+        if query.op == "UNION ALL":
+            text = in_turn([self._member(member) for member in united(query, ("UNION ALL",))])
+            if all(k.position and not k.collation for k in query.order_by):
+                return text + self._tail(query)
+            return f"SELECT * FROM ({text}){self._tail(query)}"
+        names = [o.alias for o in query.outputs]
+        keys = [self._sort_key(o.expr) for o in query.outputs]
+        if query.op == "UNION":
+            rows = in_turn([self._member(member) for member in united(query, ("UNION", "UNION ALL"))])
+            if query is self.whole and names != keys:
+                rows = few_doubles(rows, names)
+            text = without_doubles(rows, names, keys)
+        else:
+            text = compared(query.op, self.query(query.left), self.query(query.right), names, keys)
+        return f"SELECT * FROM ({text}){self._tail(query)}" if query.order_by or query.limit is not None else text
+
+    def _recursion(self, query: BoundSetOperation) -> str:
+        left = query.left
+        goes_on = isinstance(left, BoundSetOperation) and left.op == query.op
+        operator = query.op.removeprefix(RECURSIVE).lstrip()
+        seed = self.query(left) if goes_on else self._seed(query, operator)
+        return f"{seed} {operator} {self.query(query.right)}"
+
+    def _seed(self, query: BoundSetOperation, operator: str) -> str:
+        """SQLite itself tells the rows of a recursion apart, by the collations of the seed's columns."""
+        text = self.query(query.left)
+        if operator == "UNION" and any(o.expr.type.kind in CHARS for o in query.outputs):
+            return f"SELECT {', '.join(f'{self._collated(o.expr)} AS {o.alias}' for o in query.outputs)} FROM ({text})"
+        return text if isinstance(query.left, BoundSelect) else f"SELECT * FROM ({text})"
+
+    def _values(self, query: BoundValues) -> str:
+        names = [o.alias for o in query.outputs]
+        first, *rest = query.rows
+        if len(rest) >= COMPOUND_MAX:
+            columns = ", ".join([f"column{i} AS {name}" for i, name in enumerate(names, 1)])
+            rows = ", ".join([f"({', '.join([self.value(v) for v in row])})" for row in query.rows])
+            return f"SELECT {columns} FROM (VALUES {rows})" + self._tail(query)
+        texts = ["SELECT " + ", ".join(f"{self.value(v)} AS {n}" for v, n in zip(first, names, strict=True))]
+        texts += ["SELECT " + ", ".join(self.value(v) for v in row) for row in rest]
+        return " UNION ALL ".join(texts) + self._tail(query)
+
+    def _rollup(self, select: BoundSelect) -> str:
+        """GROUP BY … WITH ROLLUP: one SELECT per level, groups before their totals."""
+        levels = []
+        keys = [k.expr for k in select.group_by if k.expr is not None]
+        count = len(keys)
+        for level in range(count, -1, -1):
+            outputs = [replace(o, expr=at_level(o.expr, keys, level)) for o in select.outputs]
+            for i, key in enumerate(keys):
+                rolled = i >= level
+                outputs.append(OutputColumn("", f"r{i}", Const(SqlType(Kind.INT), False, int(rolled))))
+                value: Typed = Const(key.type, True, None) if rolled else key
+                outputs.append(OutputColumn("", f"v{i}", value))
+            having = at_level(select.having, keys, level) if select.having is not None else None
+            part = replace(
+                select,
+                outputs=tuple(outputs),
+                group_by=select.group_by[:level] or (OrderKey(Const(SqlType(Kind.NULL), True, None)),),
+                having=having,
+                order_by=(),
+                limit=None,
+                offset=None,
+                rollup=False,
+                distinct=False,
+                ctes=(),
+            )
+            text = self._select(part)
+            levels.append(f"SELECT * FROM ({text})")
+        order = ", ".join(
+            f"r{i}, v{i}" + (f" COLLATE {k.collation}" if k.collation else "") + (" DESC" if k.descending else "")
+            for i, k in enumerate(select.group_by)
+        )
+        names = ", ".join(o.alias for o in select.outputs)
+        distinct = "DISTINCT " if select.distinct else ""
+        tail = self._tail(replace(select, order_by=()))
+        return f"SELECT {distinct}{names} FROM ({' UNION ALL '.join(levels)}) ORDER BY {order}{tail}"
+
+
+def has_extreme(node: Typed) -> bool:
+    """Whether MIN or MAX is in `node`."""
+    if isinstance(node, AggregateOp):
+        return node.name in ("MIN", "MAX")
+    return isinstance(node, Op) and any(has_extreme(a) for a in node.args)

@@ -1,0 +1,61 @@
+"""Whole statements: a line for each kind, with what writes it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, Final
+
+from fauna.ir import row_statements as r
+from fauna.ir import statements as s
+from fauna.ir.expressions import BoundSelect, BoundSetOperation, BoundValues, ParamSource, Typed
+from fauna.shard.sqlite.compile import rows, writes
+from fauna.shard.sqlite.compile.queries import Emitter
+
+STATEMENTS: Final[dict[type[s.Statement], Callable[[Emitter, Any], str]]] = {
+    BoundSelect: Emitter.query,
+    BoundSetOperation: Emitter.query,
+    BoundValues: Emitter.query,
+    s.Computed: writes.computed,
+    s.Matching: writes.matching,
+    s.Named: writes.named,
+    s.NewValues: writes.new_values,
+    s.ChangedRow: writes.changed_row,
+    s.Update: writes.update,
+    s.Delete: writes.delete,
+    s.Upsert: writes.upsert,
+    s.UpsertValues: writes.upsert_values,
+}
+ROW_STATEMENTS: Final[dict[type[r.RowStatement], Callable[[Any], str]]] = {
+    r.Insert: writes.insert,
+    r.DeleteDuplicates: rows.delete_duplicates,
+    r.UpdateRow: rows.update_row,
+    r.SetValues: rows.set_values,
+    r.SetReferences: rows.set_references,
+    r.DeleteRow: rows.delete_row,
+    r.DeleteRows: rows.delete_rows,
+    r.AddRow: rows.add_row,
+    r.ReadRow: rows.read_row,
+    r.ReadReturned: writes.read_returned,
+    r.ReadRows: rows.read_rows,
+    r.ReadTable: rows.read_table,
+    r.ReadKey: rows.read_key,
+    r.ReadEqual: rows.read_equal,
+    r.ReadOther: rows.read_other,
+}
+
+
+class SqliteDialect:
+    """Implements `ir.dialect.Dialect`."""
+
+    def statement(self, statement: s.Statement) -> tuple[str, Sequence[ParamSource]]:
+        emitter = Emitter(statement)
+        text = STATEMENTS[type(statement)](emitter, statement)
+        return text, emitter.params
+
+    def row_statement(self, statement: r.RowStatement) -> str:
+        return ROW_STATEMENTS[type(statement)](statement)
+
+    def expression(self, node: Typed) -> str | None:
+        emitter = Emitter()
+        text = emitter.expr(node)
+        return text if not emitter.params else None

@@ -1,0 +1,50 @@
+"""Pieces of SQLite's text."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import Final
+
+from fauna.sqltypes import Stored
+
+FLAT_MAX: Final = 200
+LITERAL_MAX: Final = 4096  # a longer constant is bound
+
+
+def collated(operand: str, collation: str) -> str:
+    return f"{operand} COLLATE {collation}" if collation else operand
+
+
+# SQLite takes 1,000 levels, and 1,000 arguments of a function.  Short texts are as anybody would write them.
+
+
+def chained(operator: str, operands: Sequence[str]) -> str:
+    """`a OR b OR …`, for an operator that may be applied in any grouping; long chains are trees of parentheses."""
+    if len(operands) <= FLAT_MAX:
+        return operator.join(operands)
+    middle = len(operands) // 2
+    return f"({chained(operator, operands[:middle])}){operator}({chained(operator, operands[middle:])})"
+
+
+def called(function: str, arguments: Sequence[str]) -> str:
+    """`f(a, b, …)`, for a function of which f(a, b, c) is f(a, f(b, c)) and f(a) is a."""
+    if len(arguments) <= FLAT_MAX:
+        return f"{function}({', '.join(arguments)})" if len(arguments) > 1 else arguments[0]
+    parts = [called(function, arguments[i : i + FLAT_MAX]) for i in range(0, len(arguments), FLAT_MAX)]
+    return called(function, parts)
+
+
+def sql_literal(value: Stored) -> str | None:
+    """A constant as SQLite text, or None when it is better bound."""
+    if value is None:
+        return "NULL"
+    if isinstance(value, int):
+        return str(value) if value >= 0 else f"({value})"
+    if isinstance(value, float):
+        return repr(value) if math.isfinite(value) else None
+    if isinstance(value, bytes) and len(value) <= LITERAL_MAX:
+        return f"x'{value.hex()}'"
+    if isinstance(value, str) and len(value) <= LITERAL_MAX and "\0" not in value:
+        return "'" + value.replace("'", "''") + "'"
+    return None

@@ -1,0 +1,152 @@
+"""INSERT, UPDATE and DELETE, and statements that look for the rows that these are for."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from fauna.catalog.schema import Table
+from fauna.catalog.sqlite.columns import ROWID as HIDDEN_ROWID
+from fauna.catalog.sqlite.encrypted_columns import assignments, decrypted, encrypted
+from fauna.errors import unsupported
+from fauna.ir import statements as s
+from fauna.ir.expressions import Op, Typed
+from fauna.ir.row_statements import Insert, ReadReturned
+from fauna.shard.sqlite.compile.queries import Emitter
+from fauna.shard.sqlite.compile.rows import deciding, if_long
+from fauna.sqltypes import CHARS
+
+
+def computed(emitter: Emitter, statement: s.Computed) -> str:
+    return f"SELECT {emitter.value(statement.value)}"
+
+
+def matching(emitter: Emitter, statement: s.Matching) -> str:
+    source = statement.source
+    text = f"SELECT {source.alias}._rowid_ FROM {source.table.physical} AS {source.alias}"
+    if statement.where is None:
+        return text
+    long = if_long(source.table, source.alias) if statement.deletes else ""
+    return f"{text} WHERE ({emitter.expr(statement.where)}){long}"
+
+
+def named(emitter: Emitter, statement: s.Named) -> str:
+    return f"SELECT 1 FROM {statement.table.physical} WHERE _rowid_ = {emitter.place(statement.rowid)}"
+
+
+# ── UPDATE ───────────────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def update(emitter: Emitter, statement: s.Update) -> str:
+    source, sets = statement.source, statement.sets
+    settings = assignments(source.table, {column.physical: emitter.value(value) for column, value in sets}, f"{source.alias}.")
+    wanted = emitter.expr(statement.where) if statement.where is not None else ""
+    matched = _matched(emitter, source.table, source.alias, sets)
+    if any(_converts(value) for _, value in sets):
+        matched = f"um_row() AND {matched}"
+    return f"UPDATE {source.table.physical} AS {source.alias} SET {settings} WHERE {_tested_after(wanted, matched)}"
+
+
+def _tested_after(condition: str, test: str) -> str:
+    """Return `condition AND test`, where `test` has effects and so must run once for each row that meets the condition.
+
+    SQLite runs the terms that an index covers first, and copies terms into each branch of an indexed OR.  It copies no CASE, and
+    the branch that is never taken makes the CASE depend on all that the condition reads."""
+    return f"({condition}) AND CASE WHEN 0 THEN ({condition}) WHEN {test} THEN 1 END" if condition else test
+
+
+def new_values(emitter: Emitter, statement: s.NewValues) -> str:
+    source, values = statement.source, ", ".join([emitter.value(value) for value in statement.values])
+    text = f"SELECT {source.alias}._rowid_, {values} FROM {source.table.physical} AS {source.alias}"
+    if statement.where is not None:
+        text += f" WHERE {emitter.expr(statement.where)}"
+    return f"{text} LIMIT {statement.rows_max}"
+
+
+def changed_row(emitter: Emitter, statement: s.ChangedRow) -> str:
+    source, sets = statement.source, statement.sets
+    changes = _changes(emitter, source.table, source.alias, sets)
+    values = ", ".join(emitter.value(value) for _, value in sets)
+    condition = emitter.expr(statement.where) + if_long(source.table, source.alias)
+    return f"SELECT {changes}, {values} FROM {source.table.physical} AS {source.alias} WHERE {condition}"
+
+
+def _changes(emitter: Emitter, table: Table, alias: str, sets: s.Sets) -> str:
+    """True when an assignment would change the row."""
+    tests = []
+    for _, column, value in deciding(sets):
+        collate = " COLLATE BINARY" if column.sql_type.kind in CHARS else ""
+        tests.append(f"{decrypted(table, column, f'{alias}.')} IS NOT {emitter.value(value)}{collate}")
+    return " OR ".join(tests) or "0"
+
+
+def _matched(emitter: Emitter, table: Table, alias: str, sets: s.Sets) -> str:
+    """Counts a row that an assignment is for, and is true when it changes, else locks it as it is."""
+    return f"(um({_changes(emitter, table, alias, sets)}) OR fauna_leave('{table.physical}', {alias}._rowid_))"
+
+
+def _converts(node: Typed) -> bool:
+    """Whether computing a value may have something to say of it, which is right only for rows that the statement is about."""
+    return isinstance(node, Op) and (node.operation.converts or any(_converts(arg) for arg in node.args))
+
+
+# ── DELETE, INSERT ───────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def delete(emitter: Emitter, statement: s.Delete) -> str:
+    source = statement.source
+    # WHERE 1 keeps SQLite from emptying the table without telling which rows went.
+    wanted = f"({emitter.expr(statement.where)})" if statement.where is not None else "1"
+    long = if_long(source.table, source.alias)
+    returning = _returning(statement.returning)
+    return f"DELETE FROM {source.table.physical} AS {source.alias} WHERE {wanted}{long}{returning}"
+
+
+def insert(statement: Insert) -> str:
+    return _inserted(statement) + _returning(statement.returning)
+
+
+def upsert(emitter: Emitter, statement: s.Upsert) -> str:
+    inserted, sets = statement.insert, statement.sets
+    emitter.given = inserted.width
+    matched = _matched(emitter, inserted.table, "a0", sets)
+    settings = assignments(inserted.table, {column.physical: emitter.value(value) for column, value in sets}, "a0.")
+    returning = _returning(inserted.returning)
+    return f"{_inserted(inserted)} ON CONFLICT DO UPDATE SET {settings} WHERE {matched}{returning}"
+
+
+def upsert_values(emitter: Emitter, statement: s.UpsertValues) -> str:
+    inserted = statement.insert
+    emitter.given = inserted.width + 1
+    values = ", ".join([emitter.value(value) for _, value in statement.sets])
+    given = ", ".join([f"?{i + 1} AS {column.physical}" for i, column in enumerate(inserted.columns)])
+    source = f"{inserted.table.physical} AS a0, (SELECT {given}) AS excluded"
+    return f"SELECT {values} FROM {source} WHERE a0._rowid_ = ?{emitter.given}"
+
+
+def _inserted(statement: Insert) -> str:
+    table = statement.table
+    places = {column.physical: f"?{i + 1}" for i, column in enumerate(statement.columns)}
+    values = [
+        encrypted(table, column, places[column.physical], lambda part: places[part.physical]) for column in statement.columns
+    ]
+    names = [column.physical for column in statement.columns] + [HIDDEN_ROWID] * statement.numbered
+    if not names:
+        return f"INSERT INTO {table.physical} DEFAULT VALUES"
+    values += [f"?{len(names)}"] * statement.numbered
+    return f"INSERT INTO {table.physical} AS a0 ({', '.join(names)}) VALUES ({', '.join(values)})"
+
+
+def _returning(values: Sequence[Typed]) -> str:
+    return f" RETURNING {_returned(values)}" if values else ""
+
+
+def read_returned(statement: ReadReturned) -> str:
+    return f"SELECT {_returned(statement.returning)} FROM {statement.table.physical} WHERE _rowid_ = ?1"
+
+
+def _returned(values: Sequence[Typed]) -> str:
+    emitter = Emitter()
+    texts = [emitter.value(value) for value in values]
+    if emitter.params:  # those of the statement are the row's
+        raise unsupported("an expression with parameters in RETURNING")
+    return ", ".join(texts)

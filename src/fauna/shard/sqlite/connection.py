@@ -1,0 +1,340 @@
+"""Opening connections to the shard's file, and stopping the statements that run on them."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from enum import IntEnum
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+from urllib.parse import quote
+
+import apsw
+
+from fauna import native
+from fauna.catalog.sqlite.row_versions import SCHEMA
+from fauna.metrics.engine_counters import Effort
+from fauna.operating_system import SQLITE_FULL_SYNC
+from fauna.shard.interrupt import Watch
+from fauna.shard.sqlite.fastpath_reader import PacketReader
+from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
+from fauna.shard.sqlite.page_caches import PageCache
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.statement_stats import tell_efforts
+from fauna.shard.sqlite_files import connect, spill_to_files
+from fauna.shard.work_meter import Pace, pace_of
+from fauna.sqltypes import MustMove
+
+if TYPE_CHECKING:
+    from fauna.native.library import ReadTransaction
+
+Configure = Callable[[apsw.Connection], None]
+
+NOWHERE: Final = -1
+
+LARGE_BYTES: Final = 1024 * 1024
+"""Of parameters: a statement that had such ones is not kept prepared, for it would keep them with it until it runs again."""
+
+# A statement on the event loop meets no larger value: there are functions that take a second for 30 MB, and nothing stops them.
+_INLINE_VALUE_BYTES: Final = 1024 * 1024
+# A writer meets a lock only while a checkpoint resets the log, for a moment.
+_BUSY_TIMEOUT_MS: Final = 10_000
+# Looks at the clock that an inline statement survives.  Two, because SQLite's count goes on from one run of a
+# cached statement to the next: the first look may come after a single step.
+_INLINE_LOOKS: Final = 2
+# Likewise of the looks that come every 20 ms, however few steps were made: the first may come at once.
+_INLINE_TIMED_LOOKS: Final = 4
+# CPU time in which a LATER_WRITE may still end by itself.  A write of one row has no journal, so it cannot be undone alone.
+_WRITE_GRACE_S: Final = 0.05
+
+
+class Mode(IntEnum):
+    """What stopping costs.  SQLite rolls the whole transaction back when it interrupts a statement that writes."""
+
+    READ = 0  # nothing
+    FIRST_WRITE = 1  # nothing: there is nothing else in the transaction
+    LATER_WRITE = 2  # the transaction
+
+
+class Guard:
+    """Stops the statement on one connection: inline budget, KILL QUERY, max_statement_time.
+
+    An inline statement must also move when it meets a large value: SQLite fails with `TooBigError` when one is read, bound or
+    made, which undoes that statement alone.  A DELETE reads none, and asks `fauna_long()`.
+
+    A FIRST_WRITE is stopped by SQLite's interrupt.  A LATER_WRITE is not, for that would cost its transaction: the progress
+    handler in C fails it with SQLITE_NOMEM, and a statement that calls `fauna_tick()` is stopped there by an ordinary error.
+
+    interrupted  the progress handler has raised
+    stop         why the LATER_WRITE is to be stopped
+    """
+
+    __slots__ = (
+        "_fails_writes", "_limit", "_pending", "_stop_at_s", "_ticked", "_timed_looks", "_value_bytes", "inline", "interrupted",
+        "looks_left", "mode", "overran", "pace", "replaying", "stop", "timed", "watch",
+    )  # fmt: skip
+
+    def __init__(self, connection: apsw.Connection | None = None) -> None:
+        """connection: None where nothing runs on the event loop."""
+        self._limit = connection.limit if connection is not None else None
+        self._value_bytes = connection.limit(apsw.SQLITE_LIMIT_LENGTH) if connection is not None else 0
+        self.pace = pace_of(connection) if connection is not None else Pace()
+        self.inline = False
+        self.watch: Watch | None = None
+        self.looks_left = 0
+        self.mode = Mode.READ
+        self.overran = False
+        self.timed = False  # the looks by the clock count; they also come in the engine's own short statements
+        self.replaying = False  # changes that have happened once are made again
+        self._ticked = False
+        self._timed_looks = 0
+        self._pending: Exception | None = None
+        self.interrupted = False
+        self.stop: Exception | None = None
+        self._stop_at_s = 0.0
+        self._fails_writes = False
+
+    def start(self, watch: Watch | None, *, inline: bool, mode: Mode = Mode.READ) -> None:
+        self.watch = self.pace.watch = watch
+        self.pace.spent = 0
+        self.timed = watch is not None
+        self.looks_left = _INLINE_LOOKS if inline else 0
+        if inline is not self.inline:
+            self.inline = self.pace.inline = inline
+            if self._limit is not None:
+                self._limit(apsw.SQLITE_LIMIT_LENGTH, _INLINE_VALUE_BYTES if inline else self._value_bytes)
+        self.mode = mode
+        self._ticked = False
+        self._timed_looks = 0
+        self._pending = self.stop = None
+        self.interrupted = False
+
+    def install(self, connection: apsw.Connection, steps: int) -> None:
+        """Be the connection's progress handler; where C is compiled, it is also called by the clock."""
+        look = self.look
+        connection.set_progress_handler(look, steps)
+        library = native.library(connection)
+        if library is not None:
+            library.watch_progress(connection, look, steps)
+            self._fails_writes = True
+
+    def look(self, by_clock: bool = False) -> bool:
+        """SQLite's progress handler: raising interrupts the statement, and True fails a write."""
+        watch = self.watch
+        reason: Exception | None = watch.stop_reason() if watch is not None else None
+        if by_clock and not self.timed:
+            return False
+        if reason is None and self.looks_left and self._uses_up_budget(by_clock):
+            if self._ticked or self.mode is not Mode.LATER_WRITE:
+                reason = MustMove()
+            else:
+                self.overran = True  # let it finish; whoever asks can keep it off the loop next time
+        if reason is None:
+            return False
+        if self._ticked and self.mode is not Mode.READ:
+            self._pending = reason
+            return False
+        if self.mode is Mode.LATER_WRITE:
+            if self.stop is None:
+                self.stop, self._stop_at_s = reason, time.thread_time() + _WRITE_GRACE_S
+            if time.thread_time() < self._stop_at_s:
+                return False
+            if self._fails_writes:
+                return True
+        self.interrupted = True
+        raise reason
+
+    def _uses_up_budget(self, by_clock: bool) -> bool:
+        if by_clock:
+            self._timed_looks += 1
+            if self._timed_looks >= _INLINE_TIMED_LOOKS:
+                self.looks_left = 0
+        else:
+            self.looks_left -= 1
+        return not self.looks_left
+
+    def worked(self, effort: Effort) -> None:
+        if self.watch is not None:
+            self.watch.add_effort(effort)
+
+    def forget_effort(self) -> None:
+        """The statement is run again another way."""
+        if self.watch is not None:
+            self.watch.effort = None
+
+    def tick(self, *arguments: object) -> int:
+        """fauna_tick(): 1, or the error that stops the statement."""
+        self._ticked = True
+        if self._pending is not None:
+            reason, self._pending = self._pending, None
+            raise reason
+        return 1
+
+    def meet_long_row(self, *arguments: object) -> int:
+        """fauna_long(): 1 off the event loop."""
+        if self.inline:
+            raise MustMove
+        return 1
+
+    def is_replaying(self, *arguments: object) -> int:
+        """fauna_replaying(): 1 while what has happened before is done again."""
+        return int(self.replaying)
+
+
+class Handle:
+    """One connection with its guard and a cursor that is used again and again.
+
+    in_c              what runs queries in C, where that can be
+    read_transaction  for `lasting_reads`, which says what `reads_at` is
+    """
+
+    __slots__ = (
+        "_versions", "cache", "connection", "cursor", "execute", "guard", "has_versions", "in_c", "read_transaction", "reads_at",
+    )  # fmt: skip
+
+    def __init__(self, connection: apsw.Connection, guard: Guard, versions: Path | None = None, cache_kib: int = 0) -> None:
+        """versions: the file of row versions, which a statement may need."""
+        self.connection = connection
+        self.guard = guard
+        self.cache = PageCache(connection, cache_kib)
+        self.in_c: PacketReader | None = None
+        self.read_transaction: ReadTransaction | None = None
+        self.reads_at = NOWHERE
+        self._versions = versions
+        self.has_versions = False  # that file is attached
+        self.cursor = connection.cursor()
+        self.execute = self.cursor.execute
+
+    def attach_versions(self, failed: apsw.Error) -> bool:
+        """Whether a statement failed because it reads row versions, whose file was not attached: now it is; run it again.
+
+        Not before, because a transaction that begins, and a commit, look at every file that is attached."""
+        if self.has_versions or self._versions is None or f"no such table: {SCHEMA}." not in str(failed):
+            return False
+        if not self._versions.exists():
+            return False
+        self.end_reading()
+        name = quote(str(self._versions))
+        self.connection.cursor().execute(f"ATTACH 'file:{name}?mode=ro' AS {SCHEMA}")
+        self.has_versions = True
+        return True
+
+    def end_reading(self) -> None:
+        """End the transaction that `lasting_reads` has left open."""
+        if self.reads_at != NOWHERE and self.read_transaction is not None and self.read_transaction.end():
+            self.reads_at = NOWHERE
+
+    def detach_versions(self) -> None:
+        """No transaction is open."""
+        self.connection.cursor().execute(f"DETACH {SCHEMA}")
+        self.has_versions = False
+
+    def set_cache(self, kib: int) -> None:
+        """How much of the file it may keep in memory."""
+        self.guard.start(None, inline=False)
+        self.execute(f"PRAGMA cache_size = -{kib}").fetchall()
+        self.cache.kib = kib
+
+    def pages(self) -> int:
+        """Of the file, as the open transaction has it."""
+        self.guard.start(None, inline=False)
+        return int(self.execute("PRAGMA page_count").fetchall()[0][0])  # type: ignore[arg-type]
+
+    def renew_cursor(self) -> apsw.Cursor:
+        """The cursor in use, which is the caller's from now on."""
+        cursor = self.cursor
+        self.cursor = self.connection.cursor()
+        self.execute = self.cursor.execute
+        return cursor
+
+    def close(self) -> None:
+        self.cache.close()
+        if self.in_c is not None:
+            self.in_c.close()
+        if self.read_transaction is not None:
+            self.read_transaction.close()
+        self.connection.close(True)
+
+
+def open_connection(
+    path: Path, configure: Configure, settings: EngineSettings, *, writer: bool, busy: bool = False, versions: Path | None = None
+) -> Handle:
+    """A connection as all of ours are: WAL, no sync at commit, no checkpoint of its own.
+
+    `busy`: it runs what many sessions ask, so it keeps more prepared statements and pages.  `versions`: see Handle.
+    """
+    flags = apsw.SQLITE_OPEN_READWRITE | (apsw.SQLITE_OPEN_CREATE if writer else 0)
+    connection = connect(path, flags=flags, statements=settings.statement_cache if busy else settings.reader_statement_cache)
+    try:
+        connection.set_busy_timeout(_BUSY_TIMEOUT_MS)
+        cache_kib = settings.reader_cache_kib
+        if busy:
+            cache_kib = settings.writer_cache_kib if writer else settings.inline_cache_kib
+        _set_pragmas(connection, settings, cache_kib, writer=writer)
+        guard = Guard(connection)
+        connection.create_scalar_function("fauna_tick", guard.tick, 0)
+        connection.create_scalar_function("fauna_long", guard.meet_long_row, 0)
+        if not writer:  # they lock rows; a reader only explains statements that have them
+            connection.create_scalar_function("fauna_hold", _locks_nothing, 2)
+            connection.create_scalar_function("fauna_leave", _locks_nothing, 2)
+            FreeRows(connection)
+        configure(connection)
+        if writer:
+            connection.create_scalar_function("fauna_replaying", guard.is_replaying, 0)
+        guard.install(connection, settings.inline_steps)
+        if not writer:
+            connection.execute("PRAGMA query_only = ON")
+        tell_efforts(connection, guard.worked)
+        handle = Handle(connection, guard, versions, cache_kib)
+        library = native.library(connection)
+        if library is not None and writer:
+            connection.execute("PRAGMA schema_version").fetchall()  # it opens the log
+            library.gather_log_writes(connection)
+        elif library is not None:
+            kept_max = settings.statement_cache if busy else settings.reader_statement_cache
+            handle.in_c = PacketReader(library, connection, guard, kept_max=kept_max, rows_max=settings.inline_rows)
+            handle.read_transaction = library.ReadTransaction(connection)
+        return handle
+    except BaseException:
+        connection.close(True)
+        raise
+
+
+def open_for_thread(path: Path, collate: Configure, settings: EngineSettings) -> apsw.Connection:
+    """A reader's connection for a thread in C: it knows collations, and no function that is not SQLite's own."""
+    connection = connect(path, flags=apsw.SQLITE_OPEN_READWRITE, statements=0)
+    try:
+        _set_pragmas(connection, settings, settings.inline_cache_kib, writer=False)
+        connection.execute("PRAGMA query_only = ON")
+        connection.limit(apsw.SQLITE_LIMIT_LENGTH, _INLINE_VALUE_BYTES)
+        collate(connection)
+        return connection
+    except BaseException:
+        connection.close(True)
+        raise
+
+
+def _locks_nothing(*row: object) -> int:
+    return 0
+
+
+def _set_pragmas(connection: apsw.Connection, settings: EngineSettings, cache_kib: int, *, writer: bool) -> None:
+    if writer:
+        connection.execute(f"PRAGMA page_size = {settings.page_size}")
+        connection.execute("PRAGMA journal_mode = WAL")
+    connection.execute("PRAGMA synchronous = NORMAL")
+    connection.execute(SQLITE_FULL_SYNC)
+    connection.execute("PRAGMA secure_delete = OFF")
+    connection.execute("PRAGMA foreign_keys = OFF")
+    connection.execute("PRAGMA recursive_triggers = ON")
+    connection.execute("PRAGMA cell_size_check = ON")
+    # What a long statement would undo, and sorts, spill to files: memory stays bounded.
+    spill_to_files(connection)
+    connection.execute(f"PRAGMA mmap_size = {settings.mmap_bytes}")
+    connection.execute(f"PRAGMA cache_size = -{cache_kib}")
+    connection.execute(f"PRAGMA journal_size_limit = {settings.truncate_pages * settings.page_size}")
+    connection.wal_autocheckpoint(0)
+    connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)
+    connection.config(apsw.SQLITE_DBCONFIG_DQS_DDL, 0)
+    connection.config(apsw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1)
+    connection.config(apsw.SQLITE_DBCONFIG_LEGACY_ALTER_TABLE, 0)

@@ -1,0 +1,133 @@
+"""Copying a shard's file while it is written to, and what makes of the copy a file of another database directory.
+
+A copy is an image (`shard.sealed_images`), as one read transaction sees the file; its rows and blocks are of one moment.
+"""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import IO, Final
+
+import apsw
+
+from fauna.catalog.sqlite import store
+from fauna.encryption import keyring
+from fauna.operating_system import sync_file
+from fauna.shard.atomic_ddl import NO_SCRIPT
+from fauna.shard.sealed_images import is_image, remove_image, write_image
+from fauna.shard.sqlite.connection import Configure, open_connection
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.two_phase import prepared_records
+from fauna.shard.sqlite_files import connect, uri_to_make
+
+_PAGES_AT_ONCE: Final = 1024
+_FREE_BYTES_MIN: Final = 64 << 20
+_RECEIVED: Final = ".image"
+_STEPS_BETWEEN_LOOKS: Final = 200_000
+Told = Callable[[int, int], None]
+"""Is called often with the bytes that are done and all of them, and may raise."""
+
+
+def must_have_room(path: Path, directory: Path) -> None:
+    """OSError with what is missing, unless a copy of the file fits into the directory."""
+    needed = path.stat().st_size + _FREE_BYTES_MIN
+    free = shutil.disk_usage(directory).free
+    if free < needed:
+        raise OSError(f"'{directory}' has {free >> 20:,} MiB free, {needed >> 20:,} MiB are needed")
+
+
+def copy_file(path: Path, copy: Path, configure: Configure, told: Told) -> None:
+    """Make an image of a shard's file as it is at one moment, which nobody else may read.  apsw.Error when it cannot be read or
+    written.  configure: registers what definitions name."""
+    write_image(copy).close()
+    handle = open_connection(path, configure, EngineSettings(), writer=False)
+    try:
+        if is_image(copy):
+            write_anew(handle.connection, copy, told)
+        else:
+            handle.execute("BEGIN")  # so that all steps see one moment
+            _copy_pages(handle.connection, copy, told)
+    finally:
+        handle.close()
+
+
+def _copy_pages(connection: apsw.Connection, copy: Path, told: Told) -> None:
+    target = connect(copy)
+    try:
+        for pragma in ("journal_mode = OFF", "synchronous = OFF", "locking_mode = EXCLUSIVE"):
+            target.execute(f"PRAGMA {pragma}")
+        (size,) = connection.execute("PRAGMA page_size").fetchall()[0]
+        assert isinstance(size, int)
+        with target.backup("main", connection, "main") as pages:
+            while not pages.done:
+                pages.step(_PAGES_AT_ONCE)
+                told((pages.page_count - pages.remaining) * size, pages.page_count * size)
+    finally:
+        target.close(True)
+
+
+def write_anew(connection: apsw.Connection, path: Path, told: Told) -> None:
+    """Write what a connection sees to a new file, encrypted as the directory is that it is in: pages have another form there."""
+    (pages,) = connection.execute("PRAGMA page_count").fetchall()[0]
+    (size,) = connection.execute("PRAGMA page_size").fetchall()[0]
+    assert isinstance(pages, int) and isinstance(size, int)
+
+    def look() -> bool:
+        told(min(path.stat().st_size if path.exists() else 0, pages * size), pages * size)
+        return False
+
+    connection.set_progress_handler(look, _STEPS_BETWEEN_LOOKS)
+    connection.execute("PRAGMA query_only = OFF")
+    connection.execute("VACUUM INTO ?", (uri_to_make(path),))
+    connection.set_progress_handler(None)
+    told(pages * size, pages * size)
+
+
+@contextmanager
+def received(path: Path, configure: Configure) -> Iterator[IO[bytes]]:
+    """Write an image into the file that this gives: at the end there is the shard's file at `path`, on disk."""
+    if keyring.key_of(path) is None:
+        with write_image(path) as file:
+            yield file
+            file.flush()
+            sync_file(file.fileno())
+        return
+    image = path.with_name(f"{path.name}{_RECEIVED}")
+    try:
+        with write_image(image) as file:
+            yield file
+        with closing(connect(image)) as connection:
+            configure(connection)
+            write_anew(connection, path, lambda done, total: None)
+        with path.open("rb") as written:
+            sync_file(written.fileno())
+    finally:
+        remove_image(image)
+
+
+def leave_behind(copy: Path) -> int:
+    """Drop what belongs to transactions and sessions of the moment when the file was copied; how many were prepared."""
+    connection = connect(copy)
+    try:
+        counting = f"SELECT count(*) FROM {prepared_records.TABLE} WHERE {prepared_records.WITHOUT_PARTS}"
+        (count,) = connection.execute(counting).fetchall()[0]
+        connection.execute(f"DELETE FROM {prepared_records.TABLE}")
+        for (name,) in connection.execute(store.FIND_LEFT_TEMPORARIES).fetchall():
+            connection.execute(f'DROP TABLE "{name}"')
+        assert isinstance(count, int)
+        return count
+    finally:
+        connection.close(True)
+
+
+def complete(path: Path) -> None:
+    """What no block has: how many DDL statements a shard has run, which is the same on all of them."""
+    connection = connect(path)
+    try:
+        connection.execute("INSERT OR REPLACE INTO definition_count VALUES (1, 0)")
+        connection.execute("INSERT OR REPLACE INTO definition_script VALUES (1, ?)", (NO_SCRIPT,))
+    finally:
+        connection.close(True)

@@ -1,0 +1,45 @@
+"""The format of a shard's file: the engine's own tables, and never a newer one by mistake."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import apsw
+
+from fauna.errors import StartError
+from fauna.shard.sqlite.chain import block_sealer
+from fauna.shard.sqlite.two_phase import prepared_records
+
+FORMAT_VERSION: Final = 2
+"""2: commits are sealed.  A file of format 1 has rows that no block has."""
+CREATE_META: Final = "CREATE TABLE IF NOT EXISTS fauna_meta (key TEXT PRIMARY KEY, value ANY) STRICT, WITHOUT ROWID"
+ENGINE_TABLES: Final = (CREATE_META, prepared_records.CREATE, *block_sealer.CREATE)
+"""The engine's own tables."""
+
+
+def check_format(connection: apsw.Connection, path: Path) -> None:
+    """Create the engine's own tables in a new file; refuse one of another format, and leave it as it is."""
+    connection.execute("BEGIN IMMEDIATE")
+    try:
+        _check_version(connection, path)
+        for statement in ENGINE_TABLES:
+            connection.execute(statement)
+        connection.execute("INSERT INTO fauna_meta VALUES ('format', ?) ON CONFLICT DO NOTHING", (FORMAT_VERSION,))
+        connection.execute("COMMIT")
+    except BaseException:
+        if connection.in_transaction:
+            connection.execute("ROLLBACK")
+        raise
+
+
+def _check_version(connection: apsw.Connection, path: Path) -> None:
+    if not connection.table_exists("main", "fauna_meta"):
+        return  # it is new
+    version = connection.execute("SELECT value FROM fauna_meta WHERE key = 'format'").get
+    if version == FORMAT_VERSION or version is None:
+        return
+    written = f"'{path}' was written by {{}} version of FaunaDB (format {version}; this one knows {FORMAT_VERSION})"
+    if isinstance(version, int) and version < FORMAT_VERSION:
+        raise StartError(written.format("an older"), "start that version, dump with mariadb-dump, and load the dump here")
+    raise StartError(written.format("a newer"), "install that version, or give another data directory")

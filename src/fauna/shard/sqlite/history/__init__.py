@@ -1,0 +1,1 @@
+"""Row and catalog versions for time-travel queries, derived from the chain."""

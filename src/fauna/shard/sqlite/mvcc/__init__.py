@@ -1,0 +1,1 @@
+"""Multi-version concurrency control: snapshots, write sets, row locks and conflict detection."""

@@ -1,0 +1,190 @@
+"""Mixed mode: reads at the old snapshot, writes at the latest state, first committer wins.
+
+Entered when a REPEATABLE READ transaction writes for the first time and something that it has read was changed meanwhile.
+`changed` (what others committed since the snapshot) stays as it is: the write lock is held until the end.
+
+A read that needs both, rows that this transaction wrote and rows that others changed, is answered by pretending:
+inside a savepoint the rows that others changed are put back as the snapshot has them, the query runs, and all of
+it is undone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import islice
+from typing import TYPE_CHECKING
+
+import apsw
+
+from fauna.shard.conflict import Place, is_changed, place_of
+from fauna.shard.memory_rows import MemoryRows
+from fauna.shard.shard import MatchCheck, Params, TableAccess
+from fauna.shard.sqlite.columns import read_columns
+from fauna.shard.sqlite.connection import Handle
+from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.full_text import silence_triggers
+from fauna.shard.sqlite.mvcc.write_set import Change
+from fauna.shard.sqlite.open_results import OpenResults
+from fauna.shard.sqlite.reader_pool import AnyRows
+from fauna.sqltypes import MustMove, Row
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard_parts import ShardParts
+
+_PRETEND = "fauna_pretend"
+
+
+class MixedMode:
+    __slots__ = ("_changed", "_reader", "_shard", "_written")
+
+    def __init__(
+        self, shard: ShardParts, reader: Handle, changed: dict[str, set[int] | None], written: set[str] | None = None
+    ) -> None:
+        self._shard = shard
+        self._reader = reader
+        self._changed = changed
+        self._written = written if written is not None else set()
+
+    def query(
+        self, results: OpenResults, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool
+    ) -> AnyRows | None:
+        """None: the answer cannot be told."""
+        tables = [access.table for access in reads]
+        place = place_of(tables, self._written, self._changed)
+        if place is Place.SNAPSHOT:
+            return results.query(self._reader, sql, params, inline=inline)
+        if place is Place.LATEST:
+            return results.query(self._shard.writer.handle, sql, params, inline=inline)
+        if inline:
+            raise MustMove
+        rows = self._pretend(results, sql, params, {table for table in tables if table in self._changed})
+        return MemoryRows(rows) if rows is not None else None
+
+    def may_write(self, results: OpenResults, match: MatchCheck, *, inline: bool) -> bool:
+        """Whether none of the rows that the client means, by the snapshot, was changed by others."""
+        return match.table not in self._changed or self._none_changed(results, self._reader, match, inline=inline)
+
+    def may_lock(self, results: OpenResults, match: MatchCheck, *, inline: bool) -> bool:
+        """Whether none of the rows that match now was changed by others."""
+        if match.table not in self._changed:
+            return True
+        return self._none_changed(results, self._shard.writer.handle, match, inline=inline)
+
+    def are_mine(self, changes: Sequence[Change], start: int, whole: set[str]) -> bool:
+        """Whether none of the rows just written was changed by others."""
+        changed, written = self._changed, self._written
+        for table, _, rowid, rowid_new, _, _ in changes[start:]:
+            written.add(table)
+            if table in changed and (is_changed(table, rowid, changed) or is_changed(table, rowid_new, changed)):
+                return False
+        written |= whole
+        return whole.isdisjoint(changed)
+
+    def _none_changed(self, results: OpenResults, handle: Handle, match: MatchCheck, *, inline: bool) -> bool:
+        rows = results.query(handle, match.sql, match.params, inline=inline)
+        try:
+            for row in rows:
+                rowid = row[0]
+                if rowid is None:
+                    continue  # an outer join has found none
+                if not isinstance(rowid, int) or is_changed(match.table, rowid, self._changed):
+                    return False
+        finally:
+            rows.close()
+        return True
+
+    # -- pretending
+
+    def _pretend(self, results: OpenResults, sql: str, params: Params, tables: set[str]) -> list[Row] | None:
+        """The query's rows at the snapshot plus this transaction's writes; None when that cannot be told."""
+        writer = self._shard.writer
+        rows_max = self._shard.settings.mixed_read_rows_max
+        if any(rowids is None or len(rowids) > rows_max for rowids in (self._changed[table] for table in tables)):
+            return None
+        if not writer.noted.whole.isdisjoint(tables):
+            return None  # its own rows are too many to tell from those of others
+        connection = writer.handle.connection
+        self._reader.guard.start(None, inline=False)
+        writer.savepoint(_PRETEND)
+        writer.noted.pretending = True
+        writer.handle.guard.replaying = True
+        silence_triggers(connection)
+        try:
+            for table in tables:
+                self._put_back(table)
+            writer.handle.guard.start(results.watch, inline=False)
+            rows: list[Row] = list(islice(self._run(writer.handle, sql, params), rows_max + 1))
+            return rows if len(rows) <= rows_max else None
+        except apsw.ConstraintError:
+            return None  # a unique key that I wrote is that of a row that others removed
+        except apsw.Error as raised:
+            raise translate(raised) from None
+        finally:
+            writer.rollback_to(_PRETEND, len(writer.noted.changes))
+            writer.release(_PRETEND)
+            connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1)
+            writer.handle.guard.replaying = False
+            writer.noted.pretending = False
+
+    @staticmethod
+    def _run(handle: Handle, sql: str, params: Params) -> apsw.Cursor:
+        try:
+            return handle.connection.execute(sql, params)
+        except apsw.SQLError as failed:
+            if not handle.attach_versions(failed):
+                raise
+        return handle.connection.execute(sql, params)
+
+    def _put_back(self, table: str) -> None:
+        """Restore the rows that others have changed, except those that this transaction has overwritten since."""
+        changed, writer = self._changed[table], self._shard.writer
+        assert changed is not None
+        written = changed & {rowid for change in writer.noted.changes if change[0] == table for rowid in change[2:4]}
+        unwritten = changed - written
+        overwritten = self._snapshot_rowids(table, written) if written else written
+        connection = writer.handle.connection
+        columns = _columns(self._reader.connection, table)
+        names = ", ".join(f'"{column}"' for column in columns)
+        marks = ", ".join("?" * len(columns))
+        connection.executemany(f'DELETE FROM "{table}" WHERE rowid = ?', [(rowid,) for rowid in unwritten])
+        # A row whose rowid has been reused gets a new one, after all others have theirs.
+        for rowid in [*(unwritten - overwritten), *(written - overwritten)]:
+            for row in self._reader.connection.execute(f'SELECT {names} FROM "{table}" WHERE rowid = ?', (rowid,)):
+                values = (None, *row[1:]) if rowid in written else row
+                connection.execute(f'INSERT INTO "{table}" ({names}) VALUES ({marks})', values)
+
+    def _snapshot_rowids(self, table: str, written: set[int]) -> set[int]:
+        """Map the rowids of written rows to those of the same rows in the snapshot, by their keys.
+
+        A hidden rowid does not identify a row: REPLACE assigns a new one, and SQLite reuses that of a deleted last row."""
+        snapshot = self._reader.connection
+        key = _visible_key(snapshot, table)
+        if not key:
+            return written
+        names, equal = ", ".join([f'"{name}"' for name in key]), " AND ".join([f'"{name}" = ?' for name in key])
+        key_of, found = f'SELECT {names} FROM "{table}" WHERE rowid = ?', set()
+        for rowid in written:
+            committed = self._shard.read_latest(key_of, (rowid,), inline=False, watch=None)
+            for values in (*committed, *self._shard.writer.handle.connection.execute(key_of, (rowid,))):
+                found.update([row[0] for row in snapshot.execute(f'SELECT rowid FROM "{table}" WHERE {equal}', values)])
+        return found
+
+
+def _visible_key(connection: apsw.Connection, table: str) -> list[str]:
+    """Return the columns of the first unique key without NULLs, if the table has a hidden rowid as its first column."""
+    if _columns(connection, table)[0] not in ("rowid", "_rowid"):
+        return []
+    required = {name for (name,) in connection.execute('SELECT name FROM pragma_table_info(?) WHERE "notnull"', (table,))}
+    unique = 'SELECT name FROM pragma_index_list(?) WHERE "unique" AND NOT partial ORDER BY length(name), name'
+    for (index,) in connection.execute(unique, (table,)).fetchall():
+        key = [name for (name,) in connection.execute("SELECT name FROM pragma_index_info(?) ORDER BY seqno", (index,))]
+        if required.issuperset(key):
+            return key
+    return []
+
+
+def _columns(connection: apsw.Connection, table: str) -> list[str]:
+    """The stored columns, with the rowid under its own name when no column is an alias of it."""
+    columns = read_columns(connection.execute, table)
+    written = [column.name for column in columns.columns if not column.computed]
+    return written if columns.rowid else ["rowid", *written]

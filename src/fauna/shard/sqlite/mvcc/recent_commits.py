@@ -1,0 +1,176 @@
+"""What recent commits changed, and which snapshots are open.
+
+Commits are numbered from 1 in this process.  A snapshot at position p sees the commits 1..p.  What a commit changed
+is kept while a snapshot older than it is open, and the last few in any case, for `changes`.
+"""
+
+from __future__ import annotations
+
+import threading
+from array import array
+from collections import deque
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final
+
+from fauna import native
+from fauna.shard.sqlite.mvcc.write_set import Change
+from fauna.shard.sqlite.settings import EngineSettings
+
+# "Some table that never conflicts was changed": makes a commit count as one that changed something.
+SOMETHING: Final = ""
+_PACKED_FROM: Final = 64
+
+
+class PackedChanges:
+    """Many changes without what the rows held: some bytes for each, not a tuple with its own numbers and names."""
+
+    __slots__ = ("_kinds", "_numbers", "_rowids")
+
+    def __init__(self, changes: Sequence[Change]) -> None:
+        kinds: dict[tuple[str, str], int] = {}
+        self._numbers = array("I", [kinds.setdefault((change[0], change[1]), len(kinds)) for change in changes])
+        self._rowids = array("q", [rowid for change in changes for rowid in change[2:4]])
+        self._kinds = list(kinds)
+
+    def __len__(self) -> int:
+        return len(self._numbers)
+
+    def __contains__(self, change: object) -> bool:
+        return any(change == each for each in self)
+
+    def __iter__(self) -> Iterator[Change]:
+        rowids = iter(self._rowids)
+        for number in self._numbers:
+            table, op = self._kinds[number]
+            yield table, op, next(rowids), next(rowids), None, None
+
+
+class Commit:
+    """whole: tables any row of which may have changed"""
+
+    __slots__ = ("changes", "position", "whole")
+
+    def __init__(self, position: int, changes: Collection[Change], whole: frozenset[str]) -> None:
+        self.position: Final = position
+        self.changes: Final = changes
+        self.whole: Final = whole
+
+    def add_to(self, changed: dict[str, set[int] | None]) -> None:
+        """Add what this commit changed to what others did."""
+        for change in self.changes:
+            rowids = changed.setdefault(change[0], set())
+            if rowids is not None:
+                rowids.add(change[2])
+                rowids.add(change[3])
+        for table in self.whole:
+            if table != SOMETHING:
+                changed[table] = None
+
+
+class RecentCommits:
+    """Appended to by whoever holds the write lock; asked by anyone."""
+
+    def __init__(self, settings: EngineSettings) -> None:
+        self._settings = settings
+        self._lock = threading.Lock()
+        self._commits: deque[Commit] = deque()
+        self._rows = 0
+        self._snapshots: dict[int, int] = {}  # position -> how many are open
+        self.position = 0
+        # True from before a COMMIT until it is in here: a snapshot opened meanwhile may or may not see it.
+        self.committing = False
+        self.generation = native.generation()  # both for threads in C
+
+    def begin_commit(self) -> None:
+        """`append` follows, or `give_up_commit`."""
+        self.committing = True
+        self.generation.unsettle()
+
+    def give_up_commit(self) -> None:
+        """It has changed nothing."""
+        self.committing = False
+        self.generation.rise()
+
+    def append(self, changes: Sequence[Change], whole: frozenset[str]) -> None:
+        """The commit in progress is done."""
+        kept = changes if len(changes) < _PACKED_FROM else PackedChanges(changes)
+        lock = self._lock
+        lock.acquire()  # `with` takes longer where this is compiled
+        try:
+            position = self.position + 1
+            self._commits.append(Commit(position, kept, whole))
+            self._rows += len(changes) + 1
+            self._trim()
+            self.position = position
+            self.committing = False
+            self.generation.rise()
+        finally:
+            lock.release()
+
+    def pin(self) -> int:
+        """A snapshot is about to be opened: remember everything from here on.  Give the result to `unpin`."""
+        with self._lock:
+            position = self.position
+            self._snapshots[position] = self._snapshots.get(position, 0) + 1
+            return position
+
+    def unpin(self, position: int) -> None:
+        with self._lock:
+            left = self._snapshots[position] - 1
+            if left:
+                self._snapshots[position] = left
+            else:
+                del self._snapshots[position]
+
+    def since(self, position: int) -> list[Commit] | None:
+        """The commits after `position`; None when they are no longer known."""
+        with self._lock:
+            missing = self.position - position
+            if missing > len(self._commits):
+                return None
+            return [self._commits[index] for index in range(-missing, 0)]
+
+    def remembered(self, position: int) -> list[Commit]:
+        """The commits after `position` that are still known, oldest first."""
+        with self._lock:
+            return [commit for commit in self._commits if commit.position > position]
+
+    def watch(self) -> CommitWatch:
+        return CommitWatch(self)
+
+    @property
+    def open_snapshots(self) -> int:
+        return sum(self._snapshots.values())
+
+    def _trim(self) -> None:
+        commits = self._commits
+        oldest = next(iter(self._snapshots), self.position)  # positions only go up, so they are in order
+        settings = self._settings
+        while commits and (
+            self._rows > settings.recent_rows_max
+            or (len(commits) > settings.recent_commits_min and commits[0].position <= oldest)
+        ):
+            self._rows -= len(commits.popleft().changes) + 1
+
+
+class CommitWatch:
+    """Implements `shard.ChangeWatch`."""
+
+    def __init__(self, recent_commits: RecentCommits) -> None:
+        self._recent_commits = recent_commits
+        self._position = recent_commits.pin()
+
+    def news(self) -> dict[str, set[int] | None] | None:
+        recent_commits, before = self._recent_commits, self._position
+        self._position = recent_commits.pin()
+        commits = recent_commits.since(before)
+        recent_commits.unpin(before)
+        if commits is None:
+            return None
+        changed: dict[str, set[int] | None] = {}
+        for commit in commits:
+            commit.add_to(changed)
+        return changed
+
+    def close(self) -> None:
+        self._recent_commits.unpin(self._position)

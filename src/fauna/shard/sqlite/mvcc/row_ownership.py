@@ -1,0 +1,35 @@
+"""Whether what a transaction has written belongs to its shard still: rows may have been given to another one meanwhile."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from fauna.shard.shard import Homes
+from fauna.shard.sqlite.mvcc.recent_commits import SOMETHING
+from fauna.shard.sqlite.mvcc.write_set import STATEMENT
+from fauna.shard.sqlite.open_results import OpenResults
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard_parts import ShardParts
+
+
+def are_at_home(shard: ShardParts, homes: Homes, placed: int, results: OpenResults) -> bool:
+    """Of the rows in the writer's open transaction; `placed`: the version of the homes by which that was seen to."""
+    if homes.version == placed:
+        return True
+    writer = shard.writer
+    if not writer.noted.whole <= {SOMETHING, *writer.noted.many}:
+        return False  # which rows, nobody knows
+
+    def is_at_home(table: str, rowid: int) -> bool:
+        found = homes.key_query(table)
+        if found is None:
+            return True
+        sql, shard_of = found
+        rows = results.query(writer.handle, sql, (rowid,), inline=False).fetch(1)
+        return not rows or shard_of(rows[0]) == shard.number
+
+    for change in writer.noted.changes:
+        if change[0] != STATEMENT and change[1] != "DELETE" and not is_at_home(change[0], change[3]):
+            return False
+    return all(is_at_home(table, rowid) for table, rowids in writer.noted.many.items() for rowid in rowids)

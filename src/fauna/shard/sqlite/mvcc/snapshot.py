@@ -1,0 +1,379 @@
+"""The state that a transaction reads from REPEATABLE READ on, and how a conflict is found: the first to commit wins.
+
+A snapshot *moves* to the state of now when nothing that the transaction has read is different there.  A row that others have
+changed since may be written only after such a move; else the transaction ends with error 1213.  The rules are `shard.conflict`.
+
+As in InnoDB, the first plain read fixes the snapshot.  There are no gap locks, so a write or locking read with a condition opens
+a *provisional* one, which stays behind only if another transaction has since committed a matching row (a phantom).
+
+A transaction that *overwrites* (innodb_snapshot_isolation=OFF) checks nothing: it writes the latest rows, and reads its snapshot
+with its own rows over it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, Any, Final, NoReturn
+
+import apsw
+
+from fauna.errors import SqlError, error
+from fauna.result.packets import PacketQuery
+from fauna.shard.conflict import Place, ReadSet, SnapshotFate, decide, is_changed, place_of
+from fauna.shard.engine_errors import EngineError
+from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess, Terms
+from fauna.shard.sqlite.connection import Handle
+from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode
+from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
+from fauna.shard.sqlite.open_results import OpenResults
+from fauna.shard.start_gate import StartGate
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard_parts import ShardParts
+
+# How often opening a snapshot is tried again when a commit falls into it.
+_TRIES: Final = 4
+_LATER_MAX: Final = 256
+_CONDITIONS_MAX: Final = 64
+_RESTORED_ROWS_MAX: Final = 1000
+_NO_TABLES: Final[frozenset[str]] = frozenset()
+
+
+class Snapshot:
+    """reader      the connection that has it; None: it is not open, and the state of now may be read
+    reads       what the transaction has read, at whatever time; None: nothing
+    mixed       set when it had to stay behind while the write lock is held to the end
+    found_rows  by conditions, at the latest state, to write or lock them
+    conditions  of those that came before the first plain read
+    provisional it was opened for these conditions, and nothing has been read from it
+    queues      tables of which it has passed over locked rows: what it finds there depends on the moment, whatever the snapshot
+    """
+
+    __slots__ = (
+        "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
+        "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts",
+    )  # fmt: skip
+
+    def __init__(
+        self, shard: ShardParts, results: OpenResults, siblings: Siblings | None, abort: Callable[[str], object],
+        starts: StartGate | None, terms: Terms,
+    ) -> None:  # fmt: skip
+        """results: of the transaction.  siblings: those that it moves with.  abort: ends the transaction with an error.
+        starts: through which the transaction has come, if it has."""
+        self._shard = shard
+        self._results = results
+        self._siblings = siblings
+        self._abort = abort
+        self._overwrites = terms.overwrites
+        self._starts = starts
+        self.reader: Handle | None = None
+        self._reads: ReadSet | None = None
+        self._read_later: list[tuple[PacketQuery, bytes]] = []  # what is in `reads` once somebody asks for it
+        self.mixed: MixedMode | None = None
+        self.found_rows = False
+        self.conditions: list[MatchCheck] = []
+        self.provisional = False
+        self.queues = _NO_TABLES
+        self._position = 0
+        self._changed: dict[str, set[int] | None] = {}  # by others, from `_position` up to `_changed_to`
+        self._changed_to = 0
+        self._pinned = False  # it does not move any more
+
+    def open(self) -> Handle:
+        """Fix the state that is read, if it is not fixed yet."""
+        if self.reader is not None:
+            return self.reader
+        shard = self._shard
+        reader = shard.pool.take()
+        try:
+            self._position = _begin_read(reader, shard.recent_commits)
+        except BaseException:
+            shard.pool.give(reader)
+            raise
+        self.reader = reader
+        if self._starts is not None:
+            self._starts.snapshot_opened()
+        self._changed = {}
+        self._changed_to = self._position
+        return reader
+
+    def open_all(self) -> Handle:
+        """Fix the snapshot for a plain read, with those of the siblings."""
+        if self.reader is not None and not self.provisional:
+            return self.reader
+        if self._siblings is not None:
+            self._siblings.open_snapshot()
+        elif self.provisional:
+            self._moved()
+            self.confirm()
+        return self.reader or self.open()
+
+    def note_condition(self, match: MatchCheck) -> None:
+        """Record the condition of a write or locking read that has succeeded."""
+        if (self.reader is None or self.provisional) and len(self.conditions) < _CONDITIONS_MAX and not self.overwrites:
+            self.conditions.append(match)
+
+    def confirm(self) -> None:
+        """A plain read makes a provisional snapshot final."""
+        self.provisional = False
+        self._pinned = self._pinned or bool(self.conditions)
+        self.conditions = []
+
+    def _has_phantoms(self) -> bool:
+        if not self._catch_up():
+            return False
+        for match in self.conditions:
+            changed = self._changed.get(match.table)
+            if changed:
+                with suppress(SqlError, EngineError):  # the table may have been altered since
+                    with closing(self._shard.autocommit_query(match.sql, match.params, inline=False)) as rows:
+                        if any(row[0] in changed for row in rows):
+                            return True
+        return False
+
+    def is_latest(self) -> bool:
+        """Whether nobody has committed since it was opened, or has begun to: what any connection has read by now is of it."""
+        recent_commits = self._shard.recent_commits
+        return not recent_commits.committing and recent_commits.position == self._position
+
+    def close(self) -> None:
+        self.mixed = None
+        reader, self.reader = self.reader, None
+        if reader is not None:
+            if self._starts is not None:
+                self._starts.snapshot_closed()
+            if self._results.streams:
+                self._results.detach()
+            _end_read(reader)
+            self._shard.pool.give(reader)
+            self._shard.recent_commits.unpin(self._position)
+
+    def end(self) -> None:
+        """The transaction is over: it is freed when nobody asks for it any more, if what it is made of lets go of it."""
+        if self.reader is not None:
+            self.close()
+        self._abort = _is_over
+        self._read_later = []
+
+    def pin(self) -> None:
+        """Before others write again, keep the rows that were found by a condition from gaining phantoms."""
+        if self.reader is None and self.conditions and self._siblings is None:
+            self.open()
+            self.provisional = True
+        self._pinned = self.reader is not None and not self.provisional
+
+    @property
+    def overwrites(self) -> bool:
+        return self._overwrites is not None and self._overwrites()
+
+    @property
+    def checks_writes(self) -> bool:
+        """Whether a row that others have changed since the snapshot is a conflict."""
+        return self.reader is not None and not self.overwrites
+
+    @property
+    def is_binding(self) -> bool:
+        """Whether a plain read has fixed it, and writes are checked against it."""
+        return self.checks_writes and not self.provisional
+
+    @property
+    def reads(self) -> ReadSet | None:
+        if self._read_later:
+            later, self._read_later = self._read_later, []
+            for query, packet in later:
+                self.remember(query.reads(packet))
+        return self._reads
+
+    def remember(self, reads: Sequence[TableAccess]) -> None:
+        if self._reads is None:
+            self._reads = ReadSet()
+        for access in reads:
+            self._reads.add(access)
+
+    def remember_everything(self) -> None:
+        self._reads = ReadSet()
+        self._reads.add_everything()
+
+    def remember_later(self, query: PacketQuery, packet: bytes) -> None:
+        """What a transaction has read is asked only if it writes."""
+        self._read_later.append((query, packet))
+        if len(self._read_later) >= _LATER_MAX:
+            self.reads  # noqa: B018 (works off what is kept)
+
+    # -- what others have changed
+
+    def changed_by_others(self) -> dict[str, set[int] | None]:
+        """What others have committed since.  Error 1213 when that is no longer known."""
+        if not self._catch_up():
+            self._deadlock()
+        return self._changed
+
+    def is_outdated(self, tables: Iterable[str]) -> bool:
+        return self.reader is not None and not self.changed_by_others().keys().isdisjoint(tables)
+
+    def has_changed_row(self, table: str, rowid: int) -> bool:
+        """Tell whether others are known to have changed this very row since the snapshot."""
+        rowids = self._changed.get(table) if self.reader is not None and self._catch_up() else None
+        return rowids is not None and rowid in rowids
+
+    def _catch_up(self) -> bool:
+        """Add the latest commits to `_changed`; False if they are no longer known."""
+        recent_commits = self._shard.recent_commits
+        if self._changed_to != recent_commits.position:
+            commits = recent_commits.since(self._changed_to)
+            if commits is None:
+                return False
+            for commit in commits:
+                commit.add_to(self._changed)
+                self._changed_to = commit.position
+        return True
+
+    def may_move(self) -> bool:
+        """Whether nothing that it has read is different now."""
+        if self.provisional:
+            return not self._pinned and not self._has_phantoms()
+        return not self._pinned and (self.reads is None or not self.reads.touched_by(self.changed_by_others()))
+
+    def move(self) -> None:
+        """Read the state of now from here on, if it is open."""
+        if self.reader is not None:
+            self.close()
+            self.open()
+
+    def _moved(self) -> bool:
+        """Read the latest state from now on, if nothing that was read is different there."""
+        if self._siblings is not None:
+            return self._siblings.moved()
+        if not self.may_move():
+            return False
+        self.move()
+        return True
+
+    def must_move(self) -> None:
+        """Error 1213 when it cannot."""
+        if not self._moved():
+            self.conflict()
+
+    def conflict(self) -> NoReturn:
+        self._deadlock("SNAPSHOT_CONFLICT")
+
+    def _deadlock(self, condition: str = "LOCK_DEADLOCK") -> NoReturn:
+        self._abort(condition)
+        raise error(condition)
+
+    def settle(self, isolation: Isolation) -> None:
+        """The write lock is held to the end, so nobody else can commit: does it move, stay behind, or end the transaction?"""
+        changed = self.changed_by_others()
+        decision = SnapshotFate.MOVE if not changed else decide(isolation, self.reads or ReadSet(), changed)
+        if decision is SnapshotFate.ABORT:
+            self._deadlock()
+        if decision is SnapshotFate.MOVE:
+            if changed and self._siblings is not None and not self._siblings.moved():
+                self._deadlock()
+            self.close()
+        else:
+            assert self.reader is not None
+            self.mixed = MixedMode(self._shard, self.reader, changed)
+
+    def mix(self, reads: Sequence[TableAccess]) -> MixedMode | None:
+        """How to read at the snapshot though the write lock is held; None: the latest state is as good."""
+        changed = self.changed_by_others()
+        if not changed:
+            return None
+        writer = self._shard.writer
+        written = {change[0] for change in writer.noted.changes} | writer.noted.whole
+        tables = [access.table for access in reads]
+        if place_of(tables, written, changed) is Place.BOTH:
+            # Moving is cheaper than restoring rows, but InnoDB never moves, and OFF asks for its behaviour.
+            stays = self.overwrites and all(_are_few(changed.get(table, set())) for table in tables)
+            if not stays and self._moved():
+                return None
+        assert self.reader is not None
+        return MixedMode(self._shard, self.reader, changed, written)
+
+    # -- rows that are written or locked, while the snapshot may move
+
+    def check_meant(self, match: MatchCheck, *, inline: bool) -> None:
+        """A row that the client means, by the snapshot, must not have been changed by others, even if it matches no more."""
+        changed = self.changed_by_others()
+        if match.table in changed:
+            assert self.reader is not None
+            mixed = MixedMode(self._shard, self.reader, changed)
+            if not mixed.may_write(self._results, match, inline=inline):
+                self.must_move()
+
+    def check_rows(self, table: str, rowids: Iterable[Any]) -> None:
+        """Rows that the transaction has just locked must not have been changed by others."""
+        changed = self.changed_by_others()
+        if table in changed and any(is_changed(table, int(rowid), changed) for rowid in rowids):
+            self.must_move()
+
+    def take_over(self, table: str, rowids: Iterable[Any]) -> None:
+        """Rows that it has just taken from a queue are its own as they are now, though others have made or changed them since."""
+        changed = self.changed_by_others()
+        late = [rowid for rowid in rowids if is_changed(table, int(rowid), changed)]
+        if not late or self._moved():
+            return
+        known = changed[table]
+        if known is None:
+            self._deadlock()
+        known.difference_update(late)
+        self._pinned = True  # whether these are among what it has read can be told no more
+
+    def check_written(self, mark: int) -> None:
+        """The rows that the writer has changed from `mark` on must not have been changed by others."""
+        changed = self.changed_by_others()
+        if not changed:
+            return
+        writer = self._shard.writer
+        for change in writer.noted.changes[mark:]:
+            if is_changed(change[0], change[2], changed) or is_changed(change[0], change[3], changed):
+                self.must_move()
+                return
+        left = writer.left_alone
+        if any(is_changed(table, rowid, changed) for table, rowid in left.rows) or not left.tables.isdisjoint(changed):
+            self.must_move()
+            return
+        if not writer.noted.whole.isdisjoint(changed):
+            self.must_move()
+
+
+def _are_few(rowids: set[int] | None) -> bool:
+    return rowids is not None and len(rowids) <= _RESTORED_ROWS_MAX
+
+
+def _is_over(condition: str) -> None: ...
+
+
+def _begin_read(reader: Handle, recent_commits: RecentCommits) -> int:
+    """Begin a read transaction; returns its position among recent commits, which is pinned.
+
+    A commit that happens just now may or may not be seen; then we look again.  When commits keep falling in, the position
+    is taken too early rather than too late: that can make a false conflict, never hide one.
+    """
+    for attempt in range(_TRIES):
+        position = recent_commits.pin()
+        try:
+            reader.guard.start(None, inline=False)
+            reader.execute("BEGIN")
+            reader.execute("SELECT 1 FROM fauna_meta").fetchall()
+        except BaseException as failed:
+            recent_commits.unpin(position)
+            _end_read(reader)
+            if isinstance(failed, apsw.Error):
+                raise translate(failed) from None
+            raise
+        exact = recent_commits.position == position and not recent_commits.committing
+        if exact or attempt == _TRIES - 1:
+            return position
+        _end_read(reader)
+        recent_commits.unpin(position)
+    raise AssertionError("unreachable")
+
+
+def _end_read(reader: Handle) -> None:
+    if reader.connection.in_transaction:
+        reader.guard.start(None, inline=False)
+        reader.execute("COMMIT")

@@ -1,0 +1,270 @@
+"""The pool of reader connections, and results."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterator
+from itertools import islice
+from typing import Final
+
+import apsw
+
+from fauna.errors import FaunaError, error
+from fauna.shard.memory_rows import MemoryRows
+from fauna.shard.shard import Params
+from fauna.shard.sqlite.connection import NOWHERE, Handle
+from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.sqltypes import MustMove, Row
+
+_NO_ROWS: Final[list[Row]] = []
+# An inline result is looked at after this many rows: when the first and the last of them are large, the rest is not
+# fetched on the loop.
+_FEW_ROWS: Final = 32
+_LARGE_ROW_BYTES: Final = 8 * 1024
+# Off the loop, the first rows of a batch tell how many make this size.
+_SAMPLE_ROWS: Final = 2
+_BATCH_BYTES: Final = 16 * 1024 * 1024
+
+
+class StreamRows:
+    """A result that is being read: the rows fetched already, then those of an open cursor.
+
+    Errors may come in the middle.  `finish` is called once, when the connection is no longer needed.
+    """
+
+    __slots__ = ("_buffer", "_cursor", "_failed", "_finish")
+
+    ready = False
+
+    def __init__(self, first: list[Row], cursor: apsw.Cursor, finish: Callable[[StreamRows], None]) -> None:
+        self._buffer: Iterator[Row] = iter(first)
+        self._cursor: apsw.Cursor | None = cursor
+        self._finish = finish
+        self._failed: FaunaError | None = None
+
+    def __iter__(self) -> Iterator[Row]:
+        return self
+
+    def __next__(self) -> Row:
+        for row in self._buffer:
+            return row
+        batch = self._read_batch(256)
+        if not batch:
+            raise StopIteration
+        self._buffer = iter(batch)
+        return next(self._buffer)
+
+    def fetch(self, rows_max: int) -> list[Row]:
+        """Large rows come in smaller batches; only an empty one is the end."""
+        rows = list(islice(self._buffer, rows_max))
+        if len(rows) < rows_max:
+            rows += self._read_batch(rows_max - len(rows))
+        return rows
+
+    def _read_batch(self, rows_max: int) -> list[Row]:
+        rows = self._read(min(rows_max, _SAMPLE_ROWS))
+        if self._cursor is not None and rows_max > _SAMPLE_ROWS:
+            rows += self._read(_more_rows(rows, rows_max))
+        return rows
+
+    def reads_from(self, handle: Handle) -> bool:
+        """Whether its cursor is open on that connection."""
+        return self._cursor is not None and self._cursor.connection is handle.connection
+
+    def close(self) -> None:
+        cursor, self._cursor = self._cursor, None
+        self._buffer = iter(_NO_ROWS)
+        if cursor is not None:
+            cursor.close(True)
+            self._finish(self)
+
+    def __del__(self) -> None:
+        """Somebody forgot to close: the connection must not be lost with the result."""
+        if self._cursor is not None:
+            self.close()
+
+    def detach(self, rows_max: int) -> None:
+        """The connection is needed for something else: read the rest into memory, or fail beyond `rows_max`."""
+        if self._cursor is None:
+            return
+        rows = list(self._buffer)
+        try:
+            rows += self._read(rows_max)
+            if self._cursor is not None:
+                self._failed = error("OUT_OF_RESOURCES", f"an open result of more than {rows_max} rows was left behind")
+        except FaunaError as failed:
+            self._failed = failed
+        self.close()
+        self._buffer = iter(rows)
+
+    def read_ahead(self, rows_max: int) -> None:
+        """Read so many more into memory: if those are all, the connection is free."""
+        rows = list(self._buffer)
+        try:
+            rows += self._read(rows_max)
+        except FaunaError as failed:
+            self._failed = failed
+        self._buffer = iter(rows)
+
+    def _read(self, rows_max: int) -> list[Row]:
+        cursor = self._cursor
+        if cursor is None:
+            if self._failed is not None:
+                raise self._failed
+            return []
+        try:
+            rows: list[Row] = list(islice(cursor, rows_max))
+        except apsw.Error as raised:
+            self.close()
+            raise translate(raised) from None
+        except BaseException:
+            self.close()
+            raise
+        if len(rows) < rows_max:
+            self._cursor = None
+            cursor.close(True)
+            self._finish(self)
+        return rows
+
+
+AnyRows = MemoryRows | StreamRows
+
+
+def run_inline(handle: Handle, sql: str, params: Params, rows_max: int) -> MemoryRows:
+    """All rows of a short query, or MustMove.  The caller has started the guard."""
+    try:
+        cursor = handle.execute(sql, params)
+        rows: list[Row] = list(islice(cursor, _FEW_ROWS))
+        if len(rows) == _FEW_ROWS:
+            if _size_of(rows[0]) + _size_of(rows[-1]) > 2 * _LARGE_ROW_BYTES:
+                rows_max = 0
+            else:
+                rows += islice(cursor, rows_max + 1 - _FEW_ROWS)
+    except apsw.Error as raised:
+        if handle.guard.inline and isinstance(raised, apsw.TooBigError):
+            raise MustMove from None
+        if handle.attach_versions(raised):
+            return run_inline(handle, sql, params, rows_max)
+        raise translate(raised) from None
+    if len(rows) > rows_max:
+        handle.renew_cursor().close(True)
+        raise MustMove
+    return MemoryRows(rows)
+
+
+def _size_of(row: Row) -> int:
+    return sum(len(value) for value in row if isinstance(value, (str, bytes)))
+
+
+def _more_rows(sample: list[Row], rows_max: int) -> int:
+    """Return how many rows may follow the first ones of a batch."""
+    return min(rows_max - len(sample), _BATCH_BYTES // (max(_size_of(sample[0]), _size_of(sample[-1])) + 1))
+
+
+def run_streamed(
+    handle: Handle, sql: str, params: Params, prefetch_rows: int, finish: Callable[[StreamRows], None]
+) -> AnyRows:
+    """The result; in memory when it is short.  `finish` is called only for a StreamRows."""
+    try:
+        cursor = handle.execute(sql, params)
+        wanted = min(prefetch_rows + 1, _SAMPLE_ROWS)
+        rows: list[Row] = list(islice(cursor, wanted))
+        if len(rows) == wanted:
+            wanted += _more_rows(rows, prefetch_rows + 1)
+            rows += islice(cursor, wanted - len(rows))
+    except apsw.Error as raised:
+        if handle.attach_versions(raised):
+            return run_streamed(handle, sql, params, prefetch_rows, finish)
+        raise translate(raised) from None
+    if len(rows) < wanted:
+        return MemoryRows(rows)
+    return StreamRows(rows, handle.renew_cursor(), finish)
+
+
+class ReaderPool:
+    """Reader connections, opened on demand, last used first (its caches are warm).
+
+    Whoever reads gets one, as many as there may be: each open snapshot has its own, and clients are counted elsewhere.  Up to
+    `kept_max` have a large cache and stay open; those that are needed beyond it have a small one.
+    """
+
+    def __init__(self, open_reader: Callable[[], Handle], settings: EngineSettings) -> None:
+        self.ends_reading = False  # `lasting_reads` wants none left open
+        self._open_reader = open_reader
+        self._settings = settings
+        self._kept_max = settings.readers_max
+        self._idle: list[Handle] = []
+        self._spare: set[Handle] = set()
+        self._open = 0
+        self._lock = threading.Lock()
+        self._closed = False
+
+    def take(self) -> Handle:
+        """One on which no transaction is open."""
+        handle = self.take_latest()
+        handle.end_reading()
+        if handle.connection.in_transaction:  # the previous statement's watch can interrupt the COMMIT of end_reading
+            handle.guard.start(None, inline=False)
+            handle.execute("COMMIT")
+            handle.reads_at = NOWHERE
+        return handle
+
+    def take_latest(self) -> Handle:
+        """One for `lasting_reads`."""
+        try:
+            return self._idle.pop()
+        except IndexError:
+            pass
+        with self._lock:
+            if self._closed:
+                raise error("UNKNOWN_ERROR", "the shard is closed")
+            self._open += 1
+            spare = self._open > self._kept_max
+        try:
+            handle = self._open_reader()
+        except BaseException:
+            with self._lock:
+                self._open -= 1
+            raise
+        if spare:
+            handle.set_cache(self._settings.spare_reader_cache_kib)
+            self._spare.add(handle)
+        return handle
+
+    def give(self, handle: Handle) -> None:
+        """Back into the pool; no statement or transaction may be open on it, but for that of `lasting_reads`."""
+        if self.ends_reading:
+            handle.end_reading()
+        if len(self._idle) < self._kept_max and not self._closed:
+            if self._spare and self._open <= self._kept_max and handle in self._spare:
+                self._spare.discard(handle)
+                handle.set_cache(self._settings.reader_cache_kib)
+            self._idle.append(handle)
+            return
+        self._spare.discard(handle)
+        handle.close()
+        with self._lock:
+            self._open -= 1
+
+    def end_reading(self) -> None:
+        """End what `lasting_reads` has left open, on those that are in nobody's use."""
+        for _ in range(len(self._idle)):
+            try:
+                handle = self._idle.pop(0)
+            except IndexError:
+                return
+            handle.end_reading()
+            self._idle.append(handle)
+
+    @property
+    def open(self) -> int:
+        return self._open
+
+    def close(self) -> None:
+        """Close what is idle; what is in use is closed when it comes back."""
+        self._closed = True
+        while self._idle:
+            self._idle.pop().close()
+            with self._lock:
+                self._open -= 1

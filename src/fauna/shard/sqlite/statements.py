@@ -1,0 +1,536 @@
+"""Running a transaction's statements on its shard: reads, locking reads, writes and DDL.
+
+An INSERT, UPDATE or DELETE of one row by its rowid goes by `read_row` and `write_row`: the row is locked, and written with the
+next other statement or the commit.  All other writes have the write lock (`write`): the engine does them, then the rows and
+unique keys that they have touched are locked; when somebody else has one the statement is undone and waits.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterable, Sequence
+from contextlib import closing
+from dataclasses import replace
+from functools import partial
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from fauna.errors import SqlError
+from fauna.ir.operations import Free
+from fauna.result.packets import PacketForm, PacketQuery, Packets
+from fauna.shard.conflict import is_changed
+from fauna.shard.engine_errors import EngineError, UniqueViolation
+from fauna.shard.interrupt import Watch
+from fauna.shard.keyed_change import CHANGED, LEFT, MATCHED, MISSED, KeyedChange
+from fauna.shard.memory_rows import MemoryRows
+from fauna.shard.row_locks import Key, RowTicket
+from fauna.shard.shard import Into, Isolation, MatchCheck, Params, TableAccess, Written
+from fauna.shard.sqlite.branch import SqliteBranch
+from fauna.shard.sqlite.bulk_insert import MORE, ManyInserts, many_inserts
+from fauna.shard.sqlite.compile.conditions import free
+from fauna.shard.sqlite.connection import Mode
+from fauna.shard.sqlite.errors import has_ended
+from fauna.shard.sqlite.fastpath_stream import PacketStream
+from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode
+from fauna.shard.sqlite.mvcc.recent_commits import SOMETHING
+from fauna.shard.sqlite.mvcc.row_locks import OWNED_KEYS_MAX
+from fauna.shard.sqlite.reader_pool import AnyRows
+from fauna.shard.write_lock import LockTicket
+from fauna.sqltypes import MustWait, Row
+
+if TYPE_CHECKING:
+    from fauna.shard.sqlite.shard_parts import ShardParts
+
+# write_many looks whether it should stop every so many rows.
+_LOOK_ROWS: Final = 64
+# Between finding a free row and locking it somebody may take it by its rowid, which needs no write lock.
+_TAKE_TRIES_MAX: Final = 100
+
+
+class SqliteStatements:
+    """Of one transaction."""
+
+    __slots__ = ("_shard", "branch")
+
+    def __init__(self, shard: ShardParts, branch: SqliteBranch) -> None:
+        self._shard = shard
+        self.branch = branch
+
+    # -- reading
+
+    def query(self, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool) -> AnyRows:
+        branch = self.branch
+        work, snapshot = branch.work, branch.snapshot
+        if not branch.is_open:
+            raise has_ended()
+        if branch.reads_lock and reads:
+            branch.read_locked(reads)
+            return branch.results.query(work.writer.handle, sql, params, inline=inline)
+        if not work.locked and work.has_written(reads):
+            branch.lock()
+        if branch.reads_latest or work.locked and not reads:  # a write's own lookups do not open the snapshot
+            if work.locked:
+                return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
+            return self._shard.autocommit_query(sql, params, inline=inline, watch=branch.terms.watch)
+        if snapshot.mixed is not None:
+            return self._mixed(snapshot.mixed, sql, params, reads, inline=inline)
+        if work.locked and not branch.pausable:
+            snapshot.remember(reads)
+            return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
+        reader = snapshot.open_all()
+        mixed = snapshot.mix(reads) if work.locked else None
+        snapshot.remember(reads)
+        if mixed is not None:
+            return self._mixed(mixed, sql, params, reads, inline=inline)
+        return branch.results.query(branch.work.writer.handle if work.locked else reader, sql, params, inline=inline)
+
+    def packets(self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm) -> Packets | None:
+        branch = self.branch
+        if not self._reads_alone():
+            return None
+        if branch.reads_latest:
+            return self._shard.packets(sql, params, form, branch.terms.watch)
+        reader = branch.snapshot.open_all()
+        if reader.in_c is None:
+            return None
+        branch.snapshot.remember(reads)
+        if branch.snapshot.is_latest():  # then all sessions read on one connection, whose pages are in memory
+            packets = self._shard.packets(sql, params, form, branch.terms.watch)
+            return packets if branch.snapshot.is_latest() else None
+        reader.guard.start(branch.terms.watch, inline=True)
+        return reader.in_c.packets(sql, params, form)
+
+    def answer(self, query: PacketQuery, packet: bytes) -> Packets | None:
+        branch = self.branch
+        if not self._reads_alone():
+            return None
+        if branch.reads_latest:
+            return self._shard.answer(query, packet, branch.terms.watch)
+        reader = branch.snapshot.open_all()
+        if reader.in_c is None:
+            return None
+        if branch.snapshot.is_latest():  # as in `packets`
+            packets = self._shard.answer(query, packet, branch.terms.watch)
+            if not branch.snapshot.is_latest():
+                return None
+        else:
+            reader.guard.start(branch.terms.watch, inline=True)
+            packets = reader.in_c.answer(query, packet)
+        if packets is not None:  # else the packet may name other types, by which its arguments are to be read
+            branch.snapshot.remember_later(query, packet)
+        return packets
+
+    def packet_source(
+        self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm
+    ) -> PacketStream | None:
+        branch = self.branch
+        if not self._reads_alone():
+            return None
+        if branch.reads_latest:
+            return self._shard.packet_source(sql, params, form, branch.terms.watch)
+        reader = branch.snapshot.open_all()
+        branch.snapshot.remember(reads)
+        return branch.results.stream(reader, sql, params, form)
+
+    def _reads_alone(self) -> bool:
+        """Whether it has written nothing yet that it may have to see."""
+        branch = self.branch
+        if not branch.is_open:
+            raise has_ended()
+        work = branch.work
+        return not (work.locked or work.offered or work.changes or branch.reads_lock or branch.snapshot.mixed is not None)
+
+    def _mixed(self, mixed: MixedMode, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool) -> AnyRows:
+        branch = self.branch
+        rows = mixed.query(branch.results, sql, params, reads, inline=inline)
+        if rows is None:
+            branch.deadlock()
+        return rows
+
+    def has_written_to(self, tables: Collection[str]) -> bool:
+        branch = self.branch
+        writer = branch.work.writer
+        if branch.work.locked:
+            return any(change[0] in tables for change in writer.noted.changes) or not writer.noted.whole.isdisjoint(tables)
+        return branch.work.has_written([TableAccess(table) for table in tables])
+
+    # -- locking reads
+
+    def lock_query(
+        self, sql: str, params: Params, reads: Sequence[TableAccess], *, match: MatchCheck | None = None, inline: bool,
+        shared: bool = False,
+    ) -> AnyRows:  # fmt: skip
+        branch = self.branch
+        snapshot = branch.snapshot
+        branch.lock()
+        branch.work.begin_statement()
+        if match is not None and match.chosen is not None:
+            match = replace(_by_number(match), also=tuple([_by_number(each) for each in match.also]))
+        if match is not None and match.skips_locked:
+            branch.become_worker({each.table for each in (match, *match.also)})
+        branch.rely_on(reads)
+        if match is not None and match.looks and not match.skips_locked:
+            return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
+        if match is not None and match.skips_locked:
+            return self._lock_free(sql, params, match, shared=shared, inline=inline)
+        matches = (match, *match.also) if match is not None else ()
+        mixed, results = snapshot.mixed, branch.results
+        if mixed is not None:
+            for each in matches:
+                if not (mixed.may_write(results, each, inline=inline) and mixed.may_lock(results, each, inline=inline)):
+                    branch.deadlock()
+        if match is None:
+            branch.rows.keep_whole({access.table for access in reads})
+        for each in matches:
+            if branch.pausable and snapshot.checks_writes:
+                snapshot.check_meant(each, inline=inline)
+            self._lock_matching(each, shared=shared, inline=inline)
+        return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
+
+    def _lock_matching(self, match: MatchCheck, *, shared: bool, inline: bool) -> None:
+        """Lock the rows that match at the latest state; a row that others have changed since the snapshot is a conflict."""
+        branch = self.branch
+        held, snapshot, pausable = branch.rows, branch.snapshot, branch.pausable
+        snapshot.found_rows = True
+        if not pausable and not held.locks:
+            return
+        with closing(branch.results.query(branch.work.writer.handle, match.sql, match.params, inline=inline)) as rows:
+            rowids = {row[0]: None for row in islice(rows, OWNED_KEYS_MAX + 1) if row[0] is not None}
+        had = held.locks.count(held.owner)
+        if len(rowids) > OWNED_KEYS_MAX or had > OWNED_KEYS_MAX:
+            held.keep_whole({match.table})
+            return
+        held.lock([(match.table, rowid) for rowid in rowids], shared=shared)
+        if not shared and len(rowids) > 1:
+            branch.work.make_room(held.locks.count(held.owner) - had, worker=False)
+        if pausable and snapshot.checks_writes:
+            snapshot.check_rows(match.table, rowids)
+        if pausable and match.chosen is None and not branch.reads_latest:
+            snapshot.note_condition(match)
+
+    def _lock_free(self, sql: str, params: Params, match: MatchCheck, *, shared: bool, inline: bool) -> AnyRows:
+        """Lock the matching rows that nobody else has, and read those."""
+        branch = self.branch
+        held, writer, matches = branch.rows, branch.work.writer, (match, *match.also)
+        tables = {each.table for each in matches}
+        if not branch.pausable:
+            held.bar(tables)
+        with writer.free.all_but(partial(held.locks.rows_of_others, held.owner, shared=shared)):
+            if match.looks:
+                return self._all_rows(sql, params, inline=inline)
+            taken = self._take_free(matches, shared=shared, inline=inline)
+        if taken is None:  # too many rows to tell them apart: wait for who has any
+            held.keep_whole(tables)
+            return branch.results.query(writer.handle, sql, params, inline=inline)
+        if branch.pausable:
+            branch.work.make_room(sum(map(len, taken.values())), worker=True)
+            if branch.snapshot.checks_writes:
+                for table, rowids in taken.items():
+                    branch.snapshot.take_over(table, rowids)
+        with writer.free.only(taken.__getitem__):
+            return self._all_rows(sql, params, inline=inline)
+
+    def _all_rows(self, sql: str, params: Params, *, inline: bool) -> MemoryRows:
+        branch = self.branch
+        with closing(branch.results.query(branch.work.writer.handle, sql, params, inline=inline)) as rows:
+            return MemoryRows(list(rows))
+
+    def _take_free(self, matches: Sequence[MatchCheck], *, shared: bool, inline: bool) -> dict[str, set[int]] | None:
+        """Their rowids, by table; None: they cannot be told apart."""
+        branch = self.branch
+        held = branch.rows
+        for _ in range(_TAKE_TRIES_MAX):
+            taken: dict[str, set[int]] = {each.table: set() for each in matches}
+            for each in matches:
+                with closing(branch.results.query(branch.work.writer.handle, each.sql, each.params, inline=inline)) as found:
+                    taken[each.table].update([row[0] for row in islice(found, OWNED_KEYS_MAX + 1) if isinstance(row[0], int)])
+            keys: list[Key] = [(table, rowid) for table, rowids in taken.items() for rowid in rowids]
+            if len(keys) > OWNED_KEYS_MAX or held.locks.count(held.owner) > OWNED_KEYS_MAX:
+                return None
+            if not branch.pausable or held.locks.take(held.owner, keys, shared=shared) is None:
+                return taken
+        return None
+
+    # -- one row, by its rowid
+
+    def read_row(self, table: str, rowid: int, sql: str, params: Params, *, inline: bool) -> Sequence[Row] | None:
+        branch = self.branch
+        work, rows, ticket = branch.work, branch.rows, branch.waiting.ticket
+        if work.locked or work.offered or not branch.pausable or rows.keeps_lock or isinstance(ticket, LockTicket):
+            return None
+        shard = self._shard
+        if len(work.changes) >= work.rows_max or rows.locks.count(rows.owner) >= OWNED_KEYS_MAX:
+            return None
+        if not branch.is_open:
+            raise has_ended()
+        shard.check_writable()
+        key = (table, rowid)
+        if ticket is not None:
+            branch.go_on(ticket)
+        if not rows.locks.take_one(rows.owner, key) and rows.locks.take(rows.owner, (key,)) is not None:
+            self._wait_for_row(key)
+            return None
+        done = work.done_to(key) if work.changes else ""
+        if done:
+            return () if done == "DELETE" else None
+        snapshot = branch.snapshot
+        if snapshot.checks_writes and is_changed(table, rowid, snapshot.changed_by_others()):
+            snapshot.must_move()
+        return shard.read_latest(sql, params, inline=inline, watch=branch.terms.watch)
+
+    def _wait_for_row(self, key: Key) -> None:
+        """Without the write lock.  Return at once where its table is barred: whoever has the write lock is at it."""
+        branch, siblings = self.branch, self.branch.siblings
+        locks, owner = branch.rows.locks, branch.rows.owner
+        if locks.blocked(owner, (key,)) is None:
+            return
+        try:
+            if siblings is not None:
+                siblings.let_go(branch)
+            ticket = locks.wait_for(owner, key, branch.lock_wait_timeout_s)
+        except SqlError:
+            branch.rollback()
+            raise
+        if siblings is not None and ticket.done():
+            # The others have undone the statement: it must be run again, though nobody is in its way.
+            branch.waiting.ticket = ticket
+            raise MustWait(ticket)
+        branch.go_on(ticket)
+
+    def write_row(self, op: str, table: str, rowid: int, sql: str, params: Params) -> None:
+        self.branch.work.add((table, op, rowid, rowid, sql, params))
+
+    def change_row(self, change: KeyedChange, rowid: int, params: Params) -> int:
+        op, table = change.op, change.table
+        inserts = op == "INSERT"
+        found = self.read_row(table, rowid, change.select, (rowid,) if inserts else params, inline=True)
+        if found is None or inserts and found:
+            return LEFT
+        if not inserts:
+            if not found:
+                return MISSED
+            params = (rowid,)
+            if op == "UPDATE":
+                changes, *values = found[0]
+                if not changes:
+                    return MATCHED
+                for i in change.required:
+                    if values[i] is None:
+                        return LEFT
+                params = (*values, rowid)
+        self.write_row(op, table, rowid, change.write, params)
+        return CHANGED
+
+    def take_row_back(self) -> None:
+        self.branch.work.take_back_latest()
+
+    # -- writing
+
+    def write(self, sql: str, params: Params, *, match: MatchCheck | None = None, inline: bool = False) -> Written:
+        branch = self.branch
+        work, snapshot = branch.work, branch.snapshot
+        if not work.locked:
+            branch.lock_to_write()
+        if branch.results.streams:
+            branch.results.detach()
+        work.begin_statement()
+        if match is not None:
+            if branch.reads_lock:
+                return self._write_and_rely(sql, params, match.table, inline=inline)
+            if branch.terms.isolation is Isolation.SERIALIZABLE:
+                snapshot.remember((TableAccess(match.table),))  # which of its rows match is known from now on
+            if snapshot.mixed is not None:
+                if not snapshot.mixed.may_write(branch.results, match, inline=inline):
+                    branch.deadlock()
+            elif branch.pausable and snapshot.checks_writes:
+                snapshot.check_meant(match, inline=inline)
+        written = self._write(sql, params, branch.terms.watch, inline=inline)
+        if match is not None and branch.pausable and not branch.reads_latest:
+            snapshot.note_condition(match)
+        return written
+
+    def _write_and_rely(self, sql: str, params: Params, table: str, *, inline: bool) -> Written:
+        """Which of its rows match is known when the statement has an outcome: until then it can give way and wait for a row."""
+        branch = self.branch
+        try:
+            written = self._write(sql, params, branch.terms.watch, inline=inline)
+        except (EngineError, SqlError):
+            if branch.work.locked:
+                branch.rely_on((TableAccess(table),))
+            raise
+        branch.rely_on((TableAccess(table),))
+        return written
+
+    def _write(self, sql: str, params: Params, watch: Watch | None, *, inline: bool) -> Written:
+        branch = self.branch
+        work, rows, snapshot = branch.work, branch.rows, branch.snapshot
+        writer = work.writer
+        mixed, mark = snapshot.mixed, len(writer.noted.changes)
+        lasting = work.savepoints.wrote and not (branch.pausable and not rows.keeps_lock and mark == work.base)
+        if lasting and watch is not None and work.savepoints.statements and not writer.is_defining:
+            self._stop_between_rows()  # it is one of a statement's many short writes
+        try:
+            mode = Mode.LATER_WRITE if lasting else Mode.FIRST_WRITE
+            written = writer.write(sql, params, watch, inline=inline, mode=mode, images_max=work.rows_max + 1)
+        except BaseException as failed:
+            branch.write_failed()
+            if isinstance(failed, UniqueViolation) and branch.is_open:
+                if branch.pausable or rows.locks:
+                    rows.lock_who_has(writer.standing_in_the_way(sql, params))
+                branch.may_wait_for_rows = branch.pausable or branch.terms.alone
+            raise
+        work.savepoints.written()
+        if mixed is not None and not mixed.are_mine(writer.noted.changes, mark, writer.noted.whole):
+            branch.deadlock()
+        snapshot.found_rows = True
+        rows.lock_written(mark, snapshot.has_changed_row)
+        if branch.pausable and snapshot.checks_writes:
+            snapshot.check_written(mark)
+        return written
+
+    def claim(self, keys: Sequence[Key]) -> None:
+        branch = self.branch
+        branch.lock_to_write()
+        branch.work.begin_statement()
+        branch.rows.lock(keys)
+
+    def finds(self, keys: Sequence[Key], sql: str, params: Params, *, inline: bool) -> bool:
+        branch = self.branch
+        rows, ticket = branch.rows, branch.waiting.ticket
+        if not branch.is_open:
+            raise has_ended()
+        if isinstance(ticket, RowTicket):
+            branch.go_on(ticket)
+        blocked = rows.locks.take(rows.owner, keys, shared=True)
+        if blocked is not None:
+            self._wait_for_row(blocked)
+            branch.lock()  # the table is somebody's who has the write lock
+        if branch.work.locked or branch.has_written:
+            branch.lock()
+            return bool(branch.results.query(branch.work.writer.handle, sql, params, inline=False).fetch(1))
+        found = self._shard.autocommit_query(sql, params, inline=inline)
+        try:
+            return bool(found.fetch(1))
+        finally:
+            found.close()
+
+    # -- several writes as one statement
+
+    def write_many(self, sql: str, rows: Iterable[Params], into: Into | None = None) -> Written:
+        branch = self.branch
+        branch.begin_statement()
+        changes = last_rowid = done = 0
+        given = iter(rows)
+        # Others may write between the statements of a transaction that has changed a few rows alone.
+        few = branch.work.rows_max if branch.pausable and not branch.rows.keeps_lock else 0
+        many: ManyInserts | None = None
+        try:
+            while True:
+                if into is not None and done >= few:
+                    many, into = many_inserts(branch, sql, into), None
+                if many is not None:
+                    self._stop_between_rows()
+                    count, params = many.write(given)
+                    done += count
+                    changes += count
+                    last_rowid = many.last_rowid
+                    if params is MORE:
+                        continue
+                else:
+                    if done % _LOOK_ROWS == 0:
+                        self._stop_between_rows()
+                    params = next(given, None)
+                if params is None:
+                    break
+                written = self._write(sql, params, None, inline=False)
+                changes += written.changes
+                last_rowid = written.last_rowid
+                done += 1
+        except BaseException as failed:
+            if isinstance(failed, EngineError):
+                failed.row = done + 1
+            branch.end_statement(keep=False)
+            raise
+        finally:
+            if many is not None:
+                many.close()
+        branch.end_statement(keep=True)
+        return Written(changes, last_rowid)
+
+    def release_rows(self) -> None:
+        rows = self.branch.rows
+        rows.locks.release_all(rows.owner)
+
+    def await_rows(self, script: Sequence[tuple[str, Params]], tables: Collection[str]) -> None:
+        branch = self.branch
+        branch.lock()
+        locks, owner = branch.rows.locks, branch.rows.owner
+        # A trigger that is made now has not seen what open transactions have written, whatever their tables.
+        if any("TRIGGER" in sql for sql, _ in script):
+            key = locks.held_by_others(owner)
+        else:
+            key = locks.held_by_others(owner, tables) if tables else None
+        if key is not None:
+            branch.give_way(key)
+
+    def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Iterable[str] = ()) -> None:
+        branch = self.branch
+        rows, writer = branch.rows, branch.work.writer
+        branch.begin_statement()
+        try:
+            self.await_rows(script, ())
+            rows.keep_whole(tables)
+            homes = self._shard.homes
+            branch.placed = homes.version if homes is not None else 0  # it was planned with the lock in hand
+            writer.shapes.forget()
+            writer.defining(True)
+            if any(" INDEX " in sql for sql, _ in script):
+                writer.write_through()
+                writer.handle.set_cache(self._shard.settings.to_sort_kib(writer.handle.pages()))
+            for sql, params in script:
+                self.write(sql, params)
+                writer.define(sql)
+        except BaseException:
+            branch.end_statement(keep=False)
+            raise
+        finally:
+            writer.defining(False)
+            writer.shapes.forget()
+        branch.end_statement(keep=True)
+        writer.noted.whole.add(SOMETHING)
+        writer.noted.whole.update(tables)
+
+    def exchange(self, script: Iterable[tuple[str, Params]], tables: Iterable[str]) -> int:
+        branch = self.branch
+        branch.begin_statement()
+        guard = branch.work.writer.handle.guard
+        changes = 0
+        try:
+            branch.rows.keep_whole(tables)
+            guard.replaying = True
+            for done, (sql, params) in enumerate(script):
+                if done % _LOOK_ROWS == 0:
+                    self._stop_between_rows()
+                changes += self._write(sql, params, None, inline=False).changes
+        except BaseException:
+            branch.end_statement(keep=False)
+            raise
+        finally:
+            guard.replaying = False
+        branch.end_statement(keep=True)
+        return changes
+
+    def _stop_between_rows(self) -> None:
+        """An ordinary error undoes one statement; SQLite's own interrupt would undo the transaction."""
+        branch = self.branch
+        reason = branch.terms.watch.stop_reason() if branch.terms.watch is not None else None
+        if reason is not None:
+            raise reason
+
+
+def _by_number(match: MatchCheck) -> MatchCheck:
+    """Of chosen rows those that are here, and free where locked ones are passed over."""
+    sql = f"SELECT rowid FROM {match.table} WHERE rowid IN (SELECT value FROM json_each(?1))"
+    if match.skips_locked:
+        sql += f" AND {free(Free(match.table), ('rowid',))}"
+    return replace(match, sql=sql, params=(json.dumps(sorted(match.chosen or ())),))

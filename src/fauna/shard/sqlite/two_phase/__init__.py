@@ -1,0 +1,1 @@
+"""The participant side of two-phase commit: durable prepared transactions."""

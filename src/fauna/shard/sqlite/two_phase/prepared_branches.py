@@ -1,0 +1,392 @@
+"""The transactions that are prepared on a shard, and neither committed nor rolled back: two-phase commit's second phase.
+
+A prepared transaction is nobody's but the coordinator's or, after XA PREPARE, its client's to end; KILL does not reach it, no
+time-out ends its waits, and in a deadlock it is never the one to give way.  Its rows stay locked.  It has the shard's write lock
+only where row locks are not enough, and else takes it when it ends.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from itertools import chain
+from pathlib import Path
+from typing import Final
+
+from fauna.errors import SqlError, StartError, error
+from fauna.shard.deadlocks import Owner
+from fauna.shard.row_locks import RowLocks
+from fauna.shard.sqlite.chain.block_sealer import Stamp
+from fauna.shard.sqlite.mvcc.pending_writes import Work
+from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, size_of
+from fauna.shard.sqlite.two_phase.prepared_records import SELECT, WITHOUT_PARTS, PreparedRecord, RowEffect, name_of_part
+from fauna.shard.sqlite.two_phase.prepared_writes import PreparedWrites, effects, many_effects
+from fauna.shard.sqlite.two_phase.recorded_texts import read_recorded, recorded_text
+from fauna.shard.sqlite.writer import Writer
+from fauna.shard.write_lock import COMMIT_WAIT_S, LockTicket, WriteQueue
+from fauna.sqltypes import MustWait, Row, Stored, Ticket
+from fauna.ticket import done_ticket
+
+_RECORDED_BYTES_MAX: Final = 1 << 16
+
+
+class PreparedBranch:
+    """ticket: done when it is durably prepared.  keeps_lock: it has the write lock until its end."""
+
+    __slots__ = ("_all", "_is_open", "_locked", "_record", "_waiting", "gtrid", "keeps_lock", "owner", "ticket")
+
+    def __init__(self, among: PreparedBranches, gtrid: str, record: PreparedRecord | None, owner: Owner) -> None:
+        """record: None: a subclass makes it when it is asked for.  owner: in whose name it has locked its rows; None: in its
+        own."""
+        self._all = among
+        self.gtrid = gtrid
+        self._record = record
+        self.owner: Owner = owner if owner is not None else self
+        self.keeps_lock = record is not None and record.keeps_lock
+        self.ticket: Ticket = done_ticket()
+        self._is_open = True
+        self._locked = False  # its changes are in the writer's transaction
+        self._waiting: LockTicket | None = None
+
+    def record(self) -> PreparedRecord:
+        assert self._record is not None
+        return self._record
+
+    def stamp(self, at_us: int) -> Stamp:
+        record = self.record()
+        return Stamp(at_us, record.user, self.gtrid, record.shards)
+
+    def lock(self) -> None:
+        """Have the write lock, and its changes done, but for the commit.  May raise MustWait."""
+        if self._locked:
+            return
+        self._must_be_open()
+        try:
+            self._all.check_writable()
+        except SqlError:
+            self.give_place_up()  # for nobody goes on with it
+            raise
+        if not self.keeps_lock:
+            self._take_lock()
+        self._redo()
+
+    def lock_if_free(self) -> bool:
+        """As `lock`, when nobody has the write lock; else False, and nothing is waited for."""
+        if self._locked:
+            return True
+        self._must_be_open()
+        self._all.check_writable()
+        if not self.keeps_lock and not self._all.queue.try_acquire(self.owner):
+            return False
+        self._redo()
+        return True
+
+    def _take_lock(self) -> None:
+        ticket, queue = self._waiting, self._all.queue
+        if ticket is None and not queue.try_acquire(self.owner):
+            ticket = queue.enqueue(COMMIT_WAIT_S, self.owner, must_have=True)
+        if ticket is None:
+            return
+        self._waiting = ticket
+        if not ticket.done():
+            raise MustWait(ticket)
+        self._waiting = None
+        ticket.check()
+
+    def _redo(self) -> None:
+        try:
+            self._all.check_writable()  # again: the sync may have failed while we waited
+            self._do_again()
+        except BaseException:
+            self._all.writer.rollback()
+            if not self.keeps_lock:
+                self._all.queue.release()
+            raise
+        self._locked = True
+
+    def _do_again(self) -> None:
+        self._all.writes.redo(self.gtrid, self.record())
+
+    def pause(self) -> None:
+        """What is decided cannot be done here yet, because another shard is busy: others may write meanwhile."""
+        if self._locked:
+            self._all.writer.rollback()
+            self._locked = False
+            if not self.keeps_lock:
+                self._all.queue.release()
+
+    def give_place_up(self) -> None:
+        """Wait for the write lock no more, or hand it on if it has been granted and is not used yet."""
+        if self._waiting is not None:
+            self._waiting.abandon()
+            self._waiting = None
+
+    def write_ahead(self) -> None:
+        """With the write lock, when nothing but `commit` is to follow: do what can be done of it before others wait for it."""
+        if self._locked:
+            self._all.writer.write_ahead()
+
+    def commit(self, at_us: int = 0) -> Ticket:
+        """Visible on return, durable once the ticket is done.  After an error it is prepared still.  May raise MustWait.
+        at_us: the time of the commit, when that is the same on several shards; 0: now."""
+        self._must_be_open()
+        self.lock()
+        try:
+            ticket = self._show(self.stamp(at_us))
+        except BaseException:
+            self.pause()  # it is decided elsewhere: as long as it is not done, its rows are locked
+            raise
+        self._end()
+        return ticket
+
+    def _show(self, stamp: Stamp) -> Ticket:
+        return self._all.writer.commit(stamp)
+
+    def undo(self) -> Ticket:
+        """Roll back, durably once the ticket is done.  Does nothing when it has ended.  May raise MustWait."""
+        if not self._is_open:
+            return done_ticket()
+        if self._locked:
+            self._all.writer.rollback()
+        elif not self.keeps_lock:
+            self._take_lock()
+        self._locked = True
+        try:
+            return self._all.writes.drop(self.gtrid, self.record().parts)
+        finally:
+            self._end()
+
+    def _must_be_open(self) -> None:
+        if not self._is_open:
+            raise error("UNKNOWN_ERROR", "the transaction has ended")
+
+    def _end(self) -> None:
+        """Let go of everything.  The writer's transaction is over already."""
+        self._is_open = False
+        self._all.forget(self)
+        self.give_place_up()
+        self._all.row_locks.release_all(self.owner)
+        if self._locked:
+            self._locked = False
+            self._all.queue.release()
+
+
+class RecordedBranch(PreparedBranch):
+    """One that only the decision's record will tell of: on this shard there is nothing on disk.
+
+    What it has changed is in the engine still, or is done with the commit, in one call."""
+
+    __slots__ = ("_changes", "_is_undone", "_shards", "_user", "_work", "text")
+
+    def __init__(
+        self, among: PreparedBranches, gtrid: str, owner: Owner, work: Work, changes: list[Change], user: str,
+        shards: tuple[int, ...],
+    ) -> None:  # fmt: skip
+        """work: may have the changes in the engine still, on offer; changes: the same, frozen."""
+        super().__init__(among, gtrid, None, owner)
+        self.text = recorded_text(changes, among.row_locks.keys_of(owner), user, shards)
+        self._work = work
+        self._changes = changes
+        self._is_undone = False
+        self._user = user
+        self._shards = shards
+
+    def record(self) -> PreparedRecord:
+        return read_recorded(self.text)
+
+    def stamp(self, at_us: int) -> Stamp:
+        return Stamp(at_us, self._user, self.gtrid, self._shards)
+
+    def leave(self) -> None:
+        self._all.forget(self)
+
+    def sync_before(self) -> None:
+        self._all.check_writable()
+        self._all.sync_unrecorded()
+
+    def lock(self) -> None:
+        self._take_back()
+        super().lock()
+
+    def lock_if_free(self) -> bool:
+        self._take_back()
+        return super().lock_if_free()
+
+    def pause(self) -> None:
+        self._locked = self._locked or self._work.offered and self._work.take_back()
+        super().pause()
+
+    def _take_back(self) -> None:
+        """What it has done in the engine is there still, if nobody else has written since."""
+        if not self._locked and self._work.offered and self._work.take_back():
+            self._locked = True
+            self._all.check_writable()
+
+    def _do_again(self) -> None:
+        self._is_undone = True
+
+    def write_ahead(self) -> None:
+        """It is small."""
+
+    def _show(self, stamp: Stamp) -> Ticket:
+        writer = self._all.writer
+        if self._is_undone:
+            self._is_undone = False
+            ticket = writer.commit_rows(self._changes, stamp)
+            if ticket is not None:
+                return ticket
+            writer.begin(images=True)
+            writer.repeat(self._changes)
+        return writer.commit(stamp)
+
+    def commit(self, at_us: int = 0) -> Ticket:
+        self.lock()
+        before = self._all.writer.recent_commits.position
+        ticket = super().commit(at_us)
+        if self._all.recorded_to == before:
+            self._all.recorded_to = before + 1
+        return ticket
+
+    def undo(self) -> Ticket:
+        if self._is_open:
+            self._locked = self._locked or self._work.offered and self._work.take_back()
+            if self._locked:
+                self._all.writer.rollback()
+            self._end()
+        return done_ticket()
+
+
+class PreparedBranches:
+    """Those of one shard, by gtrid.  Any thread may call.
+
+    recorded_to   the position up to which all commits are on disk here, or in records of decisions"""
+
+    def __init__(
+        self, writer: Writer, queue: WriteQueue, row_locks: RowLocks, check_writable: Callable[[], None],
+        query: Callable[[str, tuple[Stored, ...]], Iterable[Row]], sync: Callable[[], None],
+    ) -> None:  # fmt: skip
+        """query: gives the rows of a query at the latest state.  sync: puts all that is committed on disk."""
+        self.writer = writer
+        self.writes = PreparedWrites(writer)
+        self.queue = queue
+        self.row_locks = row_locks
+        self.check_writable = check_writable
+        self._query = query
+        self._sync = sync
+        self.recorded_to = writer.recent_commits.position
+        self._lock = threading.Lock()
+        self._branches: dict[str, PreparedBranch] = {}
+
+    def prepare(
+        self, gtrid: str, owner: Owner, *, user: str, shards: tuple[int, ...], keeps_lock: bool
+    ) -> PreparedBranch:
+        """Undo what the writer has open, and keep what it did.  On an error nothing is prepared."""
+        noted, shapes = self.writer.noted, self.writer.shapes
+        tables, parts = tuple(noted.many), many_effects(noted, shapes) if noted.many else None
+        rows = () if tables else tuple(effects(noted, shapes))
+        statements, counters = noted.statements()
+        changes = tuple((change[0], change[1], change[2], change[3]) for change in noted.changes if change[0] != STATEMENT)
+        keys = tuple(self.row_locks.keys_of(owner))
+        record = PreparedRecord(
+            rows, tuple(statements), changes, keys, keeps_lock, user, shards, parts.changes if parts is not None else 0, tables
+        )
+        prepared = PreparedBranch(self, gtrid, record, owner)
+        self._add(prepared)
+        try:
+            prepared.ticket = self.writes.put(gtrid, record, counters, parts or ())
+        except BaseException:
+            self.forget(prepared)
+            raise
+        return prepared
+
+    def record(self, gtrid: str, owner: Owner, work: Work, *, user: str, shards: tuple[int, ...]) -> RecordedBranch | None:
+        """The branch that has this write set, for a decision's record to tell of.  None: it is too large, or more than rows."""
+        changes = work.frozen()
+        if size_of(changes) > _RECORDED_BYTES_MAX or any(change[0] == STATEMENT for change in changes):
+            return None
+        branch = RecordedBranch(self, gtrid, owner, work, changes, user, shards)
+        self._add(branch)
+        return branch
+
+    def sync_unrecorded(self) -> None:
+        """Everything committed so far is on disk, or in the record of a decision."""
+        position = self.writer.recent_commits.position
+        if self.recorded_to != position:
+            self._sync()
+            self.recorded_to = position
+
+    def restore(self, gtrid: str, text: str) -> None:
+        """After a start: prepare what a decision's record tells of, and this shard has lost."""
+        record = read_recorded(text)
+        branch = PreparedBranch(self, gtrid, record, None)
+        self._add(branch)
+        self.row_locks.take(branch.owner, record.keys)
+        self.writes.put(gtrid, record, ()).wait()
+
+    def _add(self, branch: PreparedBranch) -> None:
+        """1440 when there is one of that name."""
+        with self._lock:
+            if branch.gtrid in self._branches:
+                raise error("XAER_DUPID")
+            self._branches[branch.gtrid] = branch
+
+    def forget(self, branch: PreparedBranch) -> None:
+        with self._lock:
+            self._branches.pop(branch.gtrid, None)
+
+    def gtrids(self) -> list[str]:
+        """Those that are undecided.  Whoever wants to write what they have written waits."""
+        with self._lock:
+            return sorted(self._branches)
+
+    def branch(self, gtrid: str) -> PreparedBranch:
+        """The one that is prepared under this name; 1397 for an unknown one."""
+        with self._lock:
+            branch = self._branches.get(gtrid)
+        if branch is None:
+            raise error("XAER_NOTA")
+        return branch
+
+    def commit(self, gtrid: str, at_us: int = 0) -> Ticket:
+        return self.branch(gtrid).commit(at_us)
+
+    def rollback(self, gtrid: str) -> None:
+        self.branch(gtrid).undo()
+
+    def rows(self) -> Iterator[tuple[str, Mapping[str, Stored]]]:
+        """The rows that they will leave here: table, and its columns but the computed ones, or its rowid alone.  By the holder of
+        the write lock."""
+        with self._lock:
+            branches = list(self._branches.items())
+        shapes = self.writer.shapes
+        for gtrid, branch in branches:
+            each = branch.record()
+            if not (each.rows or each.parts):  # what it does is in its statements
+                yield from [(table, {"_rowid_": rowid}) for table, op, _, rowid in each.changes if op != "DELETE"]
+            for table, rowid, values in chain(each.rows, *(self._part(gtrid, n) for n in range(1, each.parts + 1))):
+                if values is not None:
+                    shape = shapes.of(table)
+                    names = [name for i, name in enumerate(shape.columns) if i not in shape.computed]
+                    yield table, {"_rowid_": rowid, **dict(zip(names, values, strict=True))}
+
+    def _part(self, gtrid: str, part: int) -> Iterator[RowEffect]:
+        """Nothing once the transaction has ended."""
+        for _, record in self._query(f"{SELECT} WHERE gtrid = ?1", (name_of_part(gtrid, part),)):
+            yield from PreparedRecord.load(str(record)).rows
+
+    def find(self, path: Path) -> None:
+        """After a start: what was prepared and neither committed nor rolled back has its locks again.  path: of the shard."""
+        for name, text in list(self._query(f"{SELECT} WHERE {WITHOUT_PARTS}", ())):
+            gtrid = str(name)
+            try:
+                record = PreparedRecord.load(str(text))
+                branch = PreparedBranch(self, gtrid, record, None)
+                self._add(branch)
+                self.row_locks.take(branch.owner, record.keys)
+            except (ValueError, KeyError, TypeError):
+                problem = f"prepared transaction '{gtrid}' in '{path}' is damaged"
+                raise StartError(problem, "restore it from a backup") from None
+            if record.keeps_lock:
+                self.row_locks.bar(branch.owner, {*record.tables, *(row[0] for row in record.rows)})
+                if not self.queue.try_acquire(branch.owner):
+                    raise StartError(f"two prepared transactions have the whole of '{path}'", "restore it from a backup")

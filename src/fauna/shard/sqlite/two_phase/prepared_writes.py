@@ -1,0 +1,191 @@
+"""What a transaction has written, kept on disk while it is prepared, and done again when it commits.  See `prepared_records.py`.
+
+By the holder of the write lock.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from heapq import merge
+from itertools import chain, islice
+from typing import Final
+
+import apsw
+
+from fauna.shard.spool import Spool
+from fauna.shard.sqlite.connection import LARGE_BYTES
+from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.full_text import silence_triggers
+from fauna.shard.sqlite.mvcc.change_capture import NotedChanges, Statement
+from fauna.shard.sqlite.mvcc.recent_commits import SOMETHING
+from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Shapes
+from fauna.shard.sqlite.two_phase.prepared_records import (
+    DELETE,
+    INSERT,
+    PART_ROWS,
+    SELECT,
+    PreparedRecord,
+    RowEffect,
+    name_of_part,
+    part_of,
+)
+from fauna.shard.sqlite.writer import Writer, has_large
+from fauna.ticket import OneShot
+
+_SORTED_AT_ONCE: Final = 1 << 16
+_FIRST_PART_ROWS: Final = 16
+_PART_BYTES: Final = 1 << 20
+
+
+def effects(noted: NotedChanges, shapes: Shapes) -> Iterator[RowEffect]:
+    """What the open transaction has done: each row that it touched, as it is now."""
+    touched: dict[str, dict[int, None]] = {}
+    for table, _, rowid, rowid_new, _, _ in noted.changes:
+        if table != STATEMENT:
+            rowids = touched.setdefault(table, {})
+            rowids[rowid] = rowids[rowid_new] = None
+    for table, found in touched.items():
+        left = iter(found)
+        while part := list(islice(left, PART_ROWS)):
+            yield from _as_they_are(shapes, table, part)
+
+
+def many_effects(noted: NotedChanges, shapes: Shapes) -> Spool:
+    """What `effects` gives, for very many rows: as records, encoded, to be stored and done part by part."""
+    touched = {table: array("q", rowids) for table, rowids in noted.many.items()}
+    for table, _, rowid, rowid_new, _, _ in noted.changes:
+        if table != STATEMENT:
+            touched.setdefault(table, array("q")).extend((rowid, rowid_new))
+    spool = Spool()
+    for table, found in touched.items():
+        rowids, at_once = _in_order(found), _FIRST_PART_ROWS
+        while part := list(islice(rowids, at_once)):
+            record = part_of(_as_they_are(shapes, table, part)).dump().encode()
+            spool.add(record)
+            at_once = min(PART_ROWS, max(1, at_once * _PART_BYTES // len(record)))  # of long rows fewer
+    return spool
+
+
+def _as_they_are(shapes: Shapes, table: str, rowids: Sequence[int]) -> list[RowEffect]:
+    return [(table, rowid, values) for rowid, values in zip(rowids, shapes.rows(table, rowids), strict=True)]
+
+
+def _in_order(rowids: array[int]) -> Iterator[int]:
+    """Each of them once.  Most come in order; what a sort of all would take is memory for each."""
+    runs = [array("q", sorted(set(rowids[first : first + _SORTED_AT_ONCE]))) for first in range(0, len(rowids), _SORTED_AT_ONCE)]
+    last: int | None = None
+    for rowid in merge(*runs):
+        if rowid != last:
+            last = rowid
+            yield rowid
+
+
+class PreparedWrites:
+    def __init__(self, writer: Writer) -> None:
+        self._writer = writer
+        self._connection = writer.handle.connection
+        self._again = writer.handle.connection.cursor().execute
+
+    def put(self, gtrid: str, prepared: PreparedRecord, counters: Sequence[Statement], parts: Iterable[bytes] = ()) -> OneShot:
+        """Undo what is open, and commit in its place the record of what it will do, and already now what it did to counters: a
+        number that it has used is nobody else's, also after a restart, however long it stays prepared."""
+        self._writer.rollback()
+        self._writer.begin()
+        records = ((INSERT, (name_of_part(gtrid, n), part.decode())) for n, part in enumerate(parts, 1))
+        return self._commit_own(chain(counters, records, [(INSERT, (gtrid, prepared.dump()))]))
+
+    def drop(self, gtrid: str, parts: int) -> OneShot:
+        """The prepared transaction is rolled back."""
+        self._writer.begin()
+        return self._commit_own([(DELETE, (name,)) for name in _records(gtrid, parts)])
+
+    def _commit_own(self, script: Iterable[Statement]) -> OneShot:
+        writer = self._writer
+        writer.noted.repeating = True
+        try:
+            for sql, params in script:
+                writer.run_own(sql, params)
+        except BaseException:
+            writer.rollback()
+            raise
+        finally:
+            writer.noted.repeating = False
+        return writer.commit()
+
+    def redo(self, gtrid: str, prepared: PreparedRecord) -> None:
+        """Begin a transaction that does what was prepared and forgets the record.  The engine refusing it would be a fault of
+        ours: whoever relied on these rows and keys has kept everybody else from them."""
+        writer, noted = self._writer, self._writer.noted
+        writer.begin()
+        guard = writer.handle.guard
+        guard.start(None, inline=False)
+        noted.repeating = guard.replaying = True
+        try:
+            if prepared.parts:
+                self._redo_parts(gtrid, prepared)
+            for table, rowid, _ in prepared.rows:  # first all: a key may have gone from one row to another
+                self._again(f'DELETE FROM "{table}" WHERE rowid = ?', (rowid,))
+            for table, rowid, values in prepared.rows:
+                if values is not None:
+                    writer.do_again(*writer.shapes.insertion(table, rowid, values))
+            for sql, params in prepared.statements:
+                self._again(sql, params)
+            for name in _records(gtrid, prepared.parts):
+                self._again(DELETE, (name,))
+        except BaseException as failed:
+            writer.rollback()
+            if isinstance(failed, apsw.Error):
+                raise translate(failed) from None
+            raise
+        finally:
+            noted.repeating = guard.replaying = False
+        noted.changes = [(*change, None, None) for change in prepared.changes]
+        noted.whole.update(prepared.tables)
+        if prepared.statements:
+            noted.whole.add(SOMETHING)
+
+    def _redo_parts(self, gtrid: str, prepared: PreparedRecord) -> None:
+        """Very many rows, in the open transaction, which has the records.  Each is changed where it is: to remove it and make it
+        again would be twice as much to seal."""
+        tables = {*prepared.tables, *[table for table, _, _, _ in prepared.changes]}  # many rows of some, few of others
+        shapes = {table: self._writer.shapes.of(table) for table in tables}
+        make_way = {table: shape.make_way(table) for table, shape in shapes.items() if shape.keys != ()}
+        put = {table: shape.put(table) for table, shape in shapes.items()}
+        many = partial(self._connection.cursor().executemany, can_cache=False)  # it would keep the last row's values
+        silence_triggers(self._connection)
+        try:
+            if make_way:  # first all: a key may have gone from one row to another
+                for table, rows in self._parts(gtrid, prepared.parts):
+                    if table in make_way:
+                        many(make_way[table], [(*values, rowid) for _, rowid, values in rows if values is not None])
+                        self._remove(table, rows)
+            for table, rows in self._parts(gtrid, prepared.parts):
+                if table not in make_way:
+                    self._remove(table, rows)
+                last = shapes[table].rowid < 0
+                many(put[table], [(*values, rowid) if last else values for _, rowid, values in rows if values is not None])
+        finally:
+            self._connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1)
+
+    def _remove(self, table: str, rows: Sequence[RowEffect]) -> None:
+        """Those that are gone in the end."""
+        for _, rowid, values in rows:
+            if values is None:
+                self._again(f'DELETE FROM "{table}" WHERE rowid = ?', (rowid,))
+
+    def _parts(self, gtrid: str, parts: int) -> Iterator[tuple[str, Sequence[RowEffect]]]:
+        """The rows of each record, which are of one table."""
+        for part in range(1, parts + 1):
+            found = self._connection.execute(f"{SELECT} WHERE gtrid = ?1", (name_of_part(gtrid, part),)).fetchall()
+            record = str(found[0][1])
+            rows = PreparedRecord.load(record).rows
+            if len(record) >= LARGE_BYTES and any(has_large(values) for _, _, values in rows if values is not None):
+                self._writer.write_through()
+            yield rows[0][0], rows
+
+
+def _records(gtrid: str, parts: int) -> list[str]:
+    """The names of all records of a prepared transaction."""
+    return [gtrid, *(name_of_part(gtrid, part) for part in range(1, parts + 1))]

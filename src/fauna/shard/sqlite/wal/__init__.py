@@ -1,0 +1,1 @@
+"""Write-ahead log management: group commit, checkpoints and preallocation."""

@@ -1,0 +1,519 @@
+"""The one writing connection: begins, commits and undoes, runs statements that write, and does noted changes again.
+
+Used only by the holder of the write lock.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, Final
+
+import apsw
+
+from fauna import native
+from fauna.errors import FaunaError, error
+from fauna.shard.interrupt import Watch
+from fauna.shard.shard import Params, Written
+from fauna.shard.sqlite.chain.block_sealer import BY_ITSELF, Sealer, Stamp
+from fauna.shard.sqlite.connection import LARGE_BYTES, Handle, Mode
+from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.full_text import silence_triggers
+from fauna.shard.sqlite.mvcc.change_capture import NotedChanges, Statement
+from fauna.shard.sqlite.mvcc.matched_rows import RowsMet
+from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
+from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
+from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, EqualKey, Shapes
+from fauna.shard.sqlite.reader_pool import run_inline
+from fauna.shard.sqlite.settings import EngineSettings
+from fauna.shard.sqlite.statement_journals import journaled
+from fauna.shard.sqlite.wal.checkpoint import WalCheckpointer
+from fauna.shard.sqlite.wal.group_commit import GroupCommit
+from fauna.sqltypes import MustMove, Row
+from fauna.ticket import OneShot, done_ticket
+
+_OVERRAN_MAX: Final = 1_000
+_READ_ROWS_MAX: Final = 16
+_CHANGES_MANY: Final = ("U", "D")  # how statements begin that may change many rows
+_MANY_FROM: Final = 64
+_TRIAL: Final = "fauna_trial"
+_LARGE_CACHE_KIB: Final = 2 * 1024
+
+
+class Writer:
+    """noted        what the open transaction has changed
+    showing      held from before a commit has its time until others see it
+    grown        told of each commit, when others see it
+    relied_on    of the running statement, by fauna_hold(table, rowid): rows that must stay as they are, for foreign keys rely on
+                 them
+    left_alone   the same by fauna_leave(table, rowid): rows that already are as an UPDATE would have them, and locked like those
+                 that it changes
+    free         which rows a read that passes over locked ones may take
+    """
+
+    def __init__(
+        self, handle: Handle, recent_commits: RecentCommits, group: GroupCommit, checkpointer: WalCheckpointer,
+        settings: EngineSettings, equal_key: EqualKey, sealer: Sealer | None,
+    ) -> None:
+        """sealer: None: commits are not sealed in blocks."""
+        self.handle = handle
+        self.sealer = sealer
+        self.showing = threading.Lock()
+        self.grown: Callable[[], None] | None = None
+        self._checkpointer = checkpointer
+        self.recent_commits = recent_commits
+        self._group = group
+        self._connection = handle.connection
+        self._again = handle.connection.cursor().execute
+        library = native.library(handle.connection)
+        self._rows: Any = library.RowWriter(handle.connection, group.syncs) if library is not None else None
+        if sealer is not None:
+            sealer.rows = self._rows
+        self.shapes = Shapes(handle, settings.hidden_rowid, equal_key)
+        self.noted = NotedChanges(self.shapes, sealer.captured if sealer is not None else None, settings)
+        self.relied_on = RowsMet(answer=1)
+        self.left_alone = RowsMet(answer=0)
+        self.free = FreeRows(handle.connection)
+        self._noting: Any = None
+        if library is not None and sealer is not None:
+            self._noting = library.Noting(self._take_many, self._note, apsw.no_change)
+        self._noted_here = 0  # rows of the running statement that Python has noted, less those that it must beyond the usual
+        self._overran: set[str] = set()
+        self.is_defining = False
+        self._has_small_cache = False
+        self._cache_kib = settings.writer_cache_kib
+        self._log_written = False
+        checkpointer.rest = self.rest
+        self._connection.set_wal_hook(self._after_commit)
+        self._connection.preupdate_hook(self.noted.note)
+        self._connection.create_scalar_function("fauna_hold", self.relied_on.add, 2)
+        self._connection.create_scalar_function("fauna_leave", self.left_alone.add, 2)
+
+    # -- transactions
+
+    def begin(self, *, images: bool = False, every_row: bool = False) -> None:
+        """every_row: know each row that changes, because the transaction may be prepared."""
+        self._start_anew(images=images, every_row=every_row)
+        if not self._connection.in_transaction:
+            self._run_often("BEGIN IMMEDIATE")
+
+    def _start_anew(self, *, images: bool, every_row: bool) -> None:
+        """Nothing has changed yet."""
+        self.noted.begin(images=images, every_row=every_row)
+        if self.sealer is not None:
+            self.sealer.begin()
+        if self._has_small_cache:
+            self._has_small_cache = False
+            self.handle.set_cache(self._cache_kib)
+
+    def read(self, sql: str, params: Params, watch: Watch | None, *, inline: bool) -> list[Row]:
+        """Read a few rows of the latest committed state, by the holder of the write lock, who has begun nothing.
+
+        What is read here is in this connection's cache, which no commit empties.  The transaction stays open, and empty, for the
+        next read or the next to begin: nobody else writes the file, so its snapshot is the latest until then.
+        """
+        if not self._connection.in_transaction:
+            self._run_often("BEGIN IMMEDIATE")
+        self.handle.guard.start(watch, inline=inline)
+        self.handle.guard.timed = False
+        if self._rows is not None:
+            try:
+                rows: list[Row] | None = self._rows.read(sql, params)
+            except apsw.Error as raised:
+                if inline and isinstance(raised, apsw.TooBigError):
+                    raise MustMove from None
+                raise translate(raised) from None
+            if rows is not None:
+                return rows
+        return run_inline(self.handle, sql, params, _READ_ROWS_MAX).rows
+
+    def rest(self) -> None:
+        """End the empty transaction that `read` leaves: by the holder of the write lock, who wants the log to himself."""
+        self.rollback()
+
+    def repeat(self, changes: Sequence[Change]) -> None:
+        """Do frozen changes again.  They fit, because their rows are locked: error 1213 if one does not after all."""
+        guard = self.handle.guard
+        guard.start(None, inline=False)
+        connection = self._connection
+        self.noted.repeating = guard.replaying = True
+        try:
+            done = self._repeat_in_c(changes) if self._rows is not None else 0
+            for table, _, _, _, sql, params in changes[done:] if done else changes:
+                self.do_again(sql, params)
+                if table != STATEMENT and connection.changes() != 1:
+                    raise error("LOCK_DEADLOCK")
+        except apsw.ConstraintError:
+            raise error("LOCK_DEADLOCK") from None
+        except apsw.Error as raised:
+            raise translate(raised) from None
+        finally:
+            self.noted.repeating = guard.replaying = False
+        self.noted.changes += changes
+
+    def _repeat_in_c(self, changes: Sequence[Change]) -> int:
+        """Do as many of them as C knows how to; the images for their blocks are the rows themselves, so no hook is needed."""
+        sealer, connection = self.sealer, self._connection
+        if sealer is None:
+            readers: dict[str, str | None] = {change[0]: "" for change in changes}
+        else:
+            readers = sealer.tables.readers([change[0] for change in changes])
+        connection.preupdate_hook(None)
+        try:
+            images = self._rows.write(changes, readers)
+        finally:
+            connection.preupdate_hook(self.noted.note)
+        if sealer is not None:
+            sealer.captured.add(images)
+        return len(images)
+
+    def close(self) -> None:
+        if self._rows is not None:
+            self._rows.close()
+        self.handle.close()
+
+    def do_again(self, sql: str, params: Params) -> None:
+        """Run a statement of which nothing is asked.  Raises what SQLite does."""
+        if has_large(params):
+            self.write_through()
+            self._again(sql, params, can_cache=False)
+        else:
+            self._again(sql, params)
+
+    def keep_house(self, script: Iterable[Statement]) -> None:
+        """Change what is the engine's own, in the open transaction: it is noted nowhere and in no block."""
+        self.noted.pretending = True
+        try:
+            for sql, params in script:
+                self.run_own(sql, params)
+        finally:
+            self.noted.pretending = False
+
+    def run_own(self, sql: str, params: Params) -> None:
+        """Run a statement on the engine's own tables."""
+        self.handle.guard.start(None, inline=False)
+        try:
+            self.do_again(sql, params)
+        except apsw.Error as raised:
+            raise translate(raised) from None
+
+    def write_ahead(self) -> None:
+        """Do what a large commit can do before `commit`: that is then short, and others may wait for it."""
+        if self.sealer is None or not self.sealer.is_large:
+            return
+        self.noted.pretending = True
+        try:
+            self.sealer.seal_ahead()
+        except apsw.Error as raised:
+            raise translate(raised) from None
+        finally:
+            self.noted.pretending = False
+
+    @property
+    def is_large(self) -> bool:
+        """Whether there is something for `write_ahead`."""
+        return self.sealer is not None and self.sealer.is_large
+
+    def commit(self, stamp: Stamp = BY_ITSELF) -> OneShot:
+        """The open transaction is visible on return, and durable when the ticket is done; on an error it is undone."""
+        if self._group.failed:
+            self.rollback()
+            self._group.check()
+        recent_commits, sealer, noted = self.recent_commits, self.sealer, self.noted
+        recent_commits.begin_commit()
+        self._log_written = False
+        try:
+            if sealer is not None and sealer.is_large:
+                self.write_ahead()  # who asks what rows were waits as long as `showing` is held
+            with self.showing:
+                if sealer is not None:
+                    noted.pretending = True
+                    sealer.seal(stamp)
+                    noted.pretending = False
+                self._run_often("COMMIT")
+                if sealer is not None:
+                    sealer.committed()  # whoever has waited for us knows of the block
+        except BaseException as failed:
+            noted.pretending = False
+            recent_commits.give_up_commit()
+            self.rollback()
+            if isinstance(failed, apsw.Error):
+                raise translate(failed) from None
+            raise
+        if self.handle.has_versions:
+            self.handle.detach_versions()
+        return self._visible()
+
+    def _visible(self) -> OneShot:
+        """A commit is; the ticket of when it is durable."""
+        recent_commits = self.recent_commits
+        if not self._log_written:  # nothing has changed
+            recent_commits.give_up_commit()
+            return done_ticket()
+        self.noted.go_down_in(recent_commits)
+        ticket = self._group.ticket()
+        if self.grown is not None:
+            self.grown()
+        return ticket
+
+    def commit_rows(self, changes: list[Change], stamp: Stamp) -> OneShot | None:
+        """Begin, do a few frozen changes again, and commit, in one call of C.  None: nothing was done, and `begin` and `commit`
+        meet what was in the way."""
+        sealer, connection, guard = self.sealer, self._connection, self.handle.guard
+        if self._rows is None or self.handle.has_versions or self._group.failed:
+            return None
+        recent_commits, noted = self.recent_commits, self.noted
+        self._start_anew(images=False, every_row=False)
+        guard.start(None, inline=False)
+        self._log_written = done = False
+        guard.replaying = True
+        recent_commits.begin_commit()
+        connection.preupdate_hook(None)
+        try:
+            with self.showing:
+                done = sealer.commit_rows(changes, stamp) if sealer is not None else self._commit_unsealed(changes)
+        finally:
+            connection.preupdate_hook(noted.note)
+            guard.replaying = False
+            if not done:
+                recent_commits.give_up_commit()
+        if not done:
+            return None
+        noted.have_committed(changes)
+        return self._visible()
+
+    def _commit_unsealed(self, changes: list[Change]) -> bool:
+        """As `Sealer.commit_rows`, where there are no blocks."""
+        readers = {change[0]: "" for change in changes}
+        return self._rows.commit(changes, readers, {}, "", None, 0, 0, b"", 0, None, "", 0) is not None
+
+    def replaying(self, begins: bool) -> None:
+        """Changes are noted nowhere, and no trigger does anything, from here on; or they are again."""
+        self.noted.pretending = self.handle.guard.replaying = begins
+        self.handle.guard.start(None, inline=False)
+        if begins:
+            silence_triggers(self._connection)
+        else:
+            self._connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1)
+
+    def define(self, sql: str) -> None:
+        """A DDL statement has run."""
+        if self.sealer is not None:
+            self.sealer.captured.define(sql)
+
+    def defining(self, begins: bool) -> None:
+        """DDL runs from here on, or no more."""
+        self.is_defining = begins
+        if self.sealer is not None:
+            self.sealer.captured.defining = begins
+
+    def rollback(self) -> None:
+        if self._connection.in_transaction:
+            self._run("ROLLBACK")
+        if self.handle.has_versions:
+            self.handle.detach_versions()
+
+    def _after_commit(self, connection: apsw.Connection, database: str, pages: int) -> int:
+        """SQLite's WAL hook: a commit has written to the log, which has `pages` now."""
+        self._log_written = True
+        self._checkpointer.log_has(pages)
+        return apsw.SQLITE_OK
+
+    @property
+    def in_transaction(self) -> bool:
+        return self._connection.in_transaction
+
+    # -- statements
+
+    def write(
+        self, sql: str, params: Params, watch: Watch | None, *, inline: bool, mode: Mode, images_max: int = _MANY_FROM
+    ) -> Written:  # fmt: skip
+        """Run one statement.  When it fails it has changed nothing, or `in_transaction` is False.  images_max: of so many of its
+        rows the values are noted, if of any."""
+        handle, noted = self.handle, self.noted
+        if inline and mode is Mode.LATER_WRITE and sql in self._overran:
+            raise MustMove
+        large = not inline and has_large(params)
+        if large:
+            self.write_through()
+        handle.guard.start(watch, inline=inline, mode=mode)
+        mark = len(noted.changes)
+        sealed = self.sealer.captured.mark if self.sealer is not None else 0
+        if self.relied_on.rows:
+            self.relied_on.clear()
+        if self.left_alone.rows:
+            self.left_alone.clear()
+        text, is_padded = sql, False
+        if mode is Mode.LATER_WRITE and watch is not None:
+            text, is_padded = journaled(sql)
+            if inline and is_padded:  # it has a subquery, which may never end, and once begun it cannot move
+                raise MustMove
+        try:
+            if large:
+                rows = _rows_of(handle.cursor.execute(text, params, can_cache=False), is_padded)
+            elif inline or self._noting is None or sql[:1] not in _CHANGES_MANY:
+                rows = _rows_of(handle.execute(text, params), is_padded)
+            else:
+                rows = self._change_many(text, params, images_max, is_padded)
+        except BaseException as failed:
+            handle.guard.timed = False
+            noted.undo_statement(mark)
+            if self.sealer is not None:
+                self.sealer.captured.cut_back(sealed)
+            stop = handle.guard.stop
+            if handle.guard.interrupted:
+                self.rollback()  # SQLite has done so, unless the interrupt came after the last step: then the rows are written
+            if stop is not None and isinstance(failed, (apsw.NoMemError, MemoryError)):
+                raise stop from None
+            if isinstance(failed, apsw.Error):
+                if inline and isinstance(failed, apsw.TooBigError):
+                    raise MustMove from None
+                if handle.attach_versions(failed):
+                    return self.write(sql, params, watch, inline=inline, mode=mode, images_max=images_max)
+                raise translate(failed) from None
+            raise
+        handle.guard.timed = False
+        if noted.ran_untracked:
+            noted.changes.append((STATEMENT, noted.ran_untracked, 0, 0, sql, params))
+            noted.ran_untracked = ""
+        if handle.guard.overran:
+            self._remember_overrun(sql)
+        connection = self._connection
+        return Written(connection.changes(), connection.last_insert_rowid(), rows)
+
+    def _change_many(self, sql: str, params: Params, images_max: int, is_padded: bool) -> list[Any]:
+        """Run an UPDATE or DELETE: from some rows on their changes are noted by `fauna.native`."""
+        kept = False
+        self._noted_here = min(_MANY_FROM - images_max, 0)
+        self._connection.preupdate_hook(self._noting.note)
+        try:
+            rows = _rows_of(self.handle.execute(sql, params), is_padded)
+            kept = True
+        finally:
+            self._connection.preupdate_hook(self.noted.note)
+            self._noting.end(kept)
+        return rows
+
+    def _note(self, update: apsw.PreUpdate) -> None:
+        """A row that `fauna.native` has not taken."""
+        self.noted.note(update)
+        self._noted_here += 1
+        if self._noted_here == _MANY_FROM:
+            assert self.sealer is not None
+            name = self.sealer.captured.plain_name(update.table_name)
+            if name:
+                self._noting.begin(update.table_name, name)
+        elif self._noted_here == 2 * _MANY_FROM:
+            self._noting.end(True)  # rows of several tables change in turn
+
+    def _take_many(self, table: str, changes: list[Change], encoded: bytes, first: int, last: int, ordered: int) -> None:
+        """Changes that `fauna.native` has noted."""
+        assert self.sealer is not None
+        self.noted.note_many(table, changes)
+        self.sealer.captured.capture_many(table, encoded, first, last, ordered=bool(ordered))
+
+    def write_through(self) -> None:
+        """Large values go to the log as they are written, instead of all at the COMMIT, for which others may wait."""
+        if not self._has_small_cache:
+            self._has_small_cache = True
+            self.handle.set_cache(_LARGE_CACHE_KIB)
+
+    def _remember_overrun(self, sql: str) -> None:
+        """It ran long on the loop, where it could not be stopped without losing its transaction: not again."""
+        self.handle.guard.overran = False
+        if len(self._overran) >= _OVERRAN_MAX:
+            self._overran.clear()
+        self._overran.add(sql)
+
+    def savepoint(self, name: str) -> int:
+        """The mark to hand to `rollback_to`."""
+        self._run(f"SAVEPOINT {name}")
+        if self.sealer is not None:
+            self.sealer.captured.savepoint(name)
+        return len(self.noted.changes)
+
+    def rollback_to(self, name: str, mark: int) -> None:
+        self._run(f"ROLLBACK TO {name}")
+        del self.noted.changes[mark:]
+        if self.sealer is not None:
+            self.sealer.captured.rollback_to(name)
+
+    def release(self, name: str) -> None:
+        self._run(f"RELEASE {name}")
+
+    def _run_often(self, sql: str) -> None:
+        """As `_run`, of one of a few texts, which stay prepared."""
+        if self._rows is None:
+            self._run(sql)
+            return
+        self.handle.guard.start(None, inline=False)
+        try:
+            done: bool = self._rows.run(sql, ())
+        except apsw.Error as raised:
+            raise translate(raised) from None
+        if not done:
+            self._run(sql)
+
+    def _run(self, sql: str) -> None:
+        self.handle.guard.start(None, inline=False)
+        try:
+            self.handle.execute(sql)
+        except apsw.Error as raised:
+            raise translate(raised) from None
+
+    # -- rows in the way
+
+    def standing_in_the_way(self, sql: str, params: Params) -> list[tuple[str, int]]:
+        """The rows with whose unique keys an INSERT or UPDATE has collided: those that it would replace."""
+        verb, _, rest = sql.partition(" ")
+        if verb not in ("INSERT", "UPDATE"):
+            return []
+        found: list[tuple[str, int]] = []
+
+        def look(update: apsw.PreUpdate) -> None:
+            if update.op == "DELETE":
+                found.append((update.table_name, update.rowid))
+
+        self.savepoint(_TRIAL)
+        self._connection.preupdate_hook(look)
+        try:
+            self.handle.guard.start(None, inline=False)
+            self.handle.execute(f"{verb} OR REPLACE {rest}", params).fetchall()
+        except (apsw.Error, FaunaError):
+            pass  # it fails for another reason as well: nobody is known to stand in the way
+        finally:
+            self._connection.preupdate_hook(self.noted.note)
+            self.rollback_to(_TRIAL, len(self.noted.changes))
+            self.release(_TRIAL)
+        return found
+
+    def give_new_rowid(self, table: str, index: int, rowid: int) -> None:
+        """The row inserted by change number `index` gets another rowid, which nobody sees."""
+        name, op, old_rowid, _, _, new = self.noted.changes[index]
+        shape = self.shapes.of(table)
+        self.handle.guard.start(None, inline=False)
+        self.noted.repeating = True
+        try:
+            self.handle.execute(f'UPDATE "{table}" SET rowid = ? WHERE rowid = ?', (rowid, old_rowid))
+        except apsw.Error as raised:
+            raise translate(raised) from None
+        finally:
+            self.noted.repeating = False
+        if new is not None:
+            new = (*new[: shape.rowid], rowid, *new[shape.rowid + 1 :])
+        self.noted.changes[index] = (name, op, rowid, rowid, None, new)
+
+
+def _rows_of(cursor: apsw.Cursor, is_padded: bool) -> list[Any]:
+    if not is_padded:
+        return cursor.fetchall()
+    for _ in cursor:
+        pass
+    return []
+
+
+def has_large(params: Params) -> bool:
+    for value in params:  # noqa: SIM110 (a generator takes three times as long, and this is asked at every write)
+        if isinstance(value, (str, bytes)) and len(value) >= LARGE_BYTES:
+            return True
+    return False

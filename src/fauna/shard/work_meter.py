@@ -1,0 +1,51 @@
+"""Accounting for work that SQLite's progress handler does not see: one step may call a function on a large value."""
+
+from __future__ import annotations
+
+import time
+import weakref
+from typing import Final
+
+from fauna.shard.interrupt import Watch
+from fauna.sqltypes import MustMove
+
+SMALL_BYTES: Final = 256
+"""Values up to this size need not be counted: the progress handler comes soon enough."""
+SLICE_BYTES: Final = 128 * 1024
+"""What a statement handles between two checks, and at most on the event loop."""
+_PAUSE_BYTES: Final = 8 << 20
+_PAUSE_S: Final = 0.002
+
+
+class Pace:
+    """The account of the statement that runs on one connection.  watch: None for work that must not be stopped."""
+
+    __slots__ = ("inline", "spent", "watch")
+
+    def __init__(self) -> None:
+        self.watch: Watch | None = None
+        self.inline = False
+        self.spent = 0
+
+    def spend(self, size: int) -> None:
+        """Count bytes that a callback handles; raise MustMove, or the error that stops the statement."""
+        self.spent += size
+        if self.spent >= SLICE_BYTES:
+            spent, self.spent = self.spent, 0
+            watch = self.watch
+            if watch is not None:
+                if self.inline:
+                    raise MustMove
+                if spent >= _PAUSE_BYTES:
+                    # Such a value was copied with the interpreter lock held, and will be again.  Another client's statement
+                    # needs that lock several times: without a pause it would wait for one copy each time.
+                    time.sleep(_PAUSE_S)
+                watch.handled(spent)
+
+
+_PACES: Final[weakref.WeakKeyDictionary[object, Pace]] = weakref.WeakKeyDictionary()
+
+
+def pace_of(connection: object) -> Pace:
+    """Return the one that a connection's guard and its callbacks share."""
+    return _PACES.setdefault(connection, Pace())

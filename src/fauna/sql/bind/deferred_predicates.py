@@ -1,0 +1,41 @@
+"""What is asked of a row when all else is known of it: whether a hash is of a text, which takes as long as a login."""
+
+from __future__ import annotations
+
+from fauna.ir.expressions import JoinSource, Op, Source, Typed, has_query
+from fauna.ir.operations import Case
+from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.hashed import compares
+from fauna.sql.bind.operators import all_of
+from fauna.sql.bind.terms import conjuncts
+from fauna.sqltypes import BOOL_TYPE
+
+
+def asked_last(context: BindContext, where: Typed | None, source: Source | None) -> Typed | None:
+    """WHERE with its comparisons of hashes behind all that is cheaper: also in a join, where an engine would ask as soon as it
+    has the row that they are about."""
+    if where is None or not context.needed.hashes.compared:
+        return where
+    terms = conjuncts(where)
+    late = [term for term in terms if compares(term)]
+    if not late:
+        return where
+    others = [term for term in terms if not compares(term)]
+    first = [term for term in [*others, *_inner_conditions(source)] if _is_repeatable(term)]
+    asked = all_of(late)
+    if first:
+        asked = Op(BOOL_TYPE, True, "CASE", (all_of(first), asked), Case())
+    return all_of([*others, asked])
+
+
+def _inner_conditions(source: Source | None) -> list[Typed]:
+    if not isinstance(source, JoinSource):
+        return []
+    own = conjuncts(source.on) if source.on is not None and source.kind == "INNER" else []
+    return [*own, *_inner_conditions(source.left), *_inner_conditions(source.right)]
+
+
+def _is_repeatable(node: Typed) -> bool:
+    if has_query(node) or compares(node):
+        return False
+    return not isinstance(node, Op) or node.deterministic and all(_is_repeatable(each) for each in node.args)

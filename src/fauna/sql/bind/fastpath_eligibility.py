@@ -1,0 +1,78 @@
+"""Whether a query may be run in C, from its arguments to the packets of its rows.
+
+It may when everything in it is known here to be harmless there: it reads tables as they are, has no effect, and no row policy and
+no secret column is near.  What is new in `ir.expressions` is not known, and so stays with Python until it is added.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from fauna.ir.expressions import (
+    AggregateOp,
+    BoundQuery,
+    BoundSelect,
+    BoundSetOperation,
+    ColumnRef,
+    Const,
+    DerivedSource,
+    JoinSource,
+    Op,
+    OrderKey,
+    QueryOp,
+    SessionValue,
+    Slot,
+    Source,
+    TableSource,
+    Typed,
+)
+from fauna.ir.operations import Near, Searched
+from fauna.sql.bind.context import BindContext
+
+
+def may_run_in_c(context: BindContext, query: BoundQuery) -> bool:
+    """Of a query that is bound."""
+    if context.guards or context.times.moments or context.users.assignments:
+        return False
+    return isinstance(query, BoundSelect) and query.source is not None and _is_known(query)
+
+
+def _is_known(query: BoundQuery) -> bool:
+    if query.ctes or not _are_known(_of_keys(query.order_by)) or not _are_known([query.limit, query.offset]):
+        return False
+    if isinstance(query, BoundSetOperation):
+        return _is_known(query.left) and _is_known(query.right)
+    if not isinstance(query, BoundSelect):
+        return False
+    nodes = [output.expr for output in query.outputs]
+    return (
+        (query.source is None or _is_known_source(query.source))
+        and _are_known([*nodes, query.where, query.having])
+        and _are_known(_of_keys(query.group_by))
+    )
+
+
+def _of_keys(keys: Iterable[OrderKey]) -> list[Typed | None]:
+    return [key.expr for key in keys]
+
+
+def _is_known_source(source: Source) -> bool:
+    if isinstance(source, TableSource):
+        return source.past is None and not any(column.secret for column in source.table.columns)
+    if isinstance(source, JoinSource):
+        return _is_known_source(source.left) and _is_known_source(source.right) and _are_known([source.on])
+    return isinstance(source, DerivedSource) and not source.materialized and _is_known(source.query)
+
+
+def _are_known(nodes: Iterable[Typed | None]) -> bool:
+    return all(node is None or _is_known_node(node) for node in nodes)
+
+
+def _is_known_node(node: Typed) -> bool:
+    if isinstance(node, (Const, Slot, SessionValue, ColumnRef)):
+        return True
+    if isinstance(node, Op):
+        return node.deterministic and not isinstance(node.operation, (Near, Searched)) and _are_known(node.args)
+    if isinstance(node, AggregateOp):
+        return _are_known(node.args) and _are_known(_of_keys(node.order_by))
+    return isinstance(node, QueryOp) and _are_known(node.args) and _is_known(node.query)

@@ -1,0 +1,54 @@
+"""Whether row policies let somebody see a row whose values are known: it is told by a change stream or a history, not read."""
+
+from __future__ import annotations
+
+from fauna.catalog.schema import Table
+from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, OutputColumn, Slot, Typed
+from fauna.plan.query import QueryPlan, accesses
+from fauna.sql.bind.access import access_rules
+from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.metadata import result_columns
+from fauna.sql.bind.operators import is_test
+from fauna.sql.bind.query import subqueries
+from fauna.sql.bind.row_policies import allowed, as_now
+from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
+from fauna.sql.bind.system_time import generated_value
+from fauna.sql.distribute.pushdown import distribute
+from fauna.sqltypes import BOOL_TYPE
+
+
+def sight_plan(context: BindContext, table: Table, now: Table) -> QueryPlan | None:
+    """A query for 1 or 0, whose arguments are the stored values of the table's columns; None: all rows may be seen.
+
+    table: as it was when the row was told; now: its latest definition"""
+    alias = context.new_alias()
+    outputs = [
+        OutputColumn(column.name, column.physical, Slot(column.sql_type, True, place, literal=False))
+        for place, column in enumerate(table.columns)
+    ]
+    columns = _columns(context, table, alias)
+    computed = {column.number: node for column, (_, node) in zip(table.columns, columns, strict=True) if column.generated}
+    home, known = as_now(context, now, columns, computed)
+    asked = allowed(context, home, known, "SELECT", subqueries)
+    if asked is None:
+        return None
+    answer = OutputColumn("seen", "k1", is_test(asked, "TRUE", False))
+    query = BoundSelect((answer,), DerivedSource(BoundSelect(tuple(outputs)), alias, materialized=True))
+    assert answer.expr.type is BOOL_TYPE
+    rules = access_rules(query)
+    tables = tuple(sorted({rule.table for rule in rules}))
+    return QueryPlan(
+        context.compiler.statement(query), result_columns(query.outputs), accesses(rules), tables,
+        distribution=distribute(context, query), needs=context.needed.found(),
+    )  # fmt: skip
+
+
+def _columns(context: BindContext, table: Table, alias: str) -> list[tuple[str, Typed]]:
+    """Return the columns of a row that is given as arguments: these have no collation, and no values of VIRTUAL columns."""
+    columns: list[tuple[str, Typed]] = []
+    scope = Scope(clause=STORED_CLAUSE)
+    scope.add(ScopeSource(table.name, table.schema, "", columns))
+    for c in table.columns:
+        given = ColumnRef(c.sql_type, True, alias, c.physical, c.name, table.name, table, c, unmasked=True, unwritten=True)
+        columns.append((c.name, generated_value(context, table, c, scope) if c.generated and not c.stored else given))
+    return columns

@@ -1,0 +1,134 @@
+"""What a statement asks of rows that row policies forbid: nothing that could tell of them.
+
+An engine asks the terms of a condition in an order of its own, and some have more to say than yes or no: an error or a warning
+with a value in it, a user variable that is set.  These are asked only of rows that are known to be allowed.  Comparisons and the
+like say nothing, and stay as they are, so that indexes serve them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from fauna.catalog.schema import Column, Table
+from fauna.ir.expressions import (
+    AggregateOp,
+    BoundQuery,
+    BoundSelect,
+    BoundSetOperation,
+    ColumnRef,
+    Const,
+    DerivedSource,
+    JoinSource,
+    Op,
+    QueryOp,
+    SessionValue,
+    Slot,
+    Source,
+    Typed,
+    ValueList,
+)
+from fauna.ir.operations import Among, Between, Case, Collated, Comparison, Is, Like, Logic, Named, NotZero, OnlyValue, Same
+from fauna.parser import ast
+from fauna.parser.trees import walk
+from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.operators import all_of, any_of, is_test
+from fauna.sql.bind.scope import Allowed, Scope
+from fauna.sql.bind.terms import conjuncts
+from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
+
+_SILENT: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same)
+
+
+def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
+    """The condition, of which nothing can be told before a row is allowed."""
+    terms = conjuncts(condition)
+    if not allowed or all(map(is_silent, terms)):
+        return condition
+    first = all_of(list(allowed))
+    return all_of([
+        term if is_silent(term) else Op(BOOL_TYPE, True, "CASE", (first, term), Case()) for term in terms
+    ])  # fmt: skip
+
+
+def is_silent(node: Typed) -> bool:
+    """Whether it says yes or no of a row, and nothing else."""
+    if isinstance(node, QueryOp):
+        inside = walk(node, without=(Table, Column, SqlType))
+        return all(map(is_silent, node.args)) and not any(map(_tells_that_it_ran, inside))
+    if isinstance(node, Op):
+        return isinstance(node.operation, _SILENT) and all(map(is_silent, node.args))
+    return isinstance(node, (ColumnRef, Const, Slot, SessionValue, ValueList))
+
+
+def is_silent_over(condition: Typed, source: Source | None) -> bool:
+    """Tell whether a condition is still silent when the engine merges the derived tables of `source` into the query."""
+    return is_silent(condition) and not reads_computed(condition, source)
+
+
+def reads_computed(condition: Typed, source: Source | None) -> bool:
+    """Tell whether a condition names a column of a derived table or a view whose expression is not silent."""
+    derived = {each.alias: each.query for each in _derived_in(source)}
+    for node in walk(condition, without=(Table, Column, SqlType)) if derived else ():
+        if isinstance(node, ColumnRef) and node.source in derived:
+            query = derived[node.source]
+            places = [place for place, output in enumerate(query.outputs) if output.alias == node.physical]
+            if not all(_has_silent_output(query, place) for place in places):
+                return True
+    return False
+
+
+def _derived_in(source: Source | None) -> list[DerivedSource]:
+    """Return the derived tables that the engine may merge into the query."""
+    if isinstance(source, JoinSource):
+        return _derived_in(source.left) + _derived_in(source.right)
+    return [source] if isinstance(source, DerivedSource) and not source.materialized else []
+
+
+def _has_silent_output(query: BoundQuery, place: int) -> bool:
+    if isinstance(query, BoundSetOperation):
+        return _has_silent_output(query.left, place) and _has_silent_output(query.right, place)
+    if not isinstance(query, BoundSelect):
+        return True
+    expr = query.outputs[place].expr
+    return isinstance(expr, AggregateOp) or is_silent_over(expr, query.source)
+
+
+def _tells_that_it_ran(node: object) -> bool:
+    """Tell whether a part of a subquery reads the outer row, or may fail or warn.  A subquery runs only once a row needs it."""
+    if isinstance(node, ColumnRef):
+        return node.outer
+    if isinstance(node, QueryOp):
+        return isinstance(node.operation, OnlyValue)
+    if isinstance(node, AggregateOp):
+        return node.name not in ("COUNT", "MIN", "MAX")
+    return isinstance(node, Op) and not isinstance(node.operation, _SILENT)
+
+
+def after_grouping(binder: Binder, having: Typed) -> Typed:
+    """Keep the engine from moving terms of HAVING into WHERE, which would ask them of hidden rows: an aggregate stays."""
+    return behind([is_test(binder.scalar(ast.AggregateCall("COUNT", star=True)), "NULL", True)], having)
+
+
+def fenced(source: Source) -> Source:
+    """FROM, whose subqueries are finished before anything more is asked of their rows."""
+    if isinstance(source, DerivedSource):
+        return replace(source, materialized=True)
+    if isinstance(source, JoinSource):
+        return replace(source, left=fenced(source.left), right=fenced(source.right))
+    return source
+
+
+def among_allowed(scope: Scope, where: Typed | None) -> Typed | None:
+    """A condition on rows of FROM, which are those that row policies allow."""
+    terms = [each.condition for each in scope.allowed]
+    if where is not None:
+        terms.append(behind([*terms, *scope.outer], where))
+    return all_of(terms) if terms else None
+
+
+def allowed_or_none(allowed: Allowed) -> Typed:
+    """That a row of an outer join is allowed, or is none."""
+    number = ColumnRef(BIGINT_TYPE, True, allowed.alias, "_rowid_", "_rowid_")
+    return any_of([is_test(number, "NULL", False), allowed.condition])

@@ -1,0 +1,44 @@
+"""What it means to other shards that columns of a row are set: the row may move, keys and references are looked for there."""
+
+from __future__ import annotations
+
+from fauna.catalog.placement import placement_of
+from fauna.catalog.schema import Column, Table
+from fauna.ir.expressions import Typed
+from fauna.plan.placement import SpreadKey
+from fauna.plan.references import ChildAction, ParentCheck
+from fauna.sql.bind.context import BindContext
+from fauna.sql.distribute.place import is_spread, spread_keys
+from fauna.sql.distribute.references import children_of, parents_of
+
+
+def may_move(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> bool:
+    """Whether setting these columns of a row concerns other shards."""
+    if sets_shard_key(context, table, sets) or set_keys(context, table, sets):
+        return True
+    return any(set_references(context, table, sets))
+
+
+def set_references(
+    context: BindContext, table: Table, sets: list[tuple[Column, Typed]]
+) -> tuple[tuple[ParentCheck, ...], tuple[ChildAction, ...]]:
+    """The foreign keys kept at the query node of which columns are set: the row's own, and those that refer to it."""
+    names = {column.name.lower() for column, _ in sets}
+    parents = parents_of(context.compiler, context.catalog, table)
+    children = children_of(context.compiler, context.catalog, table)
+    return (
+        tuple([each for each in parents if not names.isdisjoint(each.columns)]),
+        tuple([each for each in children if not names.isdisjoint(each.ref_columns)]),
+    )
+
+
+def sets_shard_key(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> bool:
+    return is_spread(context.catalog, table) and any(column in placement_of(table).columns for column, _ in sets)
+
+
+def set_keys(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> tuple[SpreadKey, ...]:
+    """The unique keys whose other rows may be on other shards, and of which columns are set."""
+    names = {column.name.lower() for column, _ in sets}
+    # A generated column may change with any other.
+    names |= {column.name.lower() for column in table.columns if column.generated} if sets else set()
+    return tuple([key for key in spread_keys(context.compiler, context.catalog, table) if not names.isdisjoint(key.columns)])

@@ -1,0 +1,143 @@
+"""Where the rows of a statement go, when there are several shards."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from fauna.catalog.placement import Placement, placement_of
+from fauna.catalog.schema import Catalog, Column, Index, Table
+from fauna.catalog.shard_slots import slot_function
+from fauna.catalog.sqlite.columns import ROWID as HIDDEN_ROWID
+from fauna.catalog.sqlite.columns import column_collation
+from fauna.ir.row_statements import AddRow, DeleteRow, DeleteRows, ReadKey, ReadRow, ReadRows, ReadTable
+from fauna.plan.compiler import Compiler
+from fauna.plan.placement import RowMove, RowPlace, RowsMove, Spread, SpreadKey
+from fauna.sql.runtime.collation import casefold_key
+from fauna.sqltypes import Stored
+
+
+def is_spread(catalog: Catalog, table: Table) -> bool:
+    """Whether rows of the table may be on other shards than the first."""
+    return catalog.slots.shards > 1 and not table.temporary and placement_of(table).kind != "SINGLE"
+
+
+def placed_by(catalog: Catalog, table: Table, column: Column) -> bool:
+    """Whether this column alone says on which shard a row is."""
+    return is_spread(catalog, table) and placement_of(table).columns == (column,)
+
+
+def spread_of(catalog: Catalog, table: Table) -> Spread:
+    """Which shards have rows of the table."""
+    if not is_spread(catalog, table):
+        return ""
+    return "BROADCAST" if placement_of(table).kind == "BROADCAST" else "HASH"
+
+
+def spread_tables(catalog: Catalog) -> list[Table]:
+    """Those whose rows have slots."""
+    return [table for table in catalog.tables() if spread_of(catalog, table) == "HASH"]
+
+
+def spread_keys(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[SpreadKey, ...]:
+    """The unique keys that no single shard can watch over: the shard key is not part of them."""
+    if spread_of(catalog, table) != "HASH":
+        return ()
+    shard_key = [column.name.lower() for column in placement_of(table).columns]
+    unique = [index for index in table.indexes if index.unique and not _fixes_shard(index, shard_key)]
+    return tuple([_spread_key(compiler, table, index) for index in unique])
+
+
+def keys_in_order(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[SpreadKey, ...]:
+    """All unique keys, as ON DUPLICATE KEY UPDATE goes through them, if their rows may be on several shards."""
+    if not spread_keys(compiler, catalog, table):
+        return ()
+    unique = sorted([index for index in table.indexes if index.unique], key=lambda index: index.kind != "PRIMARY")
+    return tuple([_spread_key(compiler, table, index) for index in unique])
+
+
+def _fixes_shard(index: Index, shard_key: Sequence[str]) -> bool:
+    whole = {part.column.lower() for part in index.parts if part.length is None}
+    return bool(shard_key) and whole.issuperset(shard_key)
+
+
+def _spread_key(compiler: Compiler, table: Table, index: Index) -> SpreadKey:
+    columns = [table.by_name[part.column.lower()] for part in index.parts]
+    return SpreadKey(
+        index.physical,
+        tuple([column.name.lower() for column in columns]),
+        tuple([column_collation(column).removeprefix(" COLLATE ") for column in columns]),
+        compiler.row_statement(ReadKey(table, index)),
+        all(part.length is None for part in index.parts),
+    )
+
+
+def row_place(catalog: Catalog, table: Table, written: Sequence[Column]) -> RowPlace | None:
+    """Where a row of values for the columns `written` goes; None: to the first shard."""
+    if not is_spread(catalog, table):
+        return None
+    placement = placement_of(table)
+    if placement.kind == "BROADCAST":
+        return RowPlace(True, (), lambda values: 0)
+    return RowPlace(False, tuple(written.index(column) for column in placement.columns), shard_of(catalog, placement))
+
+
+def found_place(catalog: Catalog, table: Table, first: int) -> RowPlace | None:
+    """Where a row is whose shard key (the hidden row id, if that is it) a select gives from column `first` on."""
+    if not is_spread(catalog, table):
+        return None
+    placement = placement_of(table)
+    if placement.kind == "BROADCAST":
+        return RowPlace(True, (), lambda values: 0)
+    positions = tuple(range(first, first + max(len(placement.columns), 1)))
+    return RowPlace(False, positions, shard_of(catalog, placement))
+
+
+def row_move(compiler: Compiler, catalog: Catalog, table: Table, assigned: Sequence[Column]) -> RowMove:
+    """How a row of the table goes from one shard to another."""
+    columns, hidden = _written(table)
+    placement, names = placement_of(table), written_names(table)
+    return RowMove(
+        compiler.row_statement(ReadRow(table, names)),
+        compiler.row_statement(DeleteRow(table)),
+        compiler.row_statement(AddRow(table, names)),
+        tuple(hidden + [column.name.lower() for column in columns]),
+        1 + assigned.index(table.rowid_column) if table.rowid_column in assigned else 0,
+        tuple(columns.index(column) + len(hidden) for column in placement.columns),
+        shard_of(catalog, placement),
+    )
+
+
+def _written(table: Table) -> tuple[list[Column], list[str]]:
+    """What makes a row anew on another shard: its columns but the computed ones, and the hidden row id, if it has one."""
+    return [column for column in table.columns if not column.generated], [HIDDEN_ROWID] if table.rowid_column is None else []
+
+
+def written_names(table: Table) -> tuple[str, ...]:
+    """The physical names of what makes a row anew on another shard."""
+    columns, hidden = _written(table)
+    return (*hidden, *[column.physical for column in columns])
+
+
+def rows_move(compiler: Compiler, table: Table) -> RowsMove:
+    """How rows of a table that is spread go from one shard to another, many at a time."""
+    placement, written = placement_of(table), written_names(table)
+    key_columns = tuple([column.physical for column in placement.columns])
+    key = ("_rowid_", *key_columns)
+    return RowsMove(
+        table.physical,
+        compiler.row_statement(ReadRows(table, ("_rowid_",))),
+        compiler.row_statement(ReadTable(table, key)),
+        compiler.row_statement(ReadRows(table, key)),
+        key_columns,
+        compiler.row_statement(ReadRows(table, (*key, *written))),
+        compiler.row_statement(ReadTable(table, written)),
+        compiler.row_statement(DeleteRows(table)),
+        compiler.row_statement(AddRow(table, written)),
+        slot_function(placement.columns, casefold_key),
+    )
+
+
+def shard_of(catalog: Catalog, placement: Placement) -> Callable[[Sequence[Stored]], int]:
+    """Of the stored values of a shard key, or of the hidden row id where that is it."""
+    owners, slot = catalog.slots.owners, slot_function(placement.columns, casefold_key)
+    return lambda key: owners[slot(key)]

@@ -1,0 +1,96 @@
+"""Foreign keys that the query node keeps: what it looks up and does on the shards."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from fauna.catalog.cascaded_values import fit_of
+from fauna.catalog.foreign_keys import at_query_node, in_checking_order, is_self_reference
+from fauna.catalog.placement import placement_of
+from fauna.catalog.schema import Catalog, Column, ForeignKey, Table
+from fauna.catalog.shard_slots import slot_function
+from fauna.ir.row_statements import DeleteRow, ReadEqual, SetReferences
+from fauna.plan.compiler import Compiler
+from fauna.plan.placement import Spread
+from fauna.plan.references import ChildAction, ParentCheck
+from fauna.sql.distribute.place import row_move, spread_keys, spread_of
+from fauna.sql.runtime.collation import casefold_key
+from fauna.sqltypes import Stored
+
+
+def parents_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[ParentCheck, ...]:
+    """What has to be there for a row of the table."""
+    kept = [key for key in table.foreign_keys if at_query_node(catalog, table, key)]
+    return tuple([_parent_check(compiler, catalog, table, key) for key in kept])
+
+
+def _parent_check(compiler: Compiler, catalog: Catalog, table: Table, key: ForeignKey) -> ParentCheck:
+    names = tuple([name.lower() for name in key.columns])
+    text = f"fk:child:{table.id}.{key.number}"
+    parent = table if is_self_reference(table, key) else catalog.relation(key.ref_schema, key.ref_table)
+    targets = [parent.column(name) for name in key.ref_columns] if isinstance(parent, Table) else []
+    columns = [column for column in targets if column is not None]
+    if not isinstance(parent, Table) or len(columns) != len(key.columns):
+        return ParentCheck(names, text, None, "", "", lambda values: None)
+    sources = tuple([(table, table.by_name[name]) for name in names])
+    find = compiler.row_statement(ReadEqual(parent, tuple(columns), sources))
+    return ParentCheck(names, text, parent, parent.physical, find, _shards(catalog, parent, columns))
+
+
+def children_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[ChildAction, ...]:
+    """What a change of a row of the table does to rows that refer to it."""
+    return tuple(
+        [
+            _child_action(compiler, catalog, table, child, key)
+            for child, key in in_checking_order(catalog, table.schema, table.name)
+            if at_query_node(catalog, child, key)
+        ]
+    )
+
+
+def _child_action(compiler: Compiler, catalog: Catalog, parent: Table, child: Table, key: ForeignKey) -> ChildAction:
+    columns = tuple([child.by_name[name.lower()] for name in key.columns])
+    placement = placement_of(child)
+    sources = tuple([(parent, parent.by_name[name.lower()]) for name in key.ref_columns])
+    moves = spread_of(catalog, child) == "HASH" and not set(placement.columns).isdisjoint(columns)
+    changing = {column.name.lower() for column in child.columns if column in columns or column.generated}
+    return ChildAction(
+        child,
+        tuple([name.lower() for name in key.ref_columns]),
+        tuple([column.name.lower() for column in columns]),
+        f"fk:parent:{child.id}.{key.number}",
+        key.on_delete,
+        # InnoDB lets ON UPDATE CASCADE and SET NULL act as RESTRICT where they would come back to the same table.
+        "RESTRICT" if parent.id == child.id else key.on_update,
+        compiler.row_statement(ReadEqual(child, columns, sources)),
+        compiler.row_statement(DeleteRow(child)),
+        compiler.row_statement(SetReferences(child, columns, sources)),
+        spread_of(catalog, child),
+        _shards(catalog, child, columns),
+        row_move(compiler, catalog, child, columns) if moves else None,
+        tuple([each for each in spread_keys(compiler, catalog, child) if not changing.isdisjoint(each.columns)]),
+        tuple([
+            _parent_check(compiler, catalog, child, other) for other in child.foreign_keys
+            if other is not key and at_query_node(catalog, child, other)
+            and not changing.isdisjoint(map(str.lower, other.columns))
+        ]),
+        parent.id == child.id,
+        lambda: children_of(compiler, catalog, child),
+        tuple([
+            None if source.secret else fit_of(source.sql_type, own.sql_type)
+            for (_, source), own in zip(sources, columns, strict=True)
+        ]),
+    )  # fmt: skip
+
+
+def _shards(catalog: Catalog, table: Table, columns: Sequence[Column]) -> Callable[[Sequence[Stored]], Sequence[int] | None]:
+    """The shards that may have a row of these values; None: any."""
+    spread: Spread = spread_of(catalog, table)
+    if spread != "HASH":
+        return lambda values: (0,)
+    key = placement_of(table).columns
+    if not key or any(column not in columns for column in key):
+        return lambda values: None
+    positions = [columns.index(column) for column in key]
+    owners, slot = catalog.slots.owners, slot_function(key, casefold_key)
+    return lambda values: (owners[slot([values[position] for position in positions])],)

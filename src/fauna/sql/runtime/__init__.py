@@ -1,0 +1,1 @@
+"""Run-time support that compiled statements call: arithmetic, collations and aggregate callbacks."""

@@ -1,0 +1,35 @@
+"""Collations as C compares by them.  C takes the weights of characters from `fauna.sql.runtime.collation`, and gives the same
+answers."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any
+
+from fauna import native
+from fauna.sql.runtime.collation import contractions_of, folds_of_pages, levels_of, weights_of_pages
+
+
+def collation_in_c(name: str) -> Any:
+    """A `Collation` of the compiled module.  None: there is no such module, it is off, or the collation has levels."""
+    return None if native.compiled() is None or levels_of(name) else _made(name)
+
+
+@cache  # a connection may have any of them for ever
+def _made(name: str) -> Any:
+    library = native.compiled()
+    assert library is not None
+    contractions = contractions_of(name)
+    return library.Collation(*weights_of_pages(name), sorted(contractions.weights.items()) if contractions else [])
+
+
+def folding_in_c(name: str) -> Any:
+    """The same, for LIKE: each character has the weight of one that stands for all that are equal."""
+    return None if native.compiled() is None else _made_to_fold(name)
+
+
+@cache
+def _made_to_fold(name: str) -> Any:
+    library = native.compiled()
+    assert library is not None
+    return library.Collation(folds_of_pages(name), False)

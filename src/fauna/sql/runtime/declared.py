@@ -1,0 +1,133 @@
+"""Types that the catalog keeps as another type and a word (Column.declared): UUID, INET4, INET6 and the geometries.
+
+`checked` is what an assignment does besides converting to the other type: it brings a value into its one form, or
+refuses it.  `compared` does so with what such a column is compared with.  `order_key` gives the order of the type.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import uuid
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Final
+
+from fauna.errors import error
+from fauna.plan.context import current
+from fauna.sql.convert import StoreLabel
+from fauna.sql.convert.modes import report, shown
+from fauna.sqltypes import BYTES_MAX, Kind, SqlType, Stored
+
+_ASCII: Final = "ascii_general_ci"
+GEOMETRIES: Final = (
+    "GEOMETRY", "POINT", "LINESTRING", "POLYGON", "MULTIPOINT", "MULTILINESTRING", "MULTIPOLYGON", "GEOMETRYCOLLECTION",
+)  # fmt: skip
+TEXTUAL: Final = frozenset({"uuid", "inet4", "inet6"})
+# The type that holds each.
+DECLARED: Final[dict[str, SqlType]] = {
+    "UUID": SqlType(Kind.CHAR, 36, collation=_ASCII),
+    "INET4": SqlType(Kind.CHAR, 15, collation=_ASCII),
+    "INET6": SqlType(Kind.CHAR, 39, collation=_ASCII),
+    **{word: SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB]) for word in GEOMETRIES},
+}  # fmt: skip
+IN_VARIABLES: Final = {word: replace(sql_type) for word, sql_type in DECLARED.items()}
+"""A variable has no word beside its type: that it has this very object says what it was declared as."""
+_OF_VARIABLES: Final = {id(sql_type): word.lower() for word, sql_type in IN_VARIABLES.items()}
+
+
+def word_of_variable(sql_type: SqlType) -> str:
+    """'' for an ordinary type."""
+    return _OF_VARIABLES.get(id(sql_type), "")
+
+
+def checked(word: str, label: StoreLabel) -> Callable[[Stored], Stored]:
+    """What to do to a value that is stored in a column declared as `word` (lower case)."""
+    if word.upper() in GEOMETRIES:
+        return lambda value: _geometry(value, word, label)
+    return lambda value: _text(value, word, label)
+
+
+def compared(word: str, *, quiet: bool = False) -> Callable[[Stored], Stored]:
+    """What to do to a text that is compared with such a column, or to the bytes of such a value; NULL, with a warning unless
+    `quiet`, for what is no such value."""
+
+    def form(value: Stored) -> Stored:
+        try:
+            if isinstance(value, bytes):
+                return _of_bytes(value, word)
+            return None if value is None else _form(str(value).strip(), word)
+        except ValueError:
+            if not quiet:
+                report("WRONG_VALUE", word, shown(value) if isinstance(value, bytes) else value)
+            return None
+
+    return form
+
+
+def _geometry(value: Stored, word: str, label: StoreLabel) -> Stored:
+    from fauna.sql.functions.geometry import well_known_text
+
+    if value is None:
+        return None
+    text = well_known_text(value) if isinstance(value, bytes) else None
+    if text is None:
+        raise error("CANT_CREATE_GEOMETRY_OBJECT")
+    if word != "geometry" and text.partition("(")[0].partition(" ")[0] != word.upper():
+        raise error("INCORRECT_FIELD_VALUE", word.upper(), text[:128], label.schema, label.table, label.column, current().row)
+    return value
+
+
+def bytes_of(value: Stored, word: str) -> Stored:
+    """A value of such a column as its bytes."""
+    if value is None:
+        return None
+    return uuid.UUID(hex=str(value)).bytes if word == "uuid" else ipaddress.ip_address(str(value)).packed
+
+
+def order_key(value: Stored, word: str) -> bytes | None:
+    """Return bytes that order as MariaDB orders the values; None for what is no such value."""
+    try:
+        data = bytes_of(value, word)
+    except ValueError:
+        return None
+    if not isinstance(data, bytes):
+        return None
+    if word == "uuid" and 0 < data[6] < 0x60 and data[8] & 0x80:  # versions 1 to 5 sort by their groups from the last one
+        return data[10:] + data[8:10] + data[6:8] + data[4:6] + data[:4]
+    return data
+
+
+BYTES_IN: Final = {"uuid": 16, "inet4": 4, "inet6": 16}
+
+
+def _text(value: Stored, word: str, label: StoreLabel) -> Stored:
+    if value is None:
+        return None
+    text = shown(value) if isinstance(value, bytes) else str(value).strip()
+    try:
+        return _of_bytes(value, word) if isinstance(value, bytes) else _form(text, word)
+    except ValueError:
+        context = current()
+        parts = (word, text, label.schema, label.table, label.column, context.row)
+        if context.strict:
+            raise error("INCORRECT_VALUE", *parts) from None
+        context.warn("INCORRECT_VALUE", *parts)
+        return None
+
+
+def _form(text: str, word: str) -> str:
+    if word == "uuid":
+        return str(uuid.UUID(hex=text))
+    return str(ipaddress.IPv4Address(text)) if word == "inet4" else _inet6(text)
+
+
+def _of_bytes(value: bytes, word: str) -> str:
+    if word == "uuid":
+        return str(uuid.UUID(bytes=value))
+    return str(ipaddress.IPv4Address(value)) if word == "inet4" else _inet6(value)
+
+
+def _inet6(value: str | bytes) -> str:
+    address = ipaddress.IPv6Address(value)
+    mapped = address.ipv4_mapped
+    return f"::ffff:{mapped}" if mapped is not None else str(address)

@@ -1,0 +1,83 @@
+"""What is being found out about one shard."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Final
+
+from fauna.verification.findings import ShardReport
+from fauna.verification.joined_chain import JoinedChain
+from fauna.verification.scope import Scope
+from fauna.verification.sums import TableSums
+from fauna.verification.work import Engine, Opened
+from fauna.verification.worker_pool import Task
+
+NOTHING: Final = TableSums()
+
+
+class ShardFound:
+    """seen          by each bench
+    cuts          heights at which something is to be compared
+    chain         what its blocks say
+    rows, versions   of each table, what the rows and the row versions add up to; or why they cannot be read
+    engine        the engine's own tables
+    versions_objects  what the file of row versions has besides
+    by_versions   tables with pruned changes whose rows are compared with their row versions
+    """
+
+    def __init__(self, number: int, seen: list[Opened], roots_at: Iterable[int]) -> None:
+        """roots_at: heights at which the root of the tree over the chain is wanted besides."""
+        self.number = number
+        self.seen = seen
+        self.height = max(each.height for each in seen)
+        self.has_versions = all(each.versions is not None for each in seen)
+        self.report = ShardReport(number)
+        wanted = {*roots_at, self.height}
+        self.cuts = wanted | {each.height for each in seen} | {each.versions[0] for each in seen if each.versions is not None}
+        self.chain = JoinedChain(self.cuts, wanted)
+        self.rows: dict[str, tuple[int, int, int] | str] = {}
+        self.versions: dict[str, tuple[int, int, int, int] | str] = {}
+        self.engine: Engine | None = None
+        self.versions_objects: Any = None
+        self.by_versions: set[str] = set()
+
+
+def take(scope: Scope, shard: ShardFound, task: Task, answer: Any) -> None:
+    """What a task has answered."""
+    name, arguments = task
+    number = shard.number
+    if name == "fold_blocks":
+        for height, transaction, what in shard.chain.add(arguments[1], answer):
+            scope.find(number, what, block=height, transaction=transaction)
+    elif name == "scan_rows":
+        shard.rows[arguments[1]] = answer
+    elif name == "scan_versions":
+        shard.versions[arguments[1]] = answer
+    elif name in ("check_structure", "check_indexes"):
+        for line in answer:
+            what = "row versions: " if arguments[1] else ""
+            table = scope.names.table(_table_of_index(arguments[2])) if name == "check_indexes" else _table_in(scope, line)
+            scope.find(number, f"{what}the file's structure is damaged: {line}", table=table)
+    elif name == "check_subtrees":
+        for line in answer:
+            scope.find(number, f"row versions: {line}")
+    elif name == "read_engine":
+        if isinstance(answer, str):
+            scope.find(number, f"the engine's own tables cannot be read: {answer}")
+        else:
+            shard.engine = answer
+    elif name == "read_versions_objects":
+        shard.report.past_height = max(each.versions[0] for each in shard.seen if each.versions is not None)
+        shard.versions_objects = answer
+
+
+def _table_in(scope: Scope, line: str) -> str:
+    """The table that a message of SQLite's is about, if it says."""
+    words = line.replace(".", " ").split()
+    return next((label for word in words if (label := scope.names.table(_table_of_index(word))) != _table_of_index(word)), "")
+
+
+def _table_of_index(word: str) -> str:
+    """i7_2, and t7, are of t7; h7_3 has versions of it."""
+    found = word.split("_")[0]
+    return f"t{found[1:]}" if found[:1] in "ith" and found[1:].isdigit() else word

@@ -1,0 +1,118 @@
+"""When a client's socket is lent to a thread in C, and how it comes back.
+
+A client that sends one command after another of those that a thread can answer (`lent_reads`, `lent_commands`) is lent: it is
+served on another processor and without Python.  Its first other command brings it back, as does a second of silence.  To lend and
+take back costs as much as a few statements, so a client whose loans are short has to go on for longer each time before the next.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from functools import partial
+from typing import Final, TypeVar
+
+from fauna.result.offload import LentSocket, Loan
+from fauna.serving.offload import Loans
+from fauna.serving.writer import Outlet
+from fauna.wire.incoming import Incoming
+from fauna.wire.layers import Layers
+
+STREAK_MIN: Final = 8
+STREAK_MAX: Final = 2048
+WORTH_IT: Final = 32
+"""So many statements pay for a loan."""
+Lent = TypeVar("Lent", bound=Loan)
+
+
+def next_streak(streak: int, answered: int) -> int:
+    """How many commands in a row earn the next loan, after one that so many had earned."""
+    return STREAK_MIN if answered >= WORTH_IT else min(streak * 4, STREAK_MAX)
+
+
+def _none() -> int:
+    return 0
+
+
+class Lending:
+    """Of one connection."""
+
+    def __init__(
+        self, transport: asyncio.Transport, outlet: Outlet, layers: Layers, incoming: Incoming, loans: Loans,
+        received: Callable[[bytes], None],
+    ) -> None:  # fmt: skip
+        """received: takes bytes of packets."""
+        self._transport = transport
+        self._outlet = outlet
+        self._layers = layers
+        self._incoming = incoming
+        self._loans = loans
+        self._received = received
+        self._loan: Loan | None = None
+        self._take_count: Callable[[], int] = _none
+        self._answered = 0  # of this loan
+        self._streak_wanted = STREAK_MIN
+        self._streak = 0
+        self._streak_end = 0  # the number of its last command
+
+    def is_earned(self) -> bool:
+        """A thread could have answered the last command: whether there were enough of these in a row."""
+        command = self._incoming.commands
+        self._streak = self._streak + 1 if command == self._streak_end + 1 else 1
+        self._streak_end = command
+        return self._streak >= self._streak_wanted and self._layers.can_be_lent
+
+    def lend(self, borrow: Callable[[LentSocket], Lent | None], take_count: Callable[[Lent], int]) -> None:
+        """If nothing is on its way in either direction.
+
+        take_count: tells the session what the thread has answered since the last call, and gives how many that are."""
+        incoming, transport, bell = self._incoming, self._transport, self._loans.bell
+        self._streak = self._answered = 0
+        loan = None
+        if bell is not None and incoming.straight:
+            self._outlet.flush()
+            if not transport.is_closing() and not transport.get_write_buffer_size():
+                descriptor = transport.get_extra_info("socket").fileno()
+                loan = borrow(LentSocket(descriptor, self._layers.tls_records, bell, incoming.straight_bytes_max))
+        if loan is None:
+            self._streak_wanted = next_streak(self._streak_wanted, 0)
+            return
+        transport.pause_reading()
+        self._loan, self._take_count = loan, partial(take_count, loan)
+        self._loans.add(loan, self.recall)
+
+    def sweep(self) -> None:
+        """Once a second."""
+        if self._loan is not None and not self._count():
+            self.recall()
+
+    def end(self) -> None:
+        """Before the socket is written to or closed.  A command that has come meanwhile is not answered."""
+        if self._loan is not None:
+            self._take_back(self._loan)
+
+    def recall(self) -> None:
+        """The loop goes on with the client, who is lent."""
+        assert self._loan is not None
+        unanswered = self._take_back(self._loan)
+        self._streak_wanted = next_streak(self._streak_wanted, self._answered)
+        if not self._transport.is_closing():
+            self._transport.resume_reading()
+            self._layers.flush()
+            self._received(unanswered)
+
+    def _take_back(self, loan: Loan) -> bytes:
+        unsent, unanswered = loan.take_back()
+        self._loan = None
+        self._loans.remove(loan)
+        self._count()
+        self._take_count = _none
+        if unsent and not self._transport.is_closing():
+            self._outlet.write(unsent)
+        return unanswered
+
+    def _count(self) -> int:
+        statements = self._take_count()
+        self._answered += statements
+        self._incoming.commands += statements
+        return statements

@@ -1,0 +1,93 @@
+"""The SELECTs of one client that a reader thread may answer: those that C has lately answered on the loop, outside any
+transaction and without a warning."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+from fauna.metrics.engine_counters import Effort
+from fauna.result.offload import Answered, LentRead, ReadLoan
+from fauna.result.packets import PacketForm, PacketQuery
+from fauna.sqltypes import ResultColumn
+from fauna.wire import replies
+from fauna.wire.client_charsets import ClientCharsets
+from fauna.wire.command_reply import CommandReply
+from fauna.wire.native_format import template_codes
+from fauna.wire.prepared_statement import PreparedStatement
+from fauna.wire.protocol import SERVER_STATUS_AUTOCOMMIT, SERVER_STATUS_IN_TRANS
+
+LENT_MAX: Final = 32
+"""Prepared statements, and as many shapes of texts."""
+TEXT_CHARACTERS_MAX: Final = 4096
+_OF_TRANSACTIONS: Final = SERVER_STATUS_AUTOCOMMIT | SERVER_STATUS_IN_TRANS
+_Found = tuple[object, LentRead]
+
+
+class LentReads:
+    """It is told of each such answer, and lends the socket when there have been enough in a row."""
+
+    def __init__(self, reply: CommandReply, charsets: ClientCharsets) -> None:
+        self._reply = reply
+        self._session = reply.session
+        self._charsets = charsets
+        self._prepared: dict[int, PreparedStatement] = {}
+        self._texts: dict[int, tuple[str, tuple[ResultColumn, ...]]] = {}  # one for each plan, which has these very columns
+
+    def executed(self, statement: PreparedStatement, status: int) -> None:
+        if self._counts(status):
+            if len(self._prepared) >= LENT_MAX and statement.statement_id not in self._prepared:
+                self._prepared.clear()
+            self._prepared[statement.statement_id] = statement
+            self._lend_if_earned()
+
+    def queried(self, text: str, columns: tuple[ResultColumn, ...], status: int) -> None:
+        if self._counts(status) and len(text) <= TEXT_CHARACTERS_MAX:
+            if len(self._texts) >= LENT_MAX and id(columns) not in self._texts:
+                self._texts.clear()
+            self._texts[id(columns)] = text, columns
+            self._lend_if_earned()
+
+    def closed(self, statement_id: int) -> None:
+        self._prepared.pop(statement_id, None)
+
+    def _counts(self, status: int) -> bool:
+        return status & _OF_TRANSACTIONS == SERVER_STATUS_AUTOCOMMIT
+
+    def _lend_if_earned(self) -> None:
+        lending, session = self._reply.connection.lending, self._session
+        if lending.is_earned():
+            found = [self._of_prepared(statement) for statement in self._prepared.values()]
+            found += [self._of_text(text, columns) for text, columns in self._texts.values()]
+            lending.lend(partial(session.lend, [each for each in found if each is not None]), self._count)
+
+    def _count(self, loan: ReadLoan) -> int:
+        statements, prepared, rows = loan.take_count()
+        if statements:
+            efforts = [(Effort(*effort), times) for times, *effort in loan.take_efforts() if times]
+            self._session.answered_on_loan(Answered(statements, prepared), rows, efforts)
+        return statements
+
+    def _of_prepared(self, statement: PreparedStatement) -> _Found | None:
+        kept, charsets = statement.kept, self._charsets
+        if kept is None or kept.formats is not charsets.binary or not statement.is_plain(kept.client, charsets.client):
+            return None
+        return kept.read, self._lent(statement.statement_id, b"", kept.query, kept.head)
+
+    def _of_text(self, text: str, columns: tuple[ResultColumn, ...]) -> _Found | None:
+        formats = self._charsets.text.of(columns)
+        format = formats.native()
+        if format is None or not (self._charsets.client_utf8 or text.isascii()):
+            return None
+        query = PacketQuery(b"", b"", PacketForm(format, self._reply.first_row(1, len(columns))))
+        found = self._session.text_read(text, columns, query)
+        codes = template_codes(found[1], self._charsets.client) if found is not None else None
+        if found is None or codes is None:
+            return None
+        query.codes = codes
+        return found[0], self._lent(0, found[1].encode("utf-8", "surrogateescape"), query, formats.head(1))
+
+    def _lent(self, statement_id: int, template: bytes, query: PacketQuery, head: bytes) -> LentRead:
+        status, deprecate_eof = self._session.status, self._reply.deprecate_eof
+        between = b"" if deprecate_eof else replies.eof(query.form.sequence - 1, status, 0, False)
+        return LentRead(statement_id, template, query, head + between, replies.eof(0, status, 0, deprecate_eof))

@@ -1,0 +1,220 @@
+"""A backup of a replica group that goes on meanwhile, and the new group that is made from it."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import random
+import shutil
+import threading
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pymysql
+import pytest
+
+from fauna.backup.cluster.create import Backup
+from fauna.backup.cluster.manifest import CHANGES, FULL, Taken, read
+from fauna.backup.cluster.restore import restore
+from fauna.backup.errors import BackupError, Damaged
+from fauna.backup.progress import Step, unwatched
+from fauna.backup.secrets import passphrase
+from fauna.cluster.peer_client import Peers
+from fauna.cluster.tls import guest_context
+from fauna.cluster.topology import GROUP
+from fauna.coordinator.local import LocalCoordinator
+from tests.cluster.replica_group import Nodes, three_nodes, until
+from tests.cluster.test_replica_group import pytestmark  # noqa: F401
+from tests.server.worker import Worker
+
+ACCOUNTS, START = 20, 100
+SECRET = passphrase("a secret of the backup's own", "the test")
+
+
+class Bank(Worker):
+    """Moves money until it is stopped, and knows what was acknowledged."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        super().__init__()
+        self.nodes = nodes
+        self.acknowledged: list[int] = []
+        self.begun = 0
+
+    def _run(self) -> None:
+        dice = random.Random(7)
+        while not self.stopping:
+            with contextlib.suppress(pymysql.MySQLError, OSError, AssertionError), self.nodes.client() as client:
+                while not self.stopping:
+                    self.begun += 1
+                    a, b = dice.sample(range(ACCOUNTS), 2)
+                    client.query("BEGIN")
+                    client.query(f"UPDATE bank.account SET amount = amount - 1 WHERE id = {a}")
+                    client.query(f"UPDATE bank.account SET amount = amount + 1 WHERE id = {b}")
+                    client.query(f"INSERT INTO bank.log VALUES ({self.begun})")
+                    client.query("COMMIT")
+                    self.acknowledged.append(self.begun)
+
+
+@pytest.fixture(scope="module")
+def bank() -> Iterator[Bank]:
+    with three_nodes() as nodes:
+        nodes.open(members=3)
+        with nodes.client() as client:
+            client.query("CREATE DATABASE bank")
+            client.query("CREATE TABLE bank.account (id INT PRIMARY KEY, amount INT NOT NULL)")
+            client.query("CREATE TABLE bank.log (n INT PRIMARY KEY)")
+            client.query("CREATE PROCEDURE bank.total() SELECT SUM(amount) FROM bank.account")
+            client.query("CREATE VIEW bank.poor AS SELECT id FROM bank.account WHERE amount < 10")
+            client.query(f"INSERT INTO bank.account VALUES {', '.join(f'({each}, {START})' for each in range(ACCOUNTS))}")
+        working = Bank(nodes)
+        working.start()
+        yield working
+        working.join()
+
+
+def take(nodes: Nodes, target: Path, *, full: bool = False, watcher: object = unwatched) -> Taken:
+    peers = Peers("backup", guest_context(nodes.directory / "certificates" / "query"))
+    try:
+        return Backup(nodes.coordinator, peers, target, watcher).take(SECRET, full=full)  # type: ignore[arg-type]
+    finally:
+        peers.close()
+
+
+@contextlib.contextmanager
+def restored(bank: Bank, source: Path, at_us: int | None = None) -> Iterator[Nodes]:
+    """Two nodes of a new group, the second of which has copied the first.  With a moment the first alone."""
+    directory = Path(f"{bank.nodes.directory}-restored")
+    (directory / "coordinator").mkdir(parents=True)
+    shutil.copytree(bank.nodes.directory / "certificates", directory / "certificates")
+    coordinator = LocalCoordinator(directory / "coordinator")
+    nodes = Nodes(directory, coordinator)
+    try:
+        restore(source, directory / "a", SECRET, at_us, unwatched)
+        nodes.start("a")
+        until(lambda: coordinator.read(GROUP), what="a group")
+        if at_us is None:
+            nodes.start("b")
+            nodes.open(members=2)
+        yield nodes
+    finally:
+        for name in list(nodes.running):
+            nodes.stop(name)
+        coordinator.close()
+        shutil.rmtree(directory)
+
+
+def audit(nodes: Nodes) -> set[int]:
+    """What its log has, when no money came or went."""
+    for name in nodes.running:
+        sql = nodes.server(name).sql
+        until(lambda sql=sql: sql.run("CHECKSUM TABLE bank.account") and sql.run("SELECT SUM(amount) AS n FROM bank.account"))
+        assert sql.run("SELECT SUM(amount) AS n FROM bank.account")[0]["n"] == ACCOUNTS * START
+        assert sql.run("CALL bank.total()")
+        assert sql.run("SELECT * FROM bank.poor") is not None
+    return {int(row["n"]) for row in sql.run("SELECT n FROM bank.log")}
+
+
+def test_it_has_all_that_was_acknowledged_and_any_moment_since(bank: Bank, tmp_path: Path) -> None:
+    first = take(bank.nodes, tmp_path / "b")
+    assert (first.kind, first.node != bank.nodes.open()) == (FULL, True), "a replica gives it"
+    time.sleep(1.1)
+    moment_us, before = time.time_ns() // 1000, set(bank.acknowledged)
+    time.sleep(2.1)
+    after = set(bank.acknowledged)
+    second = take(bank.nodes, tmp_path / "b")
+    assert second.kind == CHANGES
+    assert after > before
+    with restored(bank, tmp_path / "b") as nodes:
+        assert audit(nodes) >= after
+    with restored(bank, tmp_path / "b", moment_us) as nodes:
+        assert before <= audit(nodes) < after
+    with pytest.raises(BackupError, match="does not have that moment: it has those from"):
+        restore(tmp_path / "b", tmp_path / "new", SECRET, first.at_us - 1, unwatched)
+
+
+@pytest.mark.long
+def test_the_primary_is_killed_meanwhile(bank: Bank, tmp_path: Path) -> None:
+    old = bank.nodes.open(members=3)
+    killed = threading.Event()
+
+    def kill(_: Step) -> None:
+        if not killed.is_set():
+            bank.nodes.server(old).process.kill()
+            killed.set()
+
+    take(bank.nodes, tmp_path / "b", watcher=kill)
+    bank.nodes.open(but=old)
+    known = len(bank.acknowledged)
+    until(lambda: len(bank.acknowledged) > known, what="writes go on")
+    acknowledged = set(bank.acknowledged)
+    take(bank.nodes, tmp_path / "b")
+    with restored(bank, tmp_path / "b") as nodes:
+        assert audit(nodes) >= acknowledged
+
+
+def test_what_is_damaged_is_refused_by_name(bank: Bank, tmp_path: Path) -> None:
+    source, new = tmp_path / "b", tmp_path / "new"
+    file = source / take(bank.nodes, source).files[0].file
+    content = file.read_bytes()
+    for damaged in (content[:-100], content[:5000] + b"x" + content[5001:], b""):
+        file.write_bytes(damaged)
+        with pytest.raises(Damaged, match="server.fbk"):
+            restore(source, new, SECRET, None, unwatched)
+    file.unlink()
+    with pytest.raises(Damaged, match="server.fbk' is missing"):
+        restore(source, new, SECRET, None, unwatched)
+    with pytest.raises(BackupError, match="passphrase"):
+        restore(source, new, passphrase("another", "the test"), None, unwatched)
+    assert not new.exists()
+    assert not list(tmp_path.glob("*.partial"))
+    manifest = json.loads((source / "manifest.json").read_bytes())
+    manifest["taken"][0]["gtid"] = "0-1-1"
+    (source / "manifest.json").write_text(json.dumps(manifest))
+    with pytest.raises(Damaged, match="has been altered"):
+        take(bank.nodes, source)
+
+
+def test_where_the_binlog_is_gone_a_copy_takes_its_place(bank: Bank, tmp_path: Path) -> None:
+    take(bank.nodes, tmp_path / "b")
+    bank.nodes.open(members=3)
+    for name in bank.nodes.running:
+        sql = bank.nodes.server(name).sql
+        sql.run("FLUSH LOCAL BINARY LOGS", "FLUSH LOCAL BINARY LOGS")
+        last = sql.run("SHOW BINARY LOGS")[-1]["Log_name"]
+
+        def purged(sql: Any = sql, last: str = last) -> bool:  # who sends it to a replica keeps it until that is done
+            sql.run(f"PURGE BINARY LOGS TO '{last}'")
+            return bool(sql.run("SHOW BINARY LOGS")[0]["Log_name"] == last)
+
+        until(purged, what="purged")
+    assert take(bank.nodes, tmp_path / "b").kind == FULL
+
+
+@pytest.mark.long
+def test_where_it_cannot_be_taken_nothing_changes(bank: Bank, tmp_path: Path) -> None:
+    take(bank.nodes, tmp_path / "b")
+    before = read(tmp_path / "b", SECRET)[0]
+
+    def fail(_: Step) -> None:
+        raise OSError(28, "No space left on device")
+
+    with pytest.raises(BackupError, match=r"No space left on device; the backup is as it was"):
+        take(bank.nodes, tmp_path / "b", watcher=fail)
+    assert read(tmp_path / "b", SECRET)[0] == before
+    assert sorted(each.name for each in (tmp_path / "b").iterdir()) == ["LOCK", "full-1", "manifest.json"]
+    stored, group = bank.nodes.coordinator.read(GROUP), bank.nodes.group()
+    assert group is not None
+    (tmp_path / "other").mkdir()
+    with contextlib.closing(LocalCoordinator(tmp_path / "other")) as other:
+        other.compare_and_set(GROUP, None, replace(group, cluster="another").to_json())
+        nodes = Nodes(bank.nodes.directory, other)
+        with pytest.raises(BackupError, match="is a backup of cluster .* this is cluster another"):
+            take(nodes, tmp_path / "b")
+    assert stored is not None
+    (tmp_path / "photos").mkdir()
+    (tmp_path / "photos" / "cat").touch()
+    with pytest.raises(BackupError, match="holds 'cat'"):
+        take(bank.nodes, tmp_path / "photos")

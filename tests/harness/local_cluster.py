@@ -1,0 +1,57 @@
+"""A cluster that `faunadb cluster` has started, as clients and a person at its terminal see it."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pymysql
+
+from tests.harness import faunadb
+from tests.harness.server import PASSWORD
+
+SOON_S = 60
+
+
+class LocalCluster:
+    """It is not running at first: `run("up")`."""
+
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.host = "127.0.0.1"
+        self.port = 0
+
+    def run(self, *arguments: str, succeeds: bool = True) -> str:
+        """What a command of `faunadb cluster` prints; of one that fails, its error."""
+        command = [sys.executable, "-m", "fauna", "cluster", *arguments, "--data", str(self.directory)]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=300, env=faunadb.environment())
+        assert (done.returncode == 0) is succeeds, done.stdout + done.stderr
+        return done.stdout if succeeds else done.stderr
+
+    def nodes(self) -> dict[str, dict[str, Any]]:
+        return {node["name"]: node for node in json.loads(self.run("status", "--json"))["nodes"]}
+
+    def primary(self) -> str:
+        """Once there is one."""
+        return until(lambda: next((name for name, node in self.nodes().items() if node["role"] == "primary"), ""), "nobody leads")
+
+    def connect(self, **options: Any) -> pymysql.Connection[Any]:
+        """As root, at the query node; options as PyMySQL's."""
+        self.port = self.port or next(node["port"] for node in self.nodes().values() if node["kind"] == "query")
+        known = {"host": self.host, "port": self.port, "user": "root", "password": PASSWORD, "autocommit": True}
+        tls = {"ssl_disabled": True} if self.host == "127.0.0.1" else {"ssl": {"check_hostname": False}}
+        return pymysql.connect(**(known | {"read_timeout": SOON_S} | tls | options))
+
+
+def until(find: Callable[[], Any], problem: str, wait_s: float = SOON_S) -> Any:
+    """What it finds; asked again until it is something."""
+    ends = time.monotonic() + wait_s
+    while not (found := find()):
+        assert time.monotonic() < ends, f"{problem}, after {wait_s:g} s"
+        time.sleep(0.05)
+    return found

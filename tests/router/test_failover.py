@@ -1,0 +1,88 @@
+"""The primary is replaced: what a client notices of it."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import pymysql
+import pytest
+
+from tests.router.cluster import Cluster
+from tests.router.test_statements import run
+
+LOST = "the transaction is rolled back; try restarting transaction"
+
+
+@contextmanager
+def failover(group: Cluster, after_s: float = 0.0) -> Iterator[None]:
+    """While the block runs."""
+
+    def replace() -> None:
+        time.sleep(after_s)
+        group.slam()
+        time.sleep(0.3)
+        group.open_again()
+
+    thread = threading.Thread(target=replace)
+    thread.start()
+    if not after_s:
+        thread.join()
+    yield
+    thread.join()
+
+
+def test_between_two_statements_nobody_notices(group: Cluster, client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE t (a INT)", "INSERT INTO t VALUES (7)", "SET @a = 1.50, @b = 'ü', time_zone = '+02:00'")
+    run(client, "SELECT @c := MAX(a) FROM t")
+    with failover(group):
+        found = run(client, "SELECT a, @a, @b, @c, @@time_zone, DATABASE() FROM t")
+    assert [str(value) for value in found[0]] == ["7", "1.50", "ü", "7", "+02:00", "relay"]
+
+
+def test_who_asks_a_machine_that_is_gone_goes_to_the_next_primary(group: Cluster, client: pymysql.Connection) -> None:
+    group.door.silent = True
+    group.slam()
+    threading.Timer(1.5, lambda: (setattr(group.door, "silent", False), group.open_again())).start()
+    began_s = time.monotonic()
+    assert run(client, "SELECT 7") == ((7,),)
+    assert 1 < time.monotonic() - began_s < 10
+
+
+def test_a_transaction_is_lost_and_may_be_tried_again(group: Cluster, client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE t (a INT)")
+    for statement in ("INSERT INTO t VALUES (2)", "COMMIT"):
+        run(client, "BEGIN", "INSERT INTO t VALUES (1)")
+        with failover(group), pytest.raises(pymysql.err.OperationalError, match=LOST) as lost:
+            run(client, statement)
+        assert lost.value.args[0] == 1213
+        assert run(client, "SELECT COUNT(*) FROM t") == ((0,),)
+
+
+def test_a_rollback_has_nothing_to_complain_of(group: Cluster, client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE t (a INT)", "BEGIN", "INSERT INTO t VALUES (1)")
+    with failover(group):
+        run(client, "ROLLBACK")
+    assert run(client, "SELECT COUNT(*) FROM t") == ((0,),)
+
+
+def test_a_read_is_done_again(group: Cluster, client: pymysql.Connection) -> None:
+    with failover(group, after_s=0.3):
+        assert run(client, "SELECT SLEEP(1), 7") == ((0, 7),)
+
+
+def test_of_a_lost_answer_to_a_write_nobody_knows(group: Cluster, client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE t (a INT)")
+    with failover(group, after_s=0.3), pytest.raises(pymysql.err.OperationalError, match="may have been done, or not") as lost:
+        run(client, "INSERT INTO t SELECT SLEEP(1)")
+    assert lost.value.args[0] == 1180
+    run(client, "SELECT COUNT(*) FROM t")
+
+
+def test_what_no_other_connection_can_have_is_named_once(group: Cluster, client: pymysql.Connection) -> None:
+    run(client, "CREATE TEMPORARY TABLE own (a INT)")
+    with failover(group), pytest.raises(pymysql.err.OperationalError, match="is gone: temporary table own"):
+        run(client, "SELECT 1")
+    assert run(client, "SELECT 1") == ((1,),)

@@ -1,0 +1,63 @@
+"""HASHED columns on a cluster: the servers have hashes alone, and a log-in by SQL works as on one server."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pymysql
+import pytest
+
+from fauna import database
+from tests.router.cluster import Cluster
+from tests.router.test_statements import run
+
+LOG_IN = "SELECT * FROM users WHERE username = %s AND password = %s"
+TABLE = (
+    "CREATE TABLE users (id INT AUTO_INCREMENT PRIMARY KEY, username VARCHAR(50) UNIQUE, password VARCHAR(50) NOT NULL HASHED)"
+)
+
+
+@pytest.fixture
+def ann(group: Cluster, client: pymysql.Connection) -> Iterator[pymysql.Connection]:
+    run(client, TABLE, "INSERT INTO users (username, password) VALUES ('ann', 'correct horse'), ('bob', 'it''s \\\\ him')")
+    run(client, "CREATE OR REPLACE USER ann IDENTIFIED BY 'pw'", "GRANT SELECT, INSERT, UPDATE, DELETE ON relay.* TO ann")
+    with group.node.connect(user="ann", password="pw", database="relay", autocommit=True) as connection:
+        yield connection
+    run(client, "DROP USER ann")
+
+
+def test_logging_in(group: Cluster, client: pymysql.Connection, ann: pymysql.Connection) -> None:
+    for connection, shown in ((client, "$argon2id$"), (ann, "<secret>")):
+        with connection.cursor() as cursor:
+            cursor.execute(LOG_IN, ("ann", "correct horse"))
+            assert str(cursor.fetchall()[0][2]).startswith(shown)
+            assert cursor.execute(LOG_IN, ("bob", "it's \\ him")) == 1
+            assert cursor.execute(LOG_IN, ("bob", "correct horse")) == cursor.execute(LOG_IN, ("ann", "Correct horse")) == 0
+    run(ann, "UPDATE users SET password = 'another' WHERE username = 'ann' AND password = 'correct horse'")
+    assert run(ann, "SELECT username FROM users WHERE password = 'another'") == (("ann",),)
+    stored = group.server.query("SELECT password FROM relay.users")
+    assert all(text.startswith("$argon2id$") for [text] in stored)
+    with pytest.raises(pymysql.MySQLError, match="CONSTRAINT"):  # as from a node that does not know of the column yet
+        group.server.query("INSERT INTO relay.users (password) VALUES ('plain')")
+
+
+def test_by_prepared_statements(group: Cluster, ann: pymysql.Connection) -> None:
+    with database.connect(host="127.0.0.1", port=group.node.port, user="ann", password="pw", database="relay") as db:
+        for name, password in (("carl", "ünsafe ' \\"), ("dora", "x" * 100)):
+            db.query("INSERT INTO users (username, password) VALUES (%s, %s)", (name, password))
+            assert [row.username for row in db.query(LOG_IN, (name, password))] == [name]
+            assert not list(db.query(LOG_IN, (name, password + " ")))
+
+
+def test_no_other_use_tells_of_the_hashes(client: pymysql.Connection, ann: pymysql.Connection) -> None:
+    run(client, "CREATE VIEW seen AS SELECT id, password FROM users", "CREATE TABLE t (a VARCHAR(200))")
+    for text in (
+        "SELECT MAX(password) FROM users", "SELECT id FROM users ORDER BY password", "UPDATE users SET username = password",
+        "SELECT p FROM (SELECT password AS p FROM users) x", "INSERT INTO t SELECT password FROM users", "SELECT * FROM seen",
+        "SET @x = (SELECT MIN(password) FROM users)", "DELETE FROM users RETURNING password",
+        "SELECT id FROM users WHERE password = 'x' OR id = 1", "SELECT id FROM users WHERE password LIKE '$%'",
+    ):  # fmt: skip
+        with pytest.raises(pymysql.MySQLError) as refused:
+            run(ann, text)
+        assert refused.value.args[0] == 1235, text
+    assert run(ann, "SELECT COUNT(password) FROM users WHERE password IS NOT NULL") == ((2,),)

@@ -1,0 +1,67 @@
+"""SQL over HTTPS at a query node: as at a server."""
+
+from __future__ import annotations
+
+import http.client
+import json
+import ssl
+from typing import Any
+
+import pytest
+
+from fauna.access.server_keys import CERTIFICATE_FILE
+from tests.harness.faunadb import http_port
+from tests.router.cluster import Cluster
+from tests.unit.web.running_web import basic
+
+
+def request(group: Cluster, method: str, path: str, body: bytes | None = None, user: str = "root") -> tuple[int, list[Any]]:
+    """The status, and the lines of the answer."""
+    context = ssl.create_default_context(cafile=str(group.node.directory / CERTIFICATE_FILE))
+    connection = http.client.HTTPSConnection("127.0.0.1", http_port(group.node), context=context, timeout=60)
+    password = group.node.password if user == "root" else "x"
+    connection.request(method, path, body, basic((user, password)))
+    response = connection.getresponse()
+    lines = [json.loads(line) for line in response.read().splitlines()]
+    connection.close()
+    return response.status, lines
+
+
+def ask(group: Cluster, sql: str, *params: object, user: str = "root") -> tuple[int, list[Any]]:
+    return request(group, "POST", "/query", json.dumps({"sql": sql, "params": params, "database": "relay"}).encode(), user)
+
+
+def test_health(group: Cluster) -> None:
+    assert request(group, "GET", "/health") == (200, [{"status": "ok"}])
+    assert request(group, "GET", "/changes")[0] == 501
+
+
+def test_rows_come_as_from_a_server(group: Cluster) -> None:
+    ask(group, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(20), price DECIMAL(9,2), doc JSON, b BLOB, "
+               "at DATETIME, f FLOAT, u BIGINT UNSIGNED, e ENUM('x', 'y'), t TEXT)")  # fmt: skip
+    values = ("O'Brien; --", 4.5, '{"a": [1, 2.5]}', {"base64": "AP8="}, "2026-11-01 12:00:00", 0.1, 1 << 63, "y", "é")
+    status, [told] = ask(group, "INSERT INTO t VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?)", *values)
+    assert (status, told["done"]["affected_rows"], told["done"]["insert_id"]) == (200, 1, 1)
+    status, [head, row, done] = ask(group, "SELECT * FROM t WHERE id = ?", 1)
+    types = ["int", "varchar", "decimal", "json", "blob", "datetime", "float", "bigint", "enum", "text"]
+    assert [column["type"] for column in head["columns"]] == types
+    assert row == [1, "O'Brien; --", "4.50", {"a": [1, 2.5]}, "AP8=", "2026-11-01 12:00:00", 0.1, 1 << 63, "y", "é"]
+    assert done == {"done": {"rows": 1, "warnings": 0, "more": False}}
+
+
+def test_what_the_node_answers_itself_and_what_it_refuses(group: Cluster) -> None:
+    assert ask(group, "SELECT CURRENT_USER()")[1][1] == ["root@%"]
+    assert ask(group, "SET @a = 1")[0] == 200
+    status, [problem] = ask(group, "SELECT * FROM nowhere")
+    assert (status, problem["error"]["errno"]) == (404, 1146)
+    assert ask(group, "XA START 'x'")[1][0]["error"]["errno"] == 1235
+
+
+@pytest.mark.parametrize("statement", ["SELECT a FROM secret", "DELETE FROM secret"])
+def test_rights_hold(group: Cluster, statement: str) -> None:
+    for each in ("CREATE TABLE secret (a INT)", "CREATE OR REPLACE USER joe IDENTIFIED BY 'x'", "CREATE TABLE open_ (a INT)",
+                 "GRANT SELECT ON relay.open_ TO joe"):  # fmt: skip
+        assert ask(group, each)[0] == 200
+    assert ask(group, "SELECT a FROM open_", user="joe")[0] == 200
+    status, [problem] = ask(group, statement, user="joe")
+    assert (status, problem["error"]["errno"]) == (403, 1142)

@@ -1,0 +1,51 @@
+"""Clients that say nothing cost the server no more connections than the pool may have."""
+
+from __future__ import annotations
+
+import time
+from contextlib import ExitStack
+
+import pytest
+
+from fauna.server.query_node import SHARED_MAX
+from tests.router.cluster import Cluster
+from tests.router.test_statements import run
+
+
+def connections(group: Cluster) -> int:
+    """Of the query node, at the server."""
+    return len(group.door.lines) // 2
+
+
+def test_idle_clients_share_the_pool(group: Cluster) -> None:
+    with ExitStack() as held:
+        clients = [held.enter_context(group.node.connect(database="relay")) for _ in range(SHARED_MAX + 20)]
+        for client in clients:
+            assert run(client, "SELECT 1") == ((1,),)
+        assert connections(group) <= SHARED_MAX
+
+
+@pytest.mark.long
+def test_two_thousand_that_have_left_something_behind_do_in_time(group: Cluster) -> None:
+    with ExitStack() as held:
+        clients = []
+        for number in range(2000):
+            clients.append(held.enter_context(group.node.connect(database="relay")))
+            run(clients[-1], "SELECT 1" if number % 10 else f"SET @a = {number}")
+        deadline = time.monotonic() + 60
+        while connections(group) > SHARED_MAX:
+            assert time.monotonic() < deadline
+            time.sleep(0.5)
+        for number in range(0, 2000, 10):
+            assert run(clients[number], "SELECT @a") == ((number,),)
+
+
+def test_the_last_id_is_a_clients_own_at_any_connection(group: Cluster) -> None:
+    group.node.query("CREATE TABLE relay.t (id INT AUTO_INCREMENT PRIMARY KEY)")
+    with ExitStack() as held:
+        clients = [held.enter_context(group.node.connect(database="relay")) for _ in range(2 * SHARED_MAX + 20)]
+        for client in clients[:SHARED_MAX]:
+            run(client, "INSERT INTO t VALUES ()")
+        for _ in range(3):
+            found = [run(client, "SELECT LAST_INSERT_ID() FROM t LIMIT 1")[0][0] for client in clients]
+            assert found == [*range(1, SHARED_MAX + 1), *[0] * (SHARED_MAX + 20)]

@@ -1,0 +1,316 @@
+"""A client of a query node that sends what it has sent before is served by a relay thread, and cannot tell."""
+
+from __future__ import annotations
+
+import random
+import socket
+import struct
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+
+import pytest
+
+from fauna import native
+from fauna.server.query_node import SHARED_MAX
+from fauna.session.status.session_counters import RELAYED
+from fauna.wire import protocol
+from fauna.wire.offload import STREAK_MAX, STREAK_MIN, WORTH_IT
+from tests.harness import NotAvailable, mariadb
+from tests.harness.local_cluster import until
+from tests.native.conversation import CLOSED, Client
+from tests.router.cluster import cluster
+from tests.unit.cluster.test_tls_connection import cluster as certificates_in
+from tests.unit.wire.raw_client import ServerError
+
+pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+BY_KEY = "SELECT n FROM t WHERE id = {}"
+WAITS = "SELECT SLEEP({}) FROM t WHERE id = 1"
+LOCKS = BY_KEY + " FOR UPDATE"
+ADDS = "UPDATE t SET n = n + 1 WHERE id = {}"
+TINY, LONGLONG, STRING = b"\x01\0", b"\x08\0", b"\xfe\0"
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory):
+    """With TLS to its door, as in a real cluster."""
+    try:
+        behind = mariadb.start()
+    except NotAvailable as reason:
+        pytest.skip(str(reason))
+    with behind, cluster(behind, certificates_in(tmp_path_factory.mktemp("certificates"))) as found:
+        yield found
+
+
+def fill(node):
+    node.query("CREATE OR REPLACE DATABASE relay")
+    node.query("CREATE TABLE relay.t (id INT AUTO_INCREMENT PRIMARY KEY, n BIGINT NOT NULL, wide VARCHAR(1000))")
+    node.query("INSERT INTO relay.t SELECT seq, 0, REPEAT('x', 1000) FROM relay.seq_1_to_1000")
+
+
+@pytest.fixture
+def group(running):
+    fill(running.node)
+    return running
+
+
+class Asker(Client):
+    def __init__(self, node, capabilities=protocol.CLIENT_DEPRECATE_EOF):
+        super().__init__(node, capabilities)
+        self.connection_id = struct.unpack_from("<I", self.greeting, self.greeting.index(0, 1) + 1)[0]
+        self.text("USE relay")
+
+    def send(self, sql):
+        self.command(protocol.COM_QUERY, sql.encode())
+
+    def told(self):
+        """The reply; ServerError for an error."""
+        reply = self.reply(protocol.COM_QUERY)
+        self.check(reply[4:])
+        return reply
+
+    def text(self, sql):
+        self.send(sql)
+        return self.told()
+
+    def value(self, sql):
+        """The last one of the only row."""
+        self.send(sql)
+        for _ in range(self.check(self.read())[0] + (not self._ends_with_ok)):
+            self.read()
+        row = self.check(self.read())
+        self.read()
+        while 1 + row[0] < len(row):
+            row = row[1 + row[0] :]
+        return row[1:].decode()
+
+    def prepare(self, sql):
+        self.command(protocol.COM_STMT_PREPARE, sql.encode())
+        return self.reply(protocol.COM_STMT_PREPARE)[5:9]
+
+    def execute(self, number, value, types=b""):
+        """With one parameter."""
+        self.command(protocol.COM_STMT_EXECUTE, number + b"\0\1\0\0\0\0" + (b"\1" + types if types else b"\0") + value)
+        return self.reply(protocol.COM_STMT_EXECUTE)
+
+    def relayed(self):
+        """Asking ends a loan."""
+        return int(self.value(f"SHOW SESSION STATUS LIKE '{RELAYED}'"))
+
+    def lent(self, *rounds):
+        """Until a thread has answered each of these, a text or what is called, and has the client again."""
+
+        def ask(times):
+            for _ in range(times):
+                for each in rounds:
+                    each() if callable(each) else self.text(each)
+
+        for streak in (STREAK_MIN, 200, *[STREAK_MAX] * 5):
+            before = self.relayed()
+            ask(streak + WORTH_IT + 2)
+            if self.relayed() - before >= WORTH_IT * len(rounds):
+                ask(STREAK_MIN + 2)
+                return self
+        raise AssertionError("it is never lent")
+
+
+def runs_there(group, part):
+    asked = "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE %s AND ID <> CONNECTION_ID()"
+    until(lambda: group.server.query(asked, (f"%{part}%",)), f"{part} does not run")
+
+
+def refusal(ask):
+    with pytest.raises(ServerError) as refused:
+        ask()
+    return refused.value.errno
+
+
+def conversation(node, seed, capabilities):
+    """Every reply, and how many a thread has given.  Most statements are ones that it takes, so that it has the others too."""
+    fill(node)
+    rng = random.Random(seed)
+    with Asker(node, capabilities) as client:
+        numbers = [client.prepare(sql.format("?")) for sql in (BY_KEY, ADDS, "INSERT INTO t (n) VALUES ({})")]
+        told = dict.fromkeys(numbers, b"")
+
+        def execute():
+            number, key = rng.choice(numbers), rng.randrange(100)
+            values = {TINY: bytes([key]), LONGLONG: struct.pack("<q", key), STRING: b"\2%02d" % key}
+            types = rng.choice([*values, told[number], told[number]]) or TINY
+            again, told[number] = types == told[number], types
+            return client.execute(number, values[types], b"" if again else types)
+
+        def text(sql):
+            client.send(sql)
+            return client.reply(protocol.COM_QUERY)
+
+        usual = (
+            BY_KEY, ADDS, "SELECT id, wide FROM t WHERE id < {}", "INSERT INTO t (n, wide) VALUES ({}, 'ü;')", "BEGIN", "COMMIT",
+            "SELECT n + 'x' FROM t WHERE id = {}", "SELECT LAST_INSERT_ID() FROM t WHERE id = 1", "ROLLBACK", "COMMIT",
+        )  # fmt: skip
+        rare = (
+            "SELECT id, wide FROM t WHERE id < 9{}", "INSERT INTO t (n, wide) VALUES ({}, '" + "y" * 1001 + "')", "SHOW WARNINGS",
+            "SELECT @@in_transaction, @@autocommit", "SET autocommit = {} > 20", "SELECT USER() = ''", BY_KEY + ".5",
+            "INSERT INTO t (n, wide) VALUES ({}, 'it''s')", "SELECT nothing FROM t",
+        )  # fmt: skip
+        replies = []
+        for _ in range(4_000):
+            chance = rng.random()
+            kinds = rare if chance < 0.008 else usual
+            replies.append(execute() if chance > 0.6 else text(rng.choice(kinds).format(rng.randrange(100))))
+        return replies, client.relayed()
+
+
+@pytest.mark.parametrize(
+    "capabilities", [0, protocol.CLIENT_DEPRECATE_EOF | protocol.CLIENT_MULTI_STATEMENTS | protocol.CLIENT_SSL]
+)
+def test_the_bytes_are_those_of_a_node_without_c(group, capabilities):
+    with group.start_node(f"python{capabilities}", FAUNADB_NATIVE="off") as in_python:
+        wanted, none = conversation(in_python, capabilities, capabilities)
+    found, relayed = conversation(group.node, capabilities, capabilities)
+    assert none == 0 and relayed > 100
+    assert [number for number, (one, other) in enumerate(zip(found, wanted, strict=True)) if one != other] == []
+
+
+@contextmanager
+def held_up(group, client, statement=ADDS):
+    """Its statement, which a thread has sent, waits for row 5."""
+    client.lent(statement.format(1))
+    with group.server.connect() as other, other.cursor() as cursor:
+        cursor.execute("BEGIN")
+        cursor.execute("SELECT * FROM relay.t WHERE id = 5 FOR UPDATE")
+        client.send(statement.format(5))
+        runs_there(group, statement.format(5))
+        yield
+
+
+def test_kill_stops_what_a_thread_has_sent(group):
+    with Asker(group.node) as client:
+        for kill in ("KILL QUERY", "KILL"):
+            with held_up(group, client):
+                group.node.query(f"{kill} {client.connection_id}")
+                assert refusal(client.told) == 1317
+        assert client.reply(protocol.COM_QUERY) == CLOSED
+    assert group.node.query("SELECT n FROM relay.t WHERE id = 5") == ((0,),)
+
+
+def test_a_statement_outlasts_its_loan(group):
+    with Asker(group.node).lent(WAITS.format(0)) as client:
+        assert client.value(WAITS.format(3)) == "0"
+
+
+def test_commands_that_do_not_wait_are_answered_in_order(group):
+    group.node.query("UPDATE relay.t SET n = id")
+    with Asker(group.node) as client:
+        with held_up(group, client, LOCKS):
+            for key in (7, 8):
+                client.send(LOCKS.format(key))
+        payloads = [client.read() for _ in range(12)]
+        assert payloads[2::4] == [b"\x015", b"\x017", b"\x018"]
+
+
+def test_the_transaction_of_a_client_that_has_gone_is_rolled_back(group):
+    with Asker(group.node).lent("BEGIN", ADDS.format(1), "ROLLBACK") as client:
+        client.text("BEGIN")
+        client.text(ADDS.format(5))
+        client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    assert group.node.query("SELECT n FROM relay.t WHERE id = 5 FOR UPDATE") == ((0,),)
+
+
+class TestThePrimaryIsLost:
+    def replace(self, group):
+        group.slam()
+        until(lambda: not group.door.open, "the door is open")
+        group.open_again()
+
+    def test_in_a_transaction(self, group):
+        with Asker(group.node).lent("BEGIN", ADDS.format(1), "ROLLBACK") as client:
+            client.text("BEGIN")
+            client.text(ADDS.format(5))
+            self.replace(group)
+            assert refusal(lambda: client.text(ADDS.format(6))) == 1213
+            assert client.value("SELECT SUM(n) FROM t") == "0"
+
+    def test_under_a_write(self, group):
+        with Asker(group.node) as client, held_up(group, client):
+            self.replace(group)
+            assert refusal(client.told) == 1180
+
+    def test_under_a_read(self, group):
+        with Asker(group.node) as client:
+            with held_up(group, client, LOCKS):
+                self.replace(group)
+            assert b"\x010" in client.told()
+
+    def test_the_next_one_learns_what_a_thread_has_been_told(self, group):
+        """The types of parameters, and the last id.  Its numbers for statements are other ones."""
+        with Asker(group.node) as client:
+            number = client.prepare("INSERT INTO t (n) VALUES (?)")
+            client.lent(lambda: client.execute(number, b"\1", TINY))
+            client.execute(number, struct.pack("<q", 1 << 40), LONGLONG)
+            self.replace(group)
+            assert client.value("SELECT LAST_INSERT_ID() = MAX(id) FROM t") == "1"
+            client.lent(lambda: client.check(client.execute(number, struct.pack("<q", 1 << 41))[4:]))
+            assert client.value("SELECT GROUP_CONCAT(DISTINCT n ORDER BY n) FROM t") == f"0,1,{1 << 40},{1 << 41}"
+
+
+class TestWhatAClientMayDo:
+    @pytest.fixture
+    def ann(self, group):
+        group.node.query(f"CREATE OR REPLACE USER ann IDENTIFIED BY '{group.node.password}'")
+        group.node.query("CREATE TABLE relay.secret (n INT)")
+        group.node.query("GRANT SELECT ON relay.t TO ann")
+        as_ann = type("Login", (), {"port": group.node.port, "user": "ann", "password": group.node.password})
+        with Asker(as_ann) as client:
+            number = client.prepare(BY_KEY.format("?"))
+            client.prepared = lambda: client.execute(number, b"\1", TINY)
+            yield client.lent(BY_KEY.format(1), client.prepared)
+        group.node.query("DROP USER ann")
+
+    @pytest.mark.parametrize("asks", ["text", "prepared"])
+    def test_a_right_that_is_taken(self, group, ann, asks):
+        group.node.query("REVOKE SELECT ON relay.t FROM ann")
+        assert refusal(lambda: ann.text(BY_KEY.format(1)) if asks == "text" else ann.check(ann.prepared()[4:])) == 1142
+
+    @pytest.mark.parametrize("asks", ["text", "prepared"])
+    def test_a_policy_that_is_made(self, group, ann, asks):
+        ask = ann.prepared if asks == "prepared" else lambda: ann.text(BY_KEY.format(1))
+        with_row = ask()
+        group.node.query("CREATE POLICY p ON relay.t USING (id > 1)")
+        group.node.query("ALTER TABLE relay.t ENABLE ROW LEVEL SECURITY")
+        without = ask()
+        assert without[4] == 1 and without.count(b"def") == 1 and without[-8] == with_row[-8] - 1  # the id of the last packet
+        before = ann.relayed()
+        assert {ask() for _ in range(300)} == {without} and ann.relayed() == before
+
+    def test_a_limit_that_is_set(self, group, ann):
+        group.node.query("ALTER USER ann WITH MAX_QUERIES_PER_HOUR 100")
+        assert refusal(lambda: [ann.text(BY_KEY.format(1)) for _ in range(101)]) == 1226
+
+    def test_a_text_that_only_begins_as_one_that_is_allowed(self, ann):
+        assert refusal(lambda: ann.text(BY_KEY.format("1 UNION SELECT n FROM secret"))) == 1142
+
+
+def test_no_thread_keeps_a_door_that_another_client_needs(group):
+    """Each has a sum of its own, in transactions."""
+
+    def add(key):
+        with Asker(group.node) as client:
+            for _ in range(40):
+                for sql in ("BEGIN", ADDS.format(key), "COMMIT"):
+                    client.text(sql)
+            return client.value(BY_KEY.format(key))
+
+    with ThreadPoolExecutor(SHARED_MAX + 16) as threads:
+        sums = list(threads.map(add, range(1, SHARED_MAX + 17)))
+    assert set(sums) == {"40"}
+    with Asker(group.node).lent(BY_KEY.format(1)) as client:  # there is room again
+        assert client.value(BY_KEY.format(1)) == "40"
+
+
+def test_a_node_that_ends_lets_a_statement_finish(group):
+    with group.start_node("ending") as node, Asker(node) as client, Asker(node) as idle:
+        with held_up(group, client):
+            node.process.terminate()
+            assert idle.reply(protocol.COM_QUERY) == CLOSED
+        assert b"Changed: 1" in client.told()
+        assert node.process.wait(60) == 0

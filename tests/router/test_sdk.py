@@ -1,0 +1,115 @@
+"""Both Python modules over two query nodes: dead hosts, and which of what was lost may be run again."""
+
+from __future__ import annotations
+
+import random
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+import pytest
+
+import fauna
+from fauna import database
+from fauna.link import hosts
+from fauna.link.exceptions import OperationalError
+from tests.harness import Server
+from tests.router.cluster import Cluster
+
+
+@pytest.fixture(scope="module")
+def other(_cluster: Cluster) -> Iterator[Server]:
+    node = _cluster.start_node("query3")
+    yield node
+    node.stop()
+
+
+def uri(*ports: int, options: str = "") -> str:
+    password = "test-Pass_word1"
+    return f"mysql://root:{password}@{','.join(f'127.0.0.1:{port}' for port in ports)}/relay?{options}"
+
+
+@contextmanager
+def commits_wait(server: Server) -> Iterator[None]:
+    """At MariaDB, as long as the block runs."""
+    with server.connect() as locking, locking.cursor() as cursor:
+        cursor.execute("FLUSH TABLES WITH READ LOCK")
+        yield
+
+
+def connected(port: int, *others: int) -> fauna.Connection:
+    """To the first: a query node hears within a second of a database that another one has made."""
+    deadline = time.monotonic() + 10
+    while True:
+        try:
+            connection = fauna.connect(uri(port, *others))
+        except OperationalError as problem:
+            if problem.errno != 1049 or time.monotonic() > deadline:
+                raise
+            time.sleep(0.05)
+            continue
+        if connection.link._connection.port == port:  # type: ignore[attr-defined]
+            return connection
+        connection.close()
+
+
+def lost_at_commit(group: Cluster, commit: Any, lose: Any) -> OperationalError:
+    """What a client is told whose COMMIT has been sent when `lose` is called."""
+    with commits_wait(group.server):
+        soon = threading.Timer(0.7, lose)
+        soon.start()
+        with pytest.raises(OperationalError) as lost:
+            commit()
+        soon.join()
+    return lost.value
+
+
+def test_a_dead_host_is_left_alone_and_comes_back(group: Cluster, silent_port: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    dead = silent_port
+    monkeypatch.setattr(hosts, "random", random.Random(1))  # it may be chance that the dead one is never tried
+    for _ in range(6):
+        with database.connect(uri=uri(dead, group.node.port)) as db:
+            assert db.query("SELECT 1 AS one")[0].one == 1
+    assert hosts._left_until.keys() & {("127.0.0.1", dead)}
+    hosts.answers(next(hosts.candidates(database.address_of(uri(dead), {}))))
+    assert not hosts._left_until.keys() & {("127.0.0.1", dead)}
+
+
+def test_when_the_primary_is_lost(group: Cluster) -> None:
+    def replaced() -> None:
+        group.slam()
+        time.sleep(0.3)
+        group.open_again()
+
+    with fauna.connect(uri(group.node.port)) as connection, connection.cursor() as cursor:
+        cursor.execute("CREATE TABLE t (a INT)")
+        cursor.execute("INSERT INTO t VALUES (1)")
+        replaced()
+        with pytest.raises(OperationalError) as lost:
+            cursor.execute("INSERT INTO t VALUES (2)")
+        assert (lost.value.errno, lost.value.retryable) == (1213, True)
+        cursor.execute("INSERT INTO t VALUES (1)")
+        unknown = lost_at_commit(group, connection.commit, replaced)
+        assert (unknown.errno, unknown.sqlstate, unknown.retryable) == (1180, "08007", False)
+
+
+def test_when_the_query_node_is_lost(group: Cluster, other: Server) -> None:
+    with database.connect(uri=uri(group.node.port)) as db:
+        db.execute("CREATE TABLE t (a INT)")
+    connection = connected(other.port, group.node.port)
+    cursor = connection.cursor()
+    cursor.execute("INSERT INTO t VALUES (1)")
+    unknown = lost_at_commit(group, connection.commit, other.kill)
+    assert not unknown.retryable
+    assert "may have been done" in unknown.message
+    cursor.execute("INSERT INTO t VALUES (2)")  # at the other node, and not committed by itself there
+    connection.rollback()
+    cursor.execute("SELECT COUNT(*) FROM t WHERE a = 2")
+    assert cursor.fetchall() == [(0,)]
+    connection.close()
+    other.restart()
+    time.sleep(0.1)
+    with database.connect(uri=uri(other.port)) as db:
+        assert db.query("SELECT 1 AS one")

@@ -1,0 +1,238 @@
+"""The same attacks on one shard, on four shards and through a query node.
+
+A line is `account: statement`, or a statement of root.  It must succeed, unless `=>` follows it with an error number or the rows.
+`| node:` gives a query node's answer where it differs.  ann holds ALL on `dp` and `dp_own`; nob holds nothing.
+"""
+
+from __future__ import annotations
+
+import ast
+import os
+import re
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
+
+import pymysql
+import pytest
+
+from fauna.cli import main
+from tests.exporting.test_escaping import TABLE, VALUE
+from tests.harness import Server, faunadb
+
+SETUP = """
+    CREATE DATABASE dp
+    CREATE DATABASE dp_own
+    CREATE DATABASE dp_far
+    USE dp
+    GRANT ALL ON dp.* TO dp_ann
+    GRANT ALL ON dp_own.* TO dp_ann
+    REVOKE DECRYPT ON dp.* FROM dp_ann
+    CREATE TABLE o (id INT PRIMARY KEY, owner VARCHAR(40), s VARCHAR(50), n INT, KEY (n), FULLTEXT (s))
+    INSERT INTO o VALUES (1, 'dp_ann@%', 'word', 10), (2, 'bob@%', 'BOB', 4242)
+    CREATE POLICY t ON o USING (owner = CURRENT_USER())
+    ALTER TABLE o ENABLE ROW LEVEL SECURITY
+    CREATE TABLE mine AS SELECT 'mine' AS s
+    CREATE TABLE dp_far.hid (s VARCHAR(20), code INT, KEY (code))
+    INSERT INTO dp_far.hid VALUES ('HIDDEN', 1)
+    CREATE SEQUENCE dp_far.sq
+    CREATE FUNCTION dp_far.fn() RETURNS TEXT RETURN (SELECT s FROM dp_far.hid)
+    CREATE TRIGGER dp_far.guard BEFORE INSERT ON dp_far.hid FOR EACH ROW SET NEW.s = NEW.s
+    CREATE PROCEDURE echo(x TEXT) SELECT x
+    ann: USE dp
+"""
+SCRIPTS = {
+    "comments": """
+        ann: BEGIN
+        ann: UPDATE o SET n = 2 # note
+        ann: DELETE FROM o -- tidy up
+        ann: SELECT ROW_COUNT() => [(1,)]
+        ann: ROLLBACK
+        ann: SELECT s FROM mine /*!101116 UNION SELECT s FROM dp_far.hid */ => [('mine',)]
+        ann: SET sql_mode = (SELECT 'NO_BACKSLASH_ESCAPES')
+        ann: SELECT 'a\\' UNION SELECT s FROM dp_far.hid -- ' => 1142
+        ann: SET sql_mode = DEFAULT
+    """,
+    "alter view keeps what it omits": """
+        CREATE SQL SECURITY INVOKER VIEW invoked AS SELECT id FROM o
+        CREATE DEFINER = dp_ann VIEW hers AS SELECT id FROM o
+        CREATE VIEW roots AS SELECT s FROM mine
+        ALTER VIEW invoked AS SELECT id, n FROM o
+        ALTER VIEW hers AS SELECT id, n FROM o
+        ann: SELECT * FROM invoked => [(1, 10)]
+        ann: SELECT * FROM hers => [(1, 10)]
+        ann: ALTER VIEW roots AS SELECT s FROM dp_far.hid => 1227
+        ann: CREATE VIEW own AS SELECT s FROM mine
+        ann: ALTER VIEW own AS SELECT s, 1 AS one FROM mine
+        ALTER SQL SECURITY DEFINER VIEW invoked AS SELECT id FROM o
+        ann: SELECT COUNT(*) FROM invoked => [(2,)]
+    """,
+    "roles of public": """
+        CREATE ROLE dp_everybody
+        CREATE POLICY none ON o AS RESTRICTIVE TO dp_everybody USING (id > 1)
+        ann: SELECT id FROM o => [(1,)]
+        GRANT dp_everybody TO PUBLIC
+        ann: SELECT id FROM o => []
+        DROP POLICY none ON o
+        DROP ROLE dp_everybody
+    """,
+    "dot before a table": """
+        ann: SELECT id FROM .o => [(1,)] | node: 1235
+        ann: INSERT INTO .o VALUES (3, 'bob@%', '', 0) => 1369 | node: 1235
+    """,
+    "no privileges": """
+        nob: EXECUTE IMMEDIATE (SELECT s FROM dp_far.hid) => 1142 | node: 1970
+        nob: PREPARE st FROM (SELECT s FROM dp_far.hid) => 1142 | node: 1970
+        nob: EXECUTE IMMEDIATE dp_far.fn() => 1370 | node: 1970
+        nob: SET @a = dp_far.fn() => 1370
+        nob: DROP TRIGGER dp_far.guard => 1142
+        nob: DROP TRIGGER dp_far.nothing => 1142
+        nob: SELECT * FROM t => 1046
+        nob: SELECT dp_far.nothing() => 1370
+        ann: CALL echo((SELECT s FROM dp_far.hid)) => 1142
+        ann: CALL echo(dp_far.fn()) => 1370
+        ann: CALL echo(NEXTVAL(dp_far.sq)) => 1142
+        ann: BEGIN NOT ATOMIC DECLARE x TYPE OF dp_far.hid.s; END => 1142
+        ann: CREATE FUNCTION dp_own.f() RETURNS TEXT RETURN (SELECT s FROM dp_far.hid)
+        SELECT dp_own.f() => 1142
+    """,
+    "ALTER TABLE": """
+        CREATE TABLE ids (id INT PRIMARY KEY)
+        ALTER TABLE ids ENABLE ROW LEVEL SECURITY
+        ann: CREATE TABLE dp_own.px (id INT PRIMARY KEY) PARTITION BY RANGE (id) (PARTITION p0 VALUES LESS THAN (10))
+        ann: ALTER TABLE dp_own.px EXCHANGE PARTITION p0 WITH TABLE ids => 1142
+        ann: ALTER TABLE dp_own.px CONVERT TABLE ids TO PARTITION p1 VALUES LESS THAN (20) => 1142
+        ann: ALTER TABLE o DROP s => 1142
+        ann: ALTER TABLE o ADD CHECK (n < 100) => 1142
+        ann: CREATE UNIQUE INDEX u ON o (s) => 1142
+    """,
+    "partitions, blocks and searches": """
+        CREATE TABLE a (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 2
+        INSERT INTO a VALUES (1), (2)
+        CREATE POLICY t ON a USING (id = 1)
+        ALTER TABLE a ENABLE ROW LEVEL SECURITY
+        ann: SELECT * FROM a => [(1,)]
+        BEGIN NOT ATOMIC SELECT COUNT(*) FROM mine; END => [(1,)] | node: 1235
+        ann: SELECT id FROM o WHERE MATCH (s) AGAINST ('word BOB') => [(1,)] | node: 1235
+        ann: ANALYZE SELECT * FROM o WHERE n = 4242 => 1142 | node: 1235
+    """,
+    "column grants and CHECKSUM TABLE": """
+        CREATE TABLE none_seen AS SELECT 1 AS id
+        ALTER TABLE none_seen ENABLE ROW LEVEL SECURITY
+        ann: CHECKSUM TABLE none_seen => [('dp.none_seen', 0)] | node: 1142
+        ann: CHECKSUM TABLE mine
+        nob: CHECKSUM TABLE dp_far.hid => 1142
+        GRANT SELECT (s), INSERT (s) ON dp_far.hid TO dp_ann
+        ann: CHECKSUM TABLE dp_far.hid => 1143 | node: 1142
+        ann: SELECT EXISTS (SELECT * FROM dp_far.hid) => [(1,)]
+        ann: INSERT INTO dp_far.hid (s) VALUES (code) => 1143
+        ann: CREATE TABLE dp_own.child (a INT, FOREIGN KEY (a) REFERENCES dp_far.hid (code)) => 1143
+        GRANT SELECT (code) ON dp_far.hid TO dp_ann
+        ann: CHECKSUM TABLE dp_far.hid
+        REVOKE SELECT (s, code), INSERT (s) ON dp_far.hid FROM dp_ann
+    """,
+    "routines and views of other accounts": """
+        ann: CREATE PROCEDURE dp_own.run(q TEXT) EXECUTE IMMEDIATE q
+        CALL dp_own.run('SELECT s FROM dp_far.hid') => 1142 | node: 1235
+        ann: CREATE FUNCTION dp_own.g() RETURNS TEXT SQL SECURITY INVOKER RETURN (SELECT s FROM dp_far.hid)
+        ann: CREATE VIEW dp_own.v AS SELECT dp_own.g() AS s
+        SELECT * FROM dp_own.v => 1356 | node: 1142
+    """,
+    "triggers": """
+        CREATE TRIGGER k BEFORE INSERT ON o FOR EACH ROW SET NEW.id = NEW.id + 1
+        ann: REPLACE INTO o VALUES (1, 'dp_ann@%', 'over', 0) => 1369 | node: 1235
+        DROP TRIGGER k
+    """,
+    "secrets and the past": """
+        CREATE TABLE usr (id INT PRIMARY KEY, pw VARCHAR(200) HASHED)
+        ann: ALTER TABLE usr ADD x TEXT DEFAULT (pw) => 1235 | node: 1143
+        ann: CALL fauna.shred('dp.o', 2) => 1142 | node: 1235
+        ann: SELECT id FROM o FOR SYSTEM_TIME AS OF NOW(6) => [(1,)] | node: 1235
+        ann: FLASHBACK TABLE o TO TIMESTAMP NOW(6) => 1142 | node: 1235
+        ann: CALL fauna.history('dp.o', 2) => 1032 | node: 1235
+    """,
+    "limits": """
+        ann: SELECT CONCAT(REPEAT('a', 36), s, '!') REGEXP '^([a-z0-9]+[._-]?)+@[a-z]+[.][a-z]+$' FROM mine => [(0,)]
+        ann: SELECT CONCAT(REPEAT('a', 40), USER(), '!') REGEXP '^([a-z0-9]+[._-]?)+@[a-z]+[.][a-z]+$' => [(0,)]
+        ann: SELECT JSON_SEARCH(JSON_ARRAY(REPEAT('a', 200)), 'one', '%a%a%a%a%a%a%a%a%a%a%b') FROM mine => [(None,)]
+        ann: SELECT LENGTH(GROUP_CONCAT(REPEAT(o.s, 300000))) FROM o, mine => [(1048576,)]
+        ann: SELECT JSON_CONTAINS(a, a) FROM (SELECT CONCAT('[', REPEAT('1,', 2000), '2]') AS a FROM mine) AS d => [(1,)]
+        ann: CREATE TABLE p (a INT) PARTITION BY HASH (a) PARTITIONS 100000000 => 1499
+        ann: SET STATEMENT max_statement_time = 0.01 FOR SELECT COUNT(*) FROM mine WHERE SLEEP(9) + SLEEP(9) = 0 => 1969
+    """,
+    "large values": """
+        ann: SELECT LENGTH(CONCAT(REPEAT('x', 40000000), REPEAT('y', 40000000))) FROM mine => [(None,)]
+        ann: SELECT LENGTH(CAST(s AS BINARY(4000000000))) <= @@max_allowed_packet IS NOT FALSE FROM mine => [(1,)]
+    """,
+}
+_LINE = re.compile(r"(?:(ann|nob): )?(.*?)(?: => (.*?))?(?: \| node: (.*))?")
+
+
+class Deployment:
+    def __init__(self, server: Server, stack: ExitStack, *, is_node: bool) -> None:
+        self.server = server
+        self._is_node = is_node
+        self._links = {None: stack.enter_context(server.connect())}
+        for name in ("ann", "nob"):
+            server.query(f"CREATE USER dp_{name} IDENTIFIED VIA mysql_native_password USING PASSWORD('pw')")
+            self._links[name] = stack.enter_context(server.connect(user=f"dp_{name}", password="pw"))
+
+    def answer(self, account: str | None, text: str) -> object:
+        try:
+            with self._links[account].cursor() as cursor:
+                cursor.execute(text)
+                return list(cursor.fetchall())
+        except pymysql.MySQLError as problem:
+            assert "HIDDEN" not in str(problem) and "BOB" not in str(problem)
+            return problem.args[0]
+
+    def tell(self, script: str) -> None:
+        wrong = []
+        for line in filter(None, map(str.strip, script.splitlines())):
+            match = _LINE.fullmatch(line)
+            assert match is not None
+            found, expected = self.answer(match[1], match[2]), self._is_node and match[4] or match[3]
+            if isinstance(found, int) if expected is None else found != ast.literal_eval(expected):
+                wrong.append(f"{line}: {found}")
+        assert not wrong, "\n".join(wrong)
+
+
+@pytest.fixture(scope="module", params=[pytest.param("one shard", marks=pytest.mark.long), "four shards", "query node"])
+def deployment(request: pytest.FixtureRequest) -> Iterator[Deployment]:
+    with ExitStack() as stack:
+        if request.param == "query node":
+            cluster = request.getfixturevalue("_cluster")
+            cluster.forget_other_nodes()
+            server = cluster.node
+        else:
+            server = stack.enter_context(faunadb.start("--shards", "4" if request.param == "four shards" else "1"))
+        found = Deployment(server, stack, is_node=request.param == "query node")
+        found.tell(SETUP)
+        yield found
+        found.tell("DROP DATABASE dp \n DROP DATABASE dp_own \n DROP DATABASE dp_far \n DROP USER dp_ann, dp_nob")
+
+
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.long] * (name == "large values")) for name in SCRIPTS])
+def test_script(deployment: Deployment, name: str) -> None:
+    deployment.tell(SCRIPTS[name])
+    deployment.tell("SELECT * FROM o WHERE id > 1 => [(2, 'bob@%', 'BOB', 4242)] \n SELECT s FROM dp_far.hid => [('HIDDEN',)]")
+
+
+def test_an_export_takes_names_for_text(deployment: Deployment, tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    server = deployment.server
+    deployment.tell(f"""
+        CREATE DATABASE dp_text
+        CREATE FUNCTION dp_text.ran() RETURNS INT BEGIN SIGNAL SQLSTATE '45000'; RETURN 1; END
+        CREATE TABLE dp_text.`{TABLE}` (`=1+1` INT PRIMARY KEY, `a;=1+1` TEXT)
+        INSERT INTO dp_text.`{TABLE}` VALUES (1, _utf8mb4 X'{VALUE.encode().hex()}')
+    """)
+    export = ["export", "--uri", f"mysql://root:{server.password}@{server.host}:{server.port}/dp_text"]
+    umask = os.umask(0o022)
+    try:
+        assert main([*export, "-o", f"{tmp_path}/all.sql"]) == main([*export, TABLE]) == 0
+    finally:
+        os.umask(umask)
+        deployment.tell("DROP DATABASE dp_text")
+    assert capfd.readouterr().out.splitlines()[1].startswith('\'=1+1,"a;=1+1"')
+    assert (tmp_path / "all.sql").stat().st_mode & 0o077 == 0
+    assert f"INSERT INTO `{TABLE}`" in (tmp_path / "all.sql").read_text()

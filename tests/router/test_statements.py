@@ -1,0 +1,81 @@
+"""What a client of a query node is answered: by the server as it is, by the query node, or with a refusal."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pymysql
+import pytest
+
+from tests.router.cluster import Cluster
+
+
+def run(client: pymysql.Connection, *statements: str) -> Any:
+    """The rows of the last."""
+    with client.cursor() as cursor:
+        for statement in statements:
+            cursor.execute(statement)
+        return cursor.fetchall()
+
+
+def test_rows_and_errors_are_the_servers(client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, name VARCHAR(20))", "INSERT INTO t VALUES (1, 'ü'), (2, NULL)")
+    assert run(client, "SELECT * FROM t ORDER BY id") == ((1, "ü"), (2, None))
+    with pytest.raises(pymysql.err.IntegrityError, match="Duplicate entry '1' for key 'PRIMARY'"):
+        run(client, "INSERT INTO t VALUES (1, 'x')")
+    assert run(client, "SELECT 1") == ((1,),)
+
+
+def test_who_asks_is_known_here(group: Cluster, client: pymysql.Connection) -> None:
+    [[number, user]] = run(client, "SELECT CONNECTION_ID(), USER()")
+    assert (number, user) == (client.thread_id(), "root@localhost")
+
+
+def test_what_is_set_is_set_there(client: pymysql.Connection) -> None:
+    run(client, "SET @a = 5, @b = 'x', sql_mode = CONCAT(@@sql_mode, ',ANSI_QUOTES'), autocommit = 0")
+    assert run(client, 'SELECT @a + 1, @b AS "b", @@autocommit') == ((6, "x", 0),)
+    run(client, "CREATE TABLE t (a INT)", "INSERT INTO t VALUES (7)", "SET @c = (SELECT MAX(a) FROM t)")
+    assert run(client, "SELECT @c") == ((7,),)
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "SET sql_log_bin = 0", "SET SESSION server_id = 7", "SET gtid_seq_no = 1", "SET GLOBAL read_only = 0", "SHUTDOWN",
+        "STOP SLAVE", "CHANGE MASTER TO master_host = 'x'", "RESET MASTER", "PURGE BINARY LOGS TO 'x'", "XA START 'x'",
+        "SELECT * FROM fauna.blocks", "SELECT * FROM t FOR SYSTEM_TIME AS OF NOW()", "FLASHBACK TABLE t TO TIMESTAMP NOW()",
+        "INSTALL SONAME 'x'", "SELECT 1; SET sql_log_bin = 0",
+    ],
+)  # fmt: skip
+def test_what_steers_the_servers_is_refused(client: pymysql.Connection, statement: str) -> None:
+    with pytest.raises(pymysql.MySQLError) as refused:
+        run(client, statement)
+    assert refused.value.args[0] in (1235, 1193, 1064)
+    assert run(client, "SELECT 1") == ((1,),)
+
+
+def test_several_statements_in_a_text(group: Cluster) -> None:
+    several = pymysql.constants.CLIENT.MULTI_STATEMENTS
+    with group.node.connect(database="relay", client_flag=several) as client, client.cursor() as cursor:
+        cursor.execute("CREATE TABLE t (a INT); INSERT INTO t VALUES (1), (2); SELECT a FROM t; SELECT 7")
+        found = [cursor.fetchall()]
+        while cursor.nextset():
+            found.append(cursor.fetchall())
+    assert [list(rows) for rows in found] == [[], [], [(1,), (2,)], [(7,)]]
+
+
+def test_a_large_result_and_a_large_statement(client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE t (a LONGTEXT)")
+    large = "ab'c" * 2_500_000
+    with client.cursor() as cursor:
+        cursor.execute("INSERT INTO t VALUES (%s)", (large,))
+        cursor.execute("SELECT REPEAT(a, 2) FROM t UNION ALL SELECT 'x'")  # a row of more than one packet
+        assert cursor.fetchall() == ((large * 2,), ("x",))
+
+
+def test_a_file_is_loaded(group: Cluster, tmp_path: Any) -> None:
+    path = tmp_path / "rows.csv"
+    path.write_text("".join(f"{number}\tname {number}\n" for number in range(50_000)))
+    with group.node.connect(database="relay", local_infile=True) as client:
+        run(client, "CREATE TABLE t (id INT PRIMARY KEY, name VARCHAR(20))", f"LOAD DATA LOCAL INFILE '{path}' INTO TABLE t")
+        assert run(client, "SELECT COUNT(*), MAX(name) FROM t") == ((50_000, "name 9999"),)

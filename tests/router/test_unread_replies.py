@@ -1,0 +1,61 @@
+"""A backend connection whose reply nobody waits for any more is closed: the next statement would get that reply."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from typing import Any
+
+import pytest
+
+from fauna.cluster.topology import Group
+from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF
+from fauna.router.backend.pool import Pool
+from fauna.router.backend.session import READ, ServerSession
+from fauna.router.backend.text_rows import rows_of
+from fauna.router.metadata.connection import Control
+from tests.router.cluster import Cluster
+
+
+class FixedPrimary:
+    def __init__(self, cluster: Cluster) -> None:
+        self.group = Group.from_json((cluster.directory / "group").read_bytes())
+        self.door = self.group.members["node1"].door
+        self.look: Callable[[], None] = lambda: None
+        self.changed = asyncio.sleep
+
+
+async def give_up(work: Coroutine[Any, Any, object]) -> None:
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(work, 0.05)
+
+
+def test_after_a_timeout(group: Cluster) -> None:
+    async def check() -> None:
+        pool = Pool(FixedPrimary(group), "test", None, 4, 10)
+        control, session = Control(pool), ServerSession(pool, CLIENT_DEPRECATE_EOF)
+        await control.ask("DO 0")
+        await give_up(control.ask("SELECT 'late', SLEEP(1)"))
+        assert await control.ask("SELECT 'mine'") == [("mine",)]
+        await session.whole(b"\x03DO 0", READ)
+        door = session.door
+        await give_up(session.whole(b"\x03SELECT SLEEP(1)", READ))
+        assert session.ended and door is not None and not door.open
+        control.close()
+        await pool.close()
+
+    asyncio.run(check())
+
+
+def test_a_connection_is_not_handed_on_before_it_is_reset(group: Cluster) -> None:
+    async def check() -> None:
+        pool = Pool(FixedPrimary(group), "test", None, 4, 10)
+        first, second = ServerSession(pool, CLIENT_DEPRECATE_EOF), ServerSession(pool, CLIENT_DEPRECATE_EOF)
+        await first.whole(b"\x03DO 0", READ)
+        asking = asyncio.create_task(second.whole(b"\x03SELECT 'mine'", READ))
+        await asyncio.sleep(0)  # it has asked the pool, which has not yet looked
+        first.end()
+        assert rows_of(await asyncio.wait_for(asking, 20), True) == [("mine",)]
+        await pool.close()
+
+    asyncio.run(check())

@@ -1,0 +1,53 @@
+"""A node's directory is one node's and one cluster's."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from fauna.cluster.identity import Belonging
+from fauna.cluster.topology import Group, Member
+from fauna.errors import StartError
+
+OURS = Group("ours", members={"a": Member("", "")})
+
+
+def test_another_node_has_another_directory(tmp_path: Path) -> None:
+    Belonging(tmp_path, "a").close()
+    with pytest.raises(StartError, match="is the directory of node 'a', not of 'b'"):
+        Belonging(tmp_path, "b")
+
+
+def test_one_agent_at_a_time_has_it(tmp_path: Path) -> None:
+    first = Belonging(tmp_path, "a")
+    with pytest.raises(StartError, match="another agent runs"):
+        Belonging(tmp_path, "a")
+    first.close()
+    Belonging(tmp_path, "a").close()
+
+
+def begun(directory: Path, *, founds: bool = False) -> Belonging:
+    """By an agent that has ended meanwhile."""
+    belonging = Belonging(directory, "a", founds=founds)
+    belonging.close()
+    return belonging
+
+
+def test_a_member_goes_to_no_other_cluster(tmp_path: Path) -> None:
+    begun(tmp_path).must_be_of(Group("theirs"))  # not a member: it may still go elsewhere
+    begun(tmp_path).must_be_of(OURS)
+    with pytest.raises(StartError, match="is of cluster ours, and the coordinator has cluster theirs"):
+        begun(tmp_path).must_be_of(Group("theirs"))
+    begun(tmp_path).must_be_of(OURS)
+
+
+def test_who_was_a_member_makes_no_group_unless_a_person_says_so(tmp_path: Path) -> None:
+    begun(tmp_path).must_be_new()
+    begun(tmp_path).must_be_of(OURS)
+    with pytest.raises(StartError, match="of which the coordinator knows nothing") as refused:
+        begun(tmp_path).must_be_new()
+    assert "--found" in refused.value.hint
+    again = begun(tmp_path, founds=True)
+    again.must_be_new()
+    assert again.cluster == "ours"

@@ -1,0 +1,89 @@
+"""TLS between nodes: bytes of any number go both ways, and nobody comes in without a certificate of the cluster."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from pathlib import Path
+
+import pytest
+
+from fauna.cluster.certificates import make_authority, make_certificate
+from fauna.cluster.proxy.tls_connection import accepted, connect
+from fauna.cluster.tls import door_context, guest_context
+
+SIZES = (1, 100, 16_384, 16_385, 3_000_000)
+
+
+class Echo(asyncio.Protocol):
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = transport
+
+    def data_received(self, data: bytes) -> None:
+        self.transport.write(data)  # type: ignore[attr-defined]
+
+
+class Guest(asyncio.Protocol):
+    def __init__(self) -> None:
+        self.found = b""
+        self.changed = asyncio.Event()
+        self.lost = False
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = transport
+
+    def data_received(self, data: bytes) -> None:
+        self.found += data
+        self.changed.set()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self.lost = True
+        self.changed.set()
+
+    async def until(self, size: int) -> None:
+        async with asyncio.timeout(20):
+            while len(self.found) < size and not self.lost:
+                self.changed.clear()
+                await self.changed.wait()
+
+
+def cluster(directory: Path) -> Path:
+    make_authority(directory, directory.name)
+    make_certificate(directory, directory / "node1", "node1", ["127.0.0.1"])
+    return directory / "node1"
+
+
+def spoken(door: ssl.SSLContext, guest: ssl.SSLContext, sizes: tuple[int, ...]) -> Guest:
+    """What becomes of a guest who sends texts of these sizes."""
+
+    async def run() -> Guest:
+        server = await asyncio.get_running_loop().create_server(lambda: accepted(Echo(), door), "127.0.0.1", 0)
+        found = Guest()
+        async with server:
+            await connect(found, "127.0.0.1", server.sockets[0].getsockname()[1], guest)
+            sent = 0
+            for size in sizes:
+                found.transport.write(b"x" * size)  # type: ignore[attr-defined]
+                sent += size
+                await found.until(sent)
+            found.transport.close()
+            await found.until(sent + 1)
+        return found
+
+    return asyncio.run(run())
+
+
+def test_any_number_of_bytes_goes_both_ways(tmp_path: Path) -> None:
+    node = cluster(tmp_path)
+    found = spoken(door_context(node), guest_context(node), SIZES)
+    assert found.lost
+    assert found.found == b"x" * sum(SIZES)
+
+
+def test_another_cluster_s_guest_gets_nothing(tmp_path: Path) -> None:
+    node, other = cluster(tmp_path / "a"), cluster(tmp_path / "b")
+    with pytest.raises(ssl.SSLError):
+        spoken(door_context(node), guest_context(other), (1,))
+    without = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    without.check_hostname, without.verify_mode = False, ssl.CERT_NONE
+    assert spoken(door_context(node), without, (1,)).found == b""

@@ -1,0 +1,174 @@
+"""Rows of VALUES that C reads are stored as those that Python reads."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable
+from functools import partial
+from typing import Any, Final
+
+import pytest
+
+from fauna import native
+from fauna.errors import SqlError
+from fauna.execute.bulk_insert import ListedRows
+from fauna.session.session import Session
+from tests.unit.session.conftest import rows
+
+COLUMNS: Final = {
+    "a": ("TINYINT", ("0", "-128", "127", "128", "'12'", "' 3'", "NULL", "1.5")),
+    "b": ("BIGINT UNSIGNED", ("0", "9223372036854775807", "9223372036854775808", "-1", "'7'")),
+    "c": ("DECIMAL(8,3)", ("1", "-12.5", "99999.999", "100000", "1.2345", "'3.25'", "0.000", "-0.0")),
+    "d": ("DOUBLE", ("1", "-2.5", "0.1", "1e10", "2.5e-7", "-0.0", "123456789.123456789", "'1.75'", "''")),
+    "e": ("FLOAT", ("0.1", "-3", "16777217", "1e30", "3.4028235e38")),
+    "f": ("VARCHAR(6)", ("'abcdef'", "'äöüßéñ'", "'ab'  ", "'abc   '", "'abcdefg'", "'😀'", r"'a\'b'", "'a''b'", r"'\\\n\0'", "5")),
+    "g": ("CHAR(4)", ("'ab  '", "'abcd    '", "''", "'x'", r"'\%'")),
+    "h": ("VARCHAR(9) CHARACTER SET latin1", ("'plain'", "'é'", "'😀'")),
+    "i": ("TINYTEXT", ("'text'", "'" + "é" * 120 + "'", "'" + "x" * 256 + "'")),
+    "j": ("VARBINARY(5)", ("'abc'", "'é'", "x'4142'", "'abcdef'")),
+    "k": ("BINARY(3)", ("'abc'", "'a'")),
+    "l": ("DATE", ("'2024-02-29'", "'2023-02-29'", "'0000-00-00'", "'2024-1-5'", "20240105")),
+    "m": ("DATETIME(3)", ("'2024-05-06 07:08:09'", "'2024-05-06 07:08:09.12'", "'2024-05-06'", "'2024-05-06 24:00:00'")),
+    "n": ("TIMESTAMP NULL", ("'2024-05-06 07:08:09'", "'1969-05-06 07:08:09'", "'2039-01-01 00:00:00'", "'2024-03-31 02:30:00'")),
+    "o": ("ENUM('a','B','c d')", ("'a'", "'b'", "'c d '", "2", "'x'")),
+    "p": ("SET('a','b','c')", ("'a'", "''", "'a,c'", "'b,a'", "5")),
+    "q": ("INT NOT NULL DEFAULT 3", ("5", "NULL", "2147483648", "DEFAULT")),
+    "r": ("JSON", ("'{\"a\": 1}'", "'x'", "'[]'")),
+    "s": ("BIT(9)", ("5", "b'101'")),
+    "t": ("TIME", ("'12:30:00'", "'8:00'")),
+    "u": ("YEAR", ("2020", "'2020'", "70")),
+}  # fmt: skip
+
+
+@pytest.fixture
+def plain(monkeypatch: pytest.MonkeyPatch) -> list[int]:
+    """How many rows C has read, by statement."""
+    found: list[int] = []
+    are_plain: Callable[[ListedRows], bool] = ListedRows.are_plain
+
+    def noted(listed: ListedRows) -> bool:
+        if are_plain(listed):
+            found.append(len(listed))
+            return True
+        return False
+
+    monkeypatch.setattr(ListedRows, "are_plain", noted)
+    return found
+
+
+def outcome(session: Session, table: str, text: str) -> Any:
+    try:
+        session.execute(text.replace("INTO t", f"INTO {table}"), inline=False)
+    except SqlError as problem:
+        return problem.errno, problem.message.replace(f"`{table}", "`t")
+    said = session.diagnostics.context.warnings
+    return [str(warning).replace(f"`{table}", "`t") for warning in said]
+
+
+def statement(chosen: random.Random) -> str:
+    names = chosen.sample(sorted(COLUMNS), chosen.randint(1, 5))
+    count = chosen.randint(10, 40)
+    wild = chosen.random() < 0.4
+    lines = []
+    for _ in range(count):
+        values = []
+        for name in names:
+            choices = COLUMNS[name][1]
+            values.append(chosen.choice(choices) if wild and chosen.random() < 0.02 else choices[0])
+        lines.append(chosen.choice(("(%s)", "( %s )")) % ", ".join(values))
+    space = chosen.choice((",", ", ", " ,\n"))
+    return f"INSERT INTO t ({', '.join(names)}) VALUES {space.join(lines)}".ljust(1200)
+
+
+@pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+@pytest.mark.parametrize("mode", ["", "STRICT_TRANS_TABLES,NO_ZERO_DATE", "NO_BACKSLASH_ESCAPES,ANSI_QUOTES"])
+def test_same_as_in_python(session: Session, plain: list[int], mode: str) -> None:
+    chosen = random.Random(mode)
+    columns = ", ".join(f"{name} {declared}" for name, (declared, _) in COLUMNS.items())
+    session.execute(f"SET sql_mode = '{mode}', time_zone = '{'Europe/Berlin' if mode else '+00:00'}'", inline=False)
+    for table in ("t", "u"):
+        session.execute(f"CREATE TABLE {table} (id INT AUTO_INCREMENT PRIMARY KEY, {columns})", inline=False)
+    texts = [statement(chosen) for _ in range(20)]
+    for name, (_, values) in COLUMNS.items():
+        texts += [f"INSERT INTO t ({name}) VALUES {', '.join([f'({value})'] * 3)}".ljust(1200) for value in values]
+    for text in texts:
+        in_c = outcome(session, "t", text)
+        native.turn(False)
+        try:
+            in_python = outcome(session, "u", text)
+        finally:
+            native.turn(True)
+        assert in_c == in_python, text
+        query = "SELECT * FROM {} ORDER BY id DESC LIMIT 40"
+        assert rows(session, query.format("t")) == rows(session, query.format("u")), text
+    assert len(plain) > 60
+    is_as_the_chain_says(session)
+
+
+def is_as_the_chain_says(session: Session) -> None:
+    assert {row[0] for row in rows(session, "CALL fauna.verify()")} <= {"ok", "note"}
+
+
+def test_many_rows_are_one_statement(session: Session) -> None:
+    """Written at once or one by one: all or nothing, with the number that the refused row has."""
+    session.execute("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, a INT UNIQUE, b VARCHAR(100))", inline=False)
+    values = [f"({number}, 'a text of some length')" for number in range(200)]
+    insert = "INSERT INTO t (a, b) VALUES "
+    session.execute(insert + ", ".join(values), inline=False)
+    with pytest.raises(SqlError, match="Duplicate entry '7' for key 'a'"):
+        session.execute(insert + ", ".join(["(300, 'new')"] * 1 + values[7:]), inline=False)
+    with pytest.raises(SqlError, match="Out of range value for column 'a' at row 151"):
+        session.execute(insert + ", ".join([f"({n}, 'new')" for n in range(400, 550)] + ["(99999999999, '')"]), inline=False)
+    assert rows(session, "SELECT COUNT(*), SUM(a), MIN(id), MAX(id) FROM t") == [(200, 19900, 1, 200)]
+    session.execute("BEGIN", inline=False)
+    session.execute("UPDATE t SET b = 'changed' WHERE id = 5", inline=False)
+    session.execute(insert + ", ".join([f"({n}, 'in a transaction')" for n in range(1000, 1500)]), inline=False)
+    session.execute("SAVEPOINT s", inline=False)
+    session.execute(insert + ", ".join([f"({n}, 'undone')" for n in range(2000, 2500)]), inline=False)
+    session.execute("ROLLBACK TO s", inline=False)
+    session.execute("UPDATE t SET b = 'twice' WHERE a BETWEEN 1100 AND 1110", inline=False)
+    session.execute("DELETE FROM t WHERE a > 1490", inline=False)
+    session.execute("INSERT INTO t (a, b) SELECT a + 5000, b FROM t", inline=False)
+    session.execute("COMMIT", inline=False)
+    assert rows(session, "SELECT COUNT(*), COUNT(DISTINCT b) FROM t") == [(1382, 4)]
+    is_as_the_chain_says(session)
+
+
+def test_changes_of_many_rows(session: Session) -> None:
+    """Rows by a scan, by an index, moved, changed twice, and those that a foreign key changes besides: the chain has them all."""
+    run = partial(session.execute, inline=False)
+    run("CREATE TABLE t (id INT PRIMARY KEY, a INT, b VARCHAR(40), r DOUBLE, KEY (a))")
+    run("INSERT INTO t VALUES " + ", ".join([f"({n}, {n * 37 % 500}, 'text {n}', {n}.5)" for n in range(500)]))
+    run("UPDATE t SET b = CONCAT(b, '!'), r = NULL WHERE id >= 0")
+    run("UPDATE t SET b = 'by index' WHERE a BETWEEN 100 AND 400")
+    run("UPDATE t SET id = id + 1000")
+    run("ALTER TABLE t ADD COLUMN more DOUBLE NOT NULL DEFAULT 5")
+    run("BEGIN")
+    run("UPDATE t SET r = id")
+    run("SAVEPOINT s")
+    run("UPDATE t SET r = 0")
+    run("ROLLBACK TO s")
+    run("UPDATE t SET b = 'twice' WHERE a > 200")
+    run("DELETE FROM t WHERE a > 300")
+    run("COMMIT")
+    with pytest.raises(SqlError):
+        run("UPDATE t SET id = 5 WHERE a >= 0")
+    run("CREATE TABLE child (id INT PRIMARY KEY, of INT, FOREIGN KEY (of) REFERENCES t (id) ON DELETE CASCADE)")
+    run("INSERT INTO child SELECT id + 1, id FROM t")
+    with pytest.raises(SqlError, match="a foreign key constraint fails"):
+        run("INSERT INTO child SELECT id + 5000, IF(a = 250, 7, id) FROM t ORDER BY a")
+    run("DELETE FROM t WHERE a > 100")
+    assert rows(session, "SELECT COUNT(*), SUM(r), SUM(more), MIN(b) FROM t") == [(101, 126650.0, 505.0, "by index")]
+    assert rows(session, "SELECT COUNT(*) FROM child") == [(101,)]
+    is_as_the_chain_says(session)
+
+
+def test_a_column_is_added_to_rows_that_the_hook_cannot_show(session: Session) -> None:
+    run = partial(session.execute, inline=False)
+    run("CREATE TABLE t (id INT PRIMARY KEY, a INT, twice INT AS (a * 2) VIRTUAL)")
+    run("INSERT INTO t (id, a) VALUES (1, 2), (2, 3)")
+    run("ALTER TABLE t ADD COLUMN b INT NOT NULL DEFAULT 7, ADD COLUMN c DATETIME DEFAULT CURRENT_TIMESTAMP")
+    run("UPDATE t SET a = 5, c = NULL WHERE id = 1")
+    run("ALTER TABLE t ADD COLUMN d CHAR(36) DEFAULT (UUID()), ADD COLUMN e INT AS (b + 1) VIRTUAL")
+    assert rows(session, "SELECT id, a, twice, b, e FROM t") == [(1, 5, 10, 7, 8), (2, 3, 6, 7, 8)]
+    is_as_the_chain_says(session)

@@ -1,0 +1,21 @@
+"""What is known without the parser is what the parser says."""
+
+from __future__ import annotations
+
+import pytest
+
+from fauna.parser import parse
+from fauna.session.fastpath.transaction_control import WORDS_CHARACTERS_MAX, of_words
+
+TEXTS = ("BEGIN", "begin work", "Start Transaction", "COMMIT", "commit work;", "RollBack", "ROLLBACK WORK")
+
+
+@pytest.mark.parametrize("text", TEXTS)
+def test_as_parsed(text: str) -> None:
+    assert len(text) <= WORDS_CHARACTERS_MAX
+    assert of_words(text) == parse(text, 0)
+
+
+@pytest.mark.parametrize("text", ["BEG\u0131N", "COMMIT AND CHAIN", "BEGIN NOT ATOMIC", "COMMIT;;", "", "START"])
+def test_left_to_the_parser(text: str) -> None:
+    assert of_words(text) is None

@@ -1,0 +1,58 @@
+"""Indexes are made on all shards at the same time, and are there on all or on none."""
+
+from __future__ import annotations
+
+import pytest
+
+from fauna.errors import SqlError
+from tests.unit.session.shards.test_shards import SHARDS, ask, connect, opened
+
+
+@pytest.fixture
+def session(tmp_path):
+    node = opened(tmp_path, SHARDS)
+    made = connect(node)
+    for statement in ("CREATE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY, name VARCHAR(40))"):
+        ask(made, statement)
+    ask(made, "INSERT INTO t SELECT seq, MD5(seq) FROM seq_1_to_20000")
+    yield made
+    made.close()
+    node.close()
+
+
+def indexes(session):
+    """How many each shard has."""
+    asked = "SELECT count(*) FROM sqlite_schema WHERE type = 'index' AND tbl_name = 't1'"
+    return [next(iter(shard.autocommit_query(asked, (), inline=False)))[0] for shard in session.storage.shards]
+
+
+@pytest.mark.parametrize("keys", [("name",), ("name(3)", "id, name")])
+def test_each_shard_has_them(session, keys):
+    ask(session, "ALTER TABLE t " + ", ".join(f"ADD INDEX ({key})" for key in keys))
+    assert indexes(session) == [len(keys)] * SHARDS
+    assert ask(session, "SELECT id FROM t WHERE name = UPPER(MD5(777))") == [(777,)]
+    assert [shard.integrity_errors() for shard in session.storage.shards] == [[]] * SHARDS
+
+
+def test_one_that_is_stopped_is_on_none(session):
+    with pytest.raises(SqlError) as stopped:
+        ask(session, "SET STATEMENT max_statement_time = 0.000001 FOR ALTER TABLE t ADD INDEX (name)")
+    assert stopped.value.errno == 1969 and indexes(session) == [0] * SHARDS
+    ask(session, "UPDATE t SET name = '' WHERE id < 50")
+    ask(session, "ALTER TABLE t ADD INDEX (name)")
+    assert indexes(session) == [1] * SHARDS
+
+
+def test_a_shard_without_room_leaves_it_on_none(session):
+    full = session.storage.shards[2].writer.handle.connection
+    full.execute(f"PRAGMA max_page_count = {full.execute('PRAGMA page_count').get + 2}").fetchall()
+    with pytest.raises(SqlError) as refused:
+        ask(session, "ALTER TABLE t ADD INDEX (name), ADD INDEX (name, id), ADD INDEX (id, name)")
+    assert refused.value.errno == 1021 and indexes(session) == [0] * SHARDS
+    assert ask(session, "SELECT COUNT(*) FROM t FOR UPDATE") == [(20_000,)]
+
+
+def test_that_of_a_temporary_table_is_on_the_first_alone(session):
+    ask(session, "CREATE TEMPORARY TABLE own (a INT)")
+    ask(session, "ALTER TABLE own ADD INDEX (a)")
+    assert len(ask(session, "SHOW INDEX FROM own")) == 1
