@@ -1,4 +1,4 @@
-"""What was measured: how fast, at what processor time, beside what, and what is owed."""
+"""Benchmark results: throughput and CPU time relative to a baseline, and the release targets."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ SCAN: Final = "all rows to a client"
 ORDERED: Final = "ORDER BY text LIMIT 10"
 ADD_INDEX: Final = "ADD INDEX on text"
 
-# The lines of the table, and what FaunaDB's speed or time by the other's has to be.
-OWED: Final = {
+# The rows of the table, with the target for the ratio of FaunaDB's speed or CPU time to the baseline's.
+TARGETS: Final = {
     **dict(zip(SYSBENCH, ("speed ≥ 1.3", "speed ≥ 1", "speed ≥ 0.8", "speed ≥ 0.7"), strict=True)),
     POINT: "speed ≥ 0.6", INSERT: "speed ≥ 0.7", TWO_SHARDS: "time ≤ 2.5", CHAIN: "speed ≥ 0.9",
     LOAD: "time ≤ 2", LOAD_DATA: "time ≤ 2", RESTORE: "time ≤ 2", SCAN: "time ≤ 1.5", ORDERED: "time ≤ 1.2",
@@ -29,11 +29,21 @@ OWED: Final = {
 }  # fmt: skip
 OF_ROWS: Final = (LOAD, LOAD_DATA, RESTORE, SCAN, ORDERED, ADD_INDEX)
 GROWTH_MAX: Final = 1.2
+# Display names.  The names above are also the keys of results/figures.json.
+LABELS: Final = {
+    POINT: "embedded point SELECT",
+    INSERT: "embedded INSERT",
+    TWO_SHARDS: "transaction on two shards",
+    LOAD: "multi-row INSERT",
+    SCAN: "full scan sent to a client",
+    "the same rows on one shard": "FaunaDB, one shard",
+    "none": "FaunaDB, chain off",
+}
 
 
 @dataclass(frozen=True)
 class Speed:
-    """Of transactions, statements or rows: how many in a second, and the processor time of one."""
+    """The throughput of transactions, statements or rows, and the CPU time of one."""
 
     per_s: float
     cpu_us: float
@@ -41,7 +51,7 @@ class Speed:
 
 @dataclass
 class Figure:
-    """`what` is a line of OWED; `rounds` have the other's speed and ours, measured one after the other."""
+    """The result of one workload.  `what` is a key of TARGETS; each round has the baseline's speed, then FaunaDB's."""
 
     what: str
     rows: int
@@ -55,20 +65,19 @@ class Figure:
     def time(self) -> float:
         return statistics.median(ours.cpu_us / other.cpu_us for other, ours in self.rounds)
 
-    def is_kept(self) -> bool:
-        """What is owed."""
-        what, sign, limit = OWED[self.what].split()
+    def meets_target(self) -> bool:
+        what, sign, limit = TARGETS[self.what].split()
         found = round(self.speed() if what == "speed" else self.time(), 2)
         return found >= float(limit) if sign == "≥" else found <= float(limit)
 
     def cells(self) -> list[str]:
-        """Of its line in the table."""
+        """Return the cells of this result's table row."""
         other, ours = ([pair[side] for pair in self.rounds] for side in range(2))
         speeds = [f"{statistics.median(each.per_s for each in side):,.0f}" for side in (other, ours)]
         times = [_us(statistics.median(each.cpu_us for each in side)) for side in (other, ours)]
-        what = self.what if self.beside == MARIADB else f"{self.what}, beside {self.beside}"
-        owed = OWED[self.what] + ("" if self.is_kept() else ", missed")
-        return [what, f"{self.rows:,}", *speeds, f"{self.speed():.2f}", *times, f"{self.time():.2f}", owed]
+        workload, baseline = LABELS.get(self.what, self.what), LABELS.get(self.beside, self.beside)
+        target = TARGETS[self.what] + ("" if self.meets_target() else ", missed")
+        return [workload, baseline, f"{self.rows:,}", *speeds, f"{self.speed():.2f}", *times, f"{self.time():.2f}", target]
 
     def as_dict(self) -> dict[str, Any]:
         return asdict(self)
@@ -79,18 +88,29 @@ class Figure:
         return cls(**(kept | {"rounds": rounds}))
 
 
-HEAD: Final = ("", "rows", "MariaDB /s", "FaunaDB /s", "speed", "MariaDB µs", "FaunaDB µs", "time", "owed")
+HEAD: Final = (
+    "workload",
+    "baseline",
+    "rows",
+    "baseline /s",
+    "FaunaDB /s",
+    "speed",
+    "baseline µs",
+    "FaunaDB µs",
+    "time",
+    "target",
+)
 
 
 def table(figures: list[Figure]) -> str:
-    lines = [f"| {' | '.join(HEAD)} |", "|---|" + "---:|" * (len(HEAD) - 1)]
-    order = list(OWED)
+    lines = [f"| {' | '.join(HEAD)} |", "|---|---|" + "---:|" * (len(HEAD) - 2)]
+    order = list(TARGETS)
     figures = sorted(figures, key=lambda each: (order.index(each.what), each.rows))
     return "\n".join([*lines, *(f"| {' | '.join(each.cells())} |" for each in figures)])
 
 
 def growth(figures: list[Figure]) -> str:
-    """Whether a row costs more where there are ten times as many, of the two largest sizes: by the rounds that both had."""
+    """Describe how the CPU time per row grows between the two largest table sizes, using the rounds that both have."""
     sizes: dict[str, list[Figure]] = {}
     for each in sorted(figures, key=lambda each: each.rows):
         if each.what in OF_ROWS:
@@ -98,9 +118,12 @@ def growth(figures: list[Figure]) -> str:
     grown = {what: _grown(*found[-2:]) for what, found in sizes.items() if len(found) > 1}
     if not grown:
         return ""
-    told = ", ".join(f"{what} {times:.2f}" for what, times in grown.items())
-    kept = "kept" if max(grown.values()) <= GROWTH_MAX else "missed"
-    return f"A row's processor time at the largest size by that at the one before: {told}; owed is at most {GROWTH_MAX}, {kept}."
+    ratios = ", ".join(f"{LABELS.get(what, what)} {times:.2f}" for what, times in grown.items())
+    outcome = "met" if max(grown.values()) <= GROWTH_MAX else "missed"
+    return (
+        f"CPU time per row at the largest table size, divided by that at the next smaller size: {ratios}. "
+        f"The target of at most {GROWTH_MAX} is {outcome}."
+    )
 
 
 def _grown(small: Figure, large: Figure) -> float:

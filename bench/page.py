@@ -1,4 +1,4 @@
-"""docs/benchmarks.md: one table, made of the newest figures of each kind, and how they were measured."""
+"""docs/benchmarks.md: a table of the latest result of each workload, and the method."""
 
 from __future__ import annotations
 
@@ -17,34 +17,39 @@ KEPT: Final = ROOT / "bench" / "results" / "figures.json"
 
 _TEXT: Final = """# Benchmarks
 
-FaunaDB beside MariaDB 10.11 on the same machine, in turns, both flushing at each commit. Machines differ and are noisy: trust the
-ratios, not the figures. `python -m bench` writes this page, `--help` has its options and what else can be measured.
+FaunaDB and a baseline, usually MariaDB 10.11, run alternately on the same machine, and both sync to disk at each commit.
+Absolute figures vary between machines and runs, so compare the ratios. `python -m bench` writes this page; `--help` lists its
+options and further benchmarks.
+
+- `/s` is the number of transactions, statements or rows per second. `speed` is FaunaDB's figure divided by the baseline's, so
+  higher is better.
+- `µs` is the server's CPU time for one of them, measured until the server is idle again. `time` is FaunaDB's figure divided by
+  the baseline's, so lower is better.
+- `speed` and `time` are medians of the ratios of the individual rounds. `target` is the ratio that a release should reach.
 
 {table}
 {growth}
-
-`speed` is FaunaDB's by the other's; `time` the same of the processor time that one transaction, statement or row takes, by the
-server's own clock until it is at rest again. Both are the median of the rounds' own ratios. `owed` is what a release is held to.
-
-## How it is measured
+## Method
 
 Measured {days} on {machine}.
 
-- **sysbench** is Debian's, with 8 threads on one table and keys from all of it (`--rand-type=uniform`).
-- **In the program**: one connection in the benchmark's own process. Raw SQLite is apsw, with a write-ahead log and
+- **sysbench** (`point_select`, `read_only`, `read_write`, `write_only`) is Debian's package, run with 8 threads on one table and
+  uniformly distributed keys (`--rand-type=uniform`).
+- **Embedded** workloads use one connection in the benchmark's own process. Raw SQLite is apsw with a write-ahead log and
   `synchronous=FULL`.
-- **Many rows**: a table of five columns, one a text of 20 to 40 letters. Files and clients are MariaDB's for both servers:
-  `LOAD DATA LOCAL`, `mariadb-dump`, and `mariadb --quick`, which reads all rows. `load` is INSERT of 5,000 rows at a time.
-- **Two shards**: two UPDATEs by key in one transaction, of rows on two shards and of the same rows on one.
-- **The chain**: sysbench's `write_only` on two servers, one of them with `--chain off`.
-- MariaDB has a buffer pool of 128 MiB and else its defaults, FaunaDB its own. From a million rows on sysbench's table is
-  larger than that pool, while FaunaDB has the system's cache too: a larger pool would bring MariaDB nearer to its figures
-  for 100,000.
+- **Bulk workloads** use a table of five columns, one of them a string of 20 to 40 letters. Both servers get the same files and
+  MariaDB's clients: `LOAD DATA LOCAL`, `mariadb-dump`, and `mariadb --quick` for the full scan. Each multi-row INSERT has 5,000
+  rows.
+- **Two shards**: one transaction runs two UPDATEs by key. The rows are on two shards, and for the baseline on one.
+- **The chain**: sysbench's `write_only` runs on two FaunaDB servers. The baseline server has `--chain off`.
+- MariaDB has a buffer pool of 128 MiB, and both servers otherwise use their defaults. From a million rows on, sysbench's table is
+  larger than that pool, whereas FaunaDB also benefits from the operating system's cache. A larger pool would bring MariaDB closer
+  to its figures for 100,000 rows.
 """
 
 
 def remember(figures: list[Figure]) -> list[Figure]:
-    """Put them in the place of older ones of the same kind; returns all that are known."""
+    """Save these results in place of older ones of the same workload and size, and return all saved results."""
     known = (
         {(each.what, each.rows): each for each in map(Figure.from_dict, json.loads(KEPT.read_text()))} if KEPT.exists() else {}
     )
