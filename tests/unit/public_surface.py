@@ -28,24 +28,27 @@ from typing import Any
 
 import fauna
 from fauna import cli, settings
-from fauna.access import roster_json, stored_documents
-from fauna.answer import Kind, SqlType
+from fauna.access import acl_json, stored_documents
 from fauna.backup import container, manifest, verifying
 from fauna.backup.cluster import manifest as cluster_manifest
-from fauna.catalog import events, partitioning, policies, schema, slot_map, store, triggers
+from fauna.catalog import events, partitioning, policies, schema, slot_map, triggers
+from fauna.catalog.sqlite import store
 from fauna.changes import event as change_event
 from fauna.cli import doctor
-from fauna.cluster import answers, backup_sending, belonging, door, peers, status, topology
+from fauna.cluster import identity, peer_client, peer_handlers, status, topology
 from fauna.cluster.local import local_cluster
+from fauna.cluster.mariadb import backup_sender
+from fauna.cluster.proxy import listener
 from fauna.coordinator import etcd
 from fauna.importing import report
 from fauna.resharding import goal
+from fauna.router.backend import connection as backend_connection
+from fauna.router.metadata import registration
 from fauna.session.call import secrets, system_procedures
 from fauna.sql import fauna_schema
+from fauna.sqltypes import Kind, SqlType
 from fauna.verification import findings
 from fauna.web import messages, query, routes
-from fauna.wire.relay import door as backend_connection
-from fauna.wire.relay import presence
 
 SNAPSHOT = Path(__file__).with_suffix(".txt")
 SOURCE = Path(fauna.__file__).parent
@@ -321,14 +324,14 @@ SERIALIZED_CLASSES: dict[str, Any] = {
 # Modules that spell out the keys of a JSON document.
 SERIALIZING_MODULES: dict[str, tuple[ModuleType, ...]] = {
     "stored catalog": (store, policies, triggers, partitioning, slot_map),
-    "stored account": (roster_json, stored_documents),
+    "stored account": (acl_json, stored_documents),
     "stored backup manifest": (manifest, container),
     "stored cluster backup manifest": (cluster_manifest,),
     "stored cluster.json": (local_cluster,),
-    "stored node.json": (belonging,),
+    "stored node.json": (identity,),
     "stored resharding": (goal,),
-    "coordinator": (topology, etcd, presence),
-    "agent protocol": (door, backend_connection, peers, answers, backup_sending),
+    "coordinator": (topology, etcd, registration),
+    "agent protocol": (listener, backend_connection, peer_client, peer_handlers, backup_sender),
     "change event": (change_event,),
     "http json": (messages, query, routes),
 }
