@@ -23,7 +23,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from fauna.cluster.data_node import DataNode, NodeOptions
-from fauna.cluster.tls import guest_context
+from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP, Group, State
 from fauna.coordinator.local import LocalCoordinator
 from fauna.coordinator.protocol import Coordinator
@@ -107,7 +107,7 @@ class Nodes:
         group = self.group()
         assert group is not None and group.leader is not None
         connection = through_door(
-            group.leader.door, self.directory / "certificates" / "query", {"epoch": group.epoch, "catalog": group.catalog}
+            group.leader.address, self.directory / "certificates" / "query", {"epoch": group.epoch, "catalog": group.catalog}
         )
         try:
             yield connection
@@ -118,7 +118,7 @@ class Nodes:
 def through_door(door: str, certificates: Path, hello: dict[str, Any]) -> Any:
     """A PyMySQL connection on a line that is logged in already."""
     host, port = door.split(":")
-    line: ssl.SSLSocket = guest_context(certificates).wrap_socket(socket.create_connection((host, int(port)), 5))
+    line: ssl.SSLSocket = client_context(certificates).wrap_socket(socket.create_connection((host, int(port)), 5))
     line.sendall(json.dumps({"node": "query", **hello}).encode() + b"\n")
     answer = b""
     while not answer.endswith(b"\n"):

@@ -23,7 +23,7 @@ from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.progress import Step, unwatched
 from fauna.backup.secrets import passphrase
 from fauna.cluster.peer_client import Peers
-from fauna.cluster.tls import guest_context
+from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP
 from fauna.coordinator.local import LocalCoordinator
 from tests.cluster.replica_group import Nodes, three_nodes, until
@@ -76,7 +76,7 @@ def bank() -> Iterator[Bank]:
 
 
 def take(nodes: Nodes, target: Path, *, full: bool = False, watcher: object = unwatched) -> Taken:
-    peers = Peers("backup", guest_context(nodes.directory / "certificates" / "query"))
+    peers = Peers("backup", client_context(nodes.directory / "certificates" / "query"))
     try:
         return Backup(nodes.coordinator, peers, target, watcher).take(SECRET, full=full)  # type: ignore[arg-type]
     finally:

@@ -167,12 +167,12 @@ def test_the_door_opens_to_who_knows_the_group_and_is_of_the_cluster(nodes: Node
     assert group is not None and group.leader is not None
     own = nodes.directory / "certificates" / "query"
     with pytest.raises(pymysql.err.OperationalError, match="epoch"):
-        through_door(group.leader.door, own, {"epoch": group.epoch - 1, "catalog": group.catalog})
+        through_door(group.leader.address, own, {"epoch": group.epoch - 1, "catalog": group.catalog})
     with pytest.raises(pymysql.err.OperationalError, match="catalog"):
-        through_door(group.leader.door, own, {"epoch": group.epoch, "catalog": group.catalog + 1})
+        through_door(group.leader.address, own, {"epoch": group.epoch, "catalog": group.catalog + 1})
     make_certificates(tmp_path, ["stranger"])
     with pytest.raises(OSError):
-        through_door(group.leader.door, tmp_path / "stranger", {"epoch": group.epoch, "catalog": group.catalog})
+        through_door(group.leader.address, tmp_path / "stranger", {"epoch": group.epoch, "catalog": group.catalog})
 
 
 def test_clients_cannot_steer_the_server(nodes: Nodes) -> None:

@@ -13,7 +13,7 @@ from functools import partial
 import pytest
 
 from fauna import native
-from fauna.cluster.tls import door_context, guest_context
+from fauna.cluster.tls import server_context, client_context
 from fauna.result.offload import LentSocket
 from fauna.router.backend.response_parser import DONE, FIRST, ReplyEnd
 from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
@@ -31,19 +31,19 @@ class Tls:
     """Both ends of a line, which have shaken hands; `records` are the query node's."""
 
     def __init__(self, certificates):
-        self.to_node, self.from_node, self.to_door, self.from_door = (ssl.MemoryBIO() for _ in range(4))
-        wrap = partial(guest_context(certificates).wrap_bio, self.to_node, self.from_node)
+        self.to_node, self.from_node, self.to_backend, self.from_backend = (ssl.MemoryBIO() for _ in range(4))
+        wrap = partial(client_context(certificates).wrap_bio, self.to_node, self.from_node)
         self.node, self.records = native.compiled().with_records(wrap)
-        self.door = door_context(certificates).wrap_bio(self.to_door, self.from_door, server_side=True)
+        self.backend = server_context(certificates).wrap_bio(self.to_backend, self.from_backend, server_side=True)
         for _ in range(3):
-            for end, out, there in ((self.node, self.from_node, self.to_door), (self.door, self.from_door, self.to_node)):
+            for end, out, there in ((self.node, self.from_node, self.to_backend), (self.backend, self.from_backend, self.to_node)):
                 with contextlib.suppress(ssl.SSLWantReadError):
                     end.do_handshake()
                 there.write(out.read())
 
     def sealed(self, plain):
-        self.door.write(plain)
-        return self.from_door.read()
+        self.backend.write(plain)
+        return self.from_backend.read()
 
 
 class Line:
@@ -162,8 +162,8 @@ class TestTls:
 
     def asked(self, line, tls):
         line.client.sendall(QUERY)
-        tls.to_door.write(line.next_of(line.server))
-        assert tls.door.read() == QUERY
+        tls.to_backend.write(line.next_of(line.server))
+        assert tls.backend.read() == QUERY
 
     def test_records_come_in_any_pieces_and_python_goes_on(self, tls):
         rng = random.Random(3)

@@ -14,11 +14,11 @@ from pathlib import Path
 
 import pymysql
 
-from fauna.cluster.tls import door_context
+from fauna.cluster.tls import server_context
 from fauna.cluster.topology import Group, Member, State
 from tests.harness import faunadb
 from tests.harness.server import PASSWORD, Server, free_port
-from tests.router.fake_proxy import TestDoor
+from tests.router.fake_proxy import TestBackend
 
 
 class Cluster:
@@ -31,8 +31,8 @@ class Cluster:
         self.directory = directory
         self._loop = asyncio.new_event_loop()
         threading.Thread(target=self._loop.run_forever, daemon=True).start()
-        self.door = TestDoor((server.host, server.port, "root", PASSWORD), certificates and door_context(certificates))
-        self._port = self._run(self.door.listen())
+        self.backend = TestBackend((server.host, server.port, "root", PASSWORD), certificates and server_context(certificates))
+        self._port = self._run(self.backend.listen())
         self._epoch = 0
         self.publish(State.OPEN)
         server.query("CREATE OR REPLACE DATABASE fauna_cluster")  # as an agent makes it
@@ -51,11 +51,11 @@ class Cluster:
 
     def slam(self) -> None:
         """The primary dies."""
-        self._loop.call_soon_threadsafe(self.door.slam)
+        self._loop.call_soon_threadsafe(self.backend.slam)
 
     def open_again(self) -> None:
         """Another one leads."""
-        self.door.open = True
+        self.backend.open = True
         self.publish(State.OPEN)
 
     def start_node(self, name: str, **environment: str) -> Server:

@@ -16,7 +16,7 @@ CLIENT_LONG_PASSWORD = 1
 ALWAYS = 1 << 9 | 1 << 13 | 1 << 15 | 1 << 16 | 1 << 17 | 1 << 18 | 1 << 19 | 1 << 21
 
 
-class TestDoor:
+class TestBackend:
     """server  host, port, user and password of MariaDB; open: whether it lets anybody in; silent: as if its machine were gone"""
 
     __test__ = False

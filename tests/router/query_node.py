@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from fauna.cluster.tls import guest_context
+from fauna.cluster.tls import client_context
 from fauna.server.query_node import serve
 from fauna.settings import load
 from tests.router.group_file import GroupFile
@@ -13,5 +13,5 @@ from tests.router.group_file import GroupFile
 if __name__ == "__main__":
     group, data, port, certificates = sys.argv[1:5]
     settings = load({"data": data, "port": port, "http_port": "0", "max_connections": "2100"})
-    tls = guest_context(Path(certificates)) if certificates else None
+    tls = client_context(Path(certificates)) if certificates else None
     raise SystemExit(serve(settings, GroupFile(Path(group)), Path(data).name, tls))

@@ -43,9 +43,9 @@ def test_between_two_statements_nobody_notices(group: Cluster, client: pymysql.C
 
 
 def test_who_asks_a_machine_that_is_gone_goes_to_the_next_primary(group: Cluster, client: pymysql.Connection) -> None:
-    group.door.silent = True
+    group.backend.silent = True
     group.slam()
-    threading.Timer(1.5, lambda: (setattr(group.door, "silent", False), group.open_again())).start()
+    threading.Timer(1.5, lambda: (setattr(group.backend, "silent", False), group.open_again())).start()
     began_s = time.monotonic()
     assert run(client, "SELECT 7") == ((7,),)
     assert 1 < time.monotonic() - began_s < 10

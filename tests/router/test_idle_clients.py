@@ -14,7 +14,7 @@ from tests.router.test_statements import run
 
 def connections(group: Cluster) -> int:
     """Of the query node, at the server."""
-    return len(group.door.lines) // 2
+    return len(group.backend.lines) // 2
 
 
 def test_idle_clients_share_the_pool(group: Cluster) -> None:

@@ -219,7 +219,7 @@ def test_the_transaction_of_a_client_that_has_gone_is_rolled_back(group):
 class TestThePrimaryIsLost:
     def replace(self, group):
         group.slam()
-        until(lambda: not group.door.open, "the door is open")
+        until(lambda: not group.backend.open, "the door is open")
         group.open_again()
 
     def test_in_a_transaction(self, group):
@@ -290,7 +290,7 @@ class TestWhatAClientMayDo:
         assert refusal(lambda: ann.text(BY_KEY.format("1 UNION SELECT n FROM secret"))) == 1142
 
 
-def test_no_thread_keeps_a_door_that_another_client_needs(group):
+def test_no_thread_keeps_a_backend_that_another_client_needs(group):
     """Each has a sum of its own, in transactions."""
 
     def add(key):

@@ -20,7 +20,7 @@ from tests.router.cluster import Cluster
 class FixedPrimary:
     def __init__(self, cluster: Cluster) -> None:
         self.group = Group.from_json((cluster.directory / "group").read_bytes())
-        self.door = self.group.members["node1"].door
+        self.backend = self.group.members["node1"].backend
         self.look: Callable[[], None] = lambda: None
         self.changed = asyncio.sleep
 
@@ -38,9 +38,9 @@ def test_after_a_timeout(group: Cluster) -> None:
         await give_up(control.ask("SELECT 'late', SLEEP(1)"))
         assert await control.ask("SELECT 'mine'") == [("mine",)]
         await session.whole(b"\x03DO 0", READ)
-        door = session.door
+        backend = session.backend
         await give_up(session.whole(b"\x03SELECT SLEEP(1)", READ))
-        assert session.ended and door is not None and not door.open
+        assert session.ended and backend is not None and not backend.open
         control.close()
         await pool.close()
 

@@ -13,7 +13,7 @@ from fauna.backup.cluster.manifest import CHANGES, Taken
 from fauna.backup.manifest import shown_utc
 from fauna.cli.backup_options import given_secret, told_by
 from fauna.cluster.peer_client import Peers
-from fauna.cluster.tls import guest_context
+from fauna.cluster.tls import client_context
 from fauna.progress import Progress, shown_bytes
 
 
@@ -29,7 +29,7 @@ def take(args: argparse.Namespace, target: Path) -> int:
 
     progress, cluster = Progress("backup", quiet=args.json), reached_cluster(args)
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
-        peers = Peers("backup", guest_context(cluster.certificates))
+        peers = Peers("backup", client_context(cluster.certificates))
         try:
             taken = Backup(coordinator, peers, target, told_by(progress)).take(given_secret(args), full=args.full)
         finally:

@@ -84,11 +84,11 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
     if args.promote:
         raise StartError("a query node has no data to promote", "leave out --promote")
     from fauna.cluster.certificates import node_in
-    from fauna.cluster.tls import guest_context
+    from fauna.cluster.tls import client_context
     from fauna.coordinator.addresses import open_coordinator
     from fauna.server.query_node import serve
 
-    name, tls = node_in(args.certificates), guest_context(args.certificates)
+    name, tls = node_in(args.certificates), client_context(args.certificates)
     with contextlib.closing(open_coordinator(args.cluster)) as coordinator:
         if args.data is not None:
             return serve(settings, coordinator, name, tls)

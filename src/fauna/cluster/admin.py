@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from fauna.cluster.peer_client import Peers
-from fauna.cluster.tls import guest_context
+from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP, Group, State, node_lease
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
@@ -100,9 +100,9 @@ def take_out(coordinator: Coordinator, name: str, certificates: Path) -> None:
     if group.leader is None:
         raise FaunaError("nobody leads now; a node can be taken out when somebody does")
     if remaining:
-        peers = Peers(name, guest_context(certificates))
+        peers = Peers(name, client_context(certificates))
         try:
-            peers.ask(group.leader.door, {"ask": "remove", "member": name}, _ACKNOWLEDGED_S_MAX)
+            peers.ask(group.leader.address, {"ask": "remove", "member": name}, _ACKNOWLEDGED_S_MAX)
         finally:
             peers.close()
 

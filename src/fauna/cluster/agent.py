@@ -157,7 +157,7 @@ class Agent:
         if self.node.name not in self._outlook.group.members and (self.server.process.place.directory / RESTORED).exists():
             raise FaunaError("this node was restored from a backup, and another one has made the group: it has to be the first")
         source = self._outlook.group.members[primary]
-        with self.server.hands, self._peers.asked(source.door, {"copy": True}, _COPY_SILENCE_S_MAX) as (_, line):
+        with self.server.hands, self._peers.asked(source.address, {"copy": True}, _COPY_SILENCE_S_MAX) as (_, line):
             replace_with(self.server.process, pieces(line))
         self.server.failed = False
         self.server.start(leads=False)
@@ -242,14 +242,14 @@ class Agent:
         if self._outlook.attached != epoch:
             self.server.sql.detach()
         self._outlook.attached = epoch
-        for name, door in self._outlook.others():
+        for name, address in self._outlook.others():
             question = {
                 "ask": "follow",
                 "epoch": epoch,
                 "address": members[self.node.name].replication,
                 "user": replica_user(name),
             }
-            self._peers.tell(door, question, _FENCED_S_MAX)
+            self._peers.tell(address, question, _FENCED_S_MAX)
         until_s = boottime_s() + _ATTACHED_S_MAX
         while not self.server.sql.acknowledgements().listeners and boottime_s() < until_s:
             self._pause(_BUSY_S / 5)
@@ -291,7 +291,7 @@ class Agent:
     def _hand_over(self, to: str) -> None:
         """To who lives and is not behind.  What has begun is answered first, for some time; nothing new begins."""
         assert self._outlook.group is not None
-        behind_ms = self._peers.ask(self._outlook.group.members[to].door, {"status": True}, _STATUS_S_MAX)["lag_ms"]
+        behind_ms = self._peers.ask(self._outlook.group.members[to].address, {"status": True}, _STATUS_S_MAX)["lag_ms"]
         if behind_ms is None or behind_ms > _BEHIND_MS_MAX:
             log.info("%s: %s is %s ms behind, and has to catch up first", self.node.name, to, behind_ms)
             self._pause(_IDLE_S)

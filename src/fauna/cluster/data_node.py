@@ -21,8 +21,8 @@ from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.proxy.kill import end_statement
-from fauna.cluster.proxy.listener import Door
-from fauna.cluster.tls import door_context, guest_context
+from fauna.cluster.proxy.listener import Proxy
+from fauna.cluster.tls import server_context, client_context
 from fauna.cluster.topology import Member
 from fauna.coordinator.protocol import Coordinator
 
@@ -64,28 +64,28 @@ class DataNode:
         )
         server = Server(place)
         member = Member(f"{options.host}:{options.port}", f"{options.host}:{options.server_port}", options.reader)
-        peers = Peers(options.name, guest_context(options.certificates))
+        peers = Peers(options.name, client_context(options.certificates))
         self.agent = Agent(Node(options.name, member, options.failovers_max, belonging), server, coordinator, gate, peers)
         self._options = options
         self._belonging = belonging
-        self._threads = ThreadPoolExecutor(_THREADS, "door")
+        self._threads = ThreadPoolExecutor(_THREADS, "proxy")
         kill = partial(end_statement, server.sql)
-        self._door = Door(gate, self.agent.answers, self.agent.answers.copy, kill, lambda: server.process.socket, self._threads)
-        self._tls = door_context(options.certificates)
+        self._proxy = Proxy(gate, self.agent.answers, self.agent.answers.copy, kill, lambda: server.process.socket, self._threads)
+        self._tls = server_context(options.certificates)
         self._loop = uvloop.new_event_loop()
 
     def run(self) -> None:
         """Until the agent is stopped.  The server ends with the thread that calls this."""
-        self._loop.run_until_complete(self._door.open(self._options.host, self._options.port, self._tls))
-        serving = threading.Thread(target=self._loop.run_forever, name="door", daemon=True)
+        self._loop.run_until_complete(self._proxy.open(self._options.host, self._options.port, self._tls))
+        serving = threading.Thread(target=self._loop.run_forever, name="proxy", daemon=True)
         serving.start()
-        self.agent.dismiss_sessions = lambda: self._call(self._door.dismiss_sessions)
-        self.agent.is_quiet = lambda: self._door.quiet
-        self.agent.end_sessions = lambda: self._call(self._door.end_sessions)
+        self.agent.dismiss_sessions = lambda: self._call(self._proxy.dismiss_sessions)
+        self.agent.is_quiet = lambda: self._proxy.quiet
+        self.agent.end_sessions = lambda: self._call(self._proxy.end_sessions)
         try:
             self.agent.run()
         finally:
-            self._call(self._door.close)
+            self._call(self._proxy.close)
             self._loop.call_soon_threadsafe(self._loop.stop)
             serving.join()
             self._threads.shutdown(wait=False, cancel_futures=True)

@@ -31,29 +31,29 @@ class Peers:
         self._threads = ThreadPoolExecutor(_PEERS_MAX, "peer")
 
     @contextlib.contextmanager
-    def asked(self, door: str, question: Answer, answer_s_max: float) -> Iterator[tuple[Answer, IO[bytes]]]:
+    def asked(self, address: str, question: Answer, answer_s_max: float) -> Iterator[tuple[Answer, IO[bytes]]]:
         """The answer, and what follows it on the line.  SqlError when it refuses."""
         try:
-            with socket.create_connection(host_and_port(door), _CONNECT_S_MAX) as plain:
+            with socket.create_connection(host_and_port(address), _CONNECT_S_MAX) as plain:
                 plain.settimeout(answer_s_max)
                 with self._tls.wrap_socket(plain) as line, line.makefile("rb") as answers:
                     line.sendall(json.dumps({"node": self._me, **question}).encode() + b"\n")
                     answer = json.loads(answers.readline() or b"null")
                     if not isinstance(answer, dict):
-                        raise Unreachable(f"{door} has closed its door without an answer")
+                        raise Unreachable(f"{address} has closed its door without an answer")
                     if "error" in answer:
                         raise SqlError(*answer["error"])
                     yield answer, answers
         except (OSError, ValueError) as problem:
-            raise Unreachable(f"{door} does not answer: {shown(problem)}") from None
+            raise Unreachable(f"{address} does not answer: {shown(problem)}") from None
 
-    def ask(self, door: str, question: Answer, answer_s_max: float) -> Answer:
-        with self.asked(door, question, answer_s_max) as (answer, _):
+    def ask(self, address: str, question: Answer, answer_s_max: float) -> Answer:
+        with self.asked(address, question, answer_s_max) as (answer, _):
             return answer
 
     def ask_all(
         self,
-        doors: Iterable[tuple[str, str]],
+        addresses: Iterable[tuple[str, str]],
         question: Answer,
         answer_s_max: float,
         enough: Callable[[Iterable[str]], bool] = lambda _: False,
@@ -61,13 +61,13 @@ class Peers:
         """All at once: each one's answer by its name, or why there is none.  enough: whether those who matter have answered;
         the others get a moment more."""
 
-        def one(door: str) -> Answer | FaunaError:
+        def one(address: str) -> Answer | FaunaError:
             try:
-                return self.ask(door, question, answer_s_max)
+                return self.ask(address, question, answer_s_max)
             except FaunaError as problem:
                 return problem
 
-        asked = {name: self._threads.submit(one, door) for name, door in doors}
+        asked = {name: self._threads.submit(one, address) for name, address in addresses}
         found: dict[str, Answer | FaunaError] = {}
         left = {future: name for name, future in asked.items()}
         while left:
@@ -78,9 +78,9 @@ class Peers:
             found |= {left.pop(future): future.result() for future in done}
         return found | {name: Unreachable("it has not answered yet") for name in left.values()}
 
-    def tell(self, door: str, question: Answer, answer_s_max: float) -> None:
+    def tell(self, address: str, question: Answer, answer_s_max: float) -> None:
         """Ask without waiting for the answer."""
-        self._threads.submit(self.ask, door, question, answer_s_max)
+        self._threads.submit(self.ask, address, question, answer_s_max)
 
     def start(self, do: Callable[[], int]) -> Future[int]:
         """Something of our own beside what the others are asked."""

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from fauna.cluster.admin import group_of
 from fauna.cluster.peer_client import Peers
-from fauna.cluster.tls import guest_context
+from fauna.cluster.tls import client_context
 from fauna.cluster.topology import Member, host_and_port, node_lease, query_lease
 from fauna.coordinator.addresses import CoordinatorAddress
 from fauna.coordinator.protocol import Coordinator
@@ -53,14 +53,14 @@ class NodeStatus:
     problem: str = ""
 
 
-def asked(name: str, door: str, peers: Peers) -> NodeStatus:
+def asked(name: str, address: str, peers: Peers) -> NodeStatus:
     """What a data node's agent says; `silent` when it says nothing."""
-    host, port = host_and_port(door)
+    host, port = host_and_port(address)
     asked_us = time.time_ns() // 1000
     answer: dict[str, Any] = {}
     problem = ""
     try:
-        answer = peers.ask(door, {"status": True}, ANSWER_S_MAX)
+        answer = peers.ask(address, {"status": True}, ANSWER_S_MAX)
         problem = answer.get("problem", "")
     except FaunaError as silent:
         problem = str(silent)
@@ -82,7 +82,7 @@ def _ahead_ms(theirs_us: int | None, asked_us: int) -> int:
 def statuses(address: CoordinatorAddress, certificates: Path) -> list[NodeStatus]:
     """Of all who have ever belonged to it, data nodes first, then query nodes and the coordinator's."""
     with contextlib.closing(address.open()) as coordinator, ThreadPoolExecutor(_THREADS) as threads:
-        peers = Peers("status", guest_context(certificates))
+        peers = Peers("status", client_context(certificates))
         try:
             data = [
                 threads.submit(_data, name, member, peers, coordinator)
@@ -95,9 +95,9 @@ def statuses(address: CoordinatorAddress, certificates: Path) -> list[NodeStatus
 
 
 def _data(name: str, member: Member, peers: Peers, coordinator: Coordinator) -> NodeStatus:
-    status = asked(name, member.door, peers)
+    status = asked(name, member.address, peers)
     if status.state == "silent" and coordinator.lease(node_lease(name)) is None:
-        return _plain(name, "data", member.door, "down")
+        return _plain(name, "data", member.address, "down")
     return status
 
 

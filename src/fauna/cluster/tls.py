@@ -26,12 +26,12 @@ def shown(problem: Exception) -> str:
     return str(problem)
 
 
-def door_context(certificates: Path) -> ssl.SSLContext:
+def server_context(certificates: Path) -> ssl.SSLContext:
     """For who listens."""
     return _context(certificates, ssl.PROTOCOL_TLS_SERVER)
 
 
-def guest_context(certificates: Path) -> ssl.SSLContext:
+def client_context(certificates: Path) -> ssl.SSLContext:
     """For who connects."""
     return _context(certificates, ssl.PROTOCOL_TLS_CLIENT)
 

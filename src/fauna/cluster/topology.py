@@ -53,12 +53,12 @@ class State(Enum):
 class Member:
     """One data node.
 
-    door         host:port where its agent lets query nodes in
+    address         host:port where its agent lets query nodes in
     replication  host:port of its server, for replicas
     reader       follows and answers reads, and neither acknowledges nor leads
     """
 
-    door: str
+    address: str
     replication: str
     reader: bool = False
 
@@ -107,7 +107,7 @@ class Group:
             "format": FORMAT, "cluster": self.cluster, "epoch": self.epoch, "state": self.state.value, "primary": self.primary,
             "catalog": self.catalog, "wanted": self.wanted, "failovers": list(self.failovers), "paused": self.paused,
             "alone": self.alone,
-            "members": {name: {"door": member.door, "replication": member.replication, "reader": member.reader}
+            "members": {name: {"door": member.address, "replication": member.replication, "reader": member.reader}
                         for name, member in self.members.items()},
         }  # fmt: skip
         return json.dumps(content).encode()

@@ -10,7 +10,7 @@ from typing import Final
 from fauna.cluster.admin import group_of, switch_over
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.status import NodeStatus, Reached
-from fauna.cluster.tls import guest_context
+from fauna.cluster.tls import client_context
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
 
@@ -48,9 +48,9 @@ def upgrade(cluster: Reached, names: Sequence[str], tell: Tell) -> None:
 def _start_anew(cluster: Reached, coordinator: Coordinator, name: str) -> str:
     """Its versions, once it follows again."""
     former = _must_be_well(cluster)[name].pid
-    peers = Peers("upgrade", guest_context(cluster.certificates))
+    peers = Peers("upgrade", client_context(cluster.certificates))
     try:
-        peers.ask(group_of(coordinator).members[name].door, {"ask": "restart"}, _ASKED_S_MAX)
+        peers.ask(group_of(coordinator).members[name].address, {"ask": "restart"}, _ASKED_S_MAX)
     finally:
         peers.close()
     ends_s, steady_s = time.monotonic() + _BACK_S_MAX, 0.0

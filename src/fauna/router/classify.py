@@ -24,14 +24,14 @@ from fauna.sql.routines.allowed import plain_statements
 
 
 class Way(Enum):
-    """DOOR  to the primary, as the text that it is
+    """BACKEND  to the primary, as the text that it is
     HERE     to the session of this query node
     LISTS    to the primary for who may see everything, else here: the catalog here has what each may see
     LAST     where the statement before it went
     SET, USE, NAMED, KILL, POLICY  to both, see `shared_statements`
     """
 
-    DOOR = "door"
+    BACKEND = "backend"
     HERE = "here"
     LISTS = "lists"
     LAST = "last"
@@ -76,15 +76,15 @@ class Route:
     @property
     def is_plain(self) -> bool:
         """It goes to the primary as it is, and the reply is all that comes of it here."""
-        return self.way is Way.DOOR and not (self.after or self.written or self.secured)
+        return self.way is Way.BACKEND and not (self.after or self.written or self.secured)
 
 
 HERE: Final = Route(Way.HERE)
 STATUS: Final = Route(Way.HERE)
 """This very one: the primary is asked for its counters first."""
 _HERE_AFTER_COMMIT: Final = Route(Way.HERE, COMMIT)
-_READS: Final = Route(Way.DOOR)
-_WRITES: Final = Route(Way.DOOR, WRITE)
+_READS: Final = Route(Way.BACKEND)
+_WRITES: Final = Route(Way.BACKEND, WRITE)
 _LISTS: Final = Route(Way.LISTS)
 _LISTED: Final = frozenset({"information_schema"})
 _OF_VALUES: Final = (ast.QueryStatement, ast.Do, ast.SetStatement)
@@ -144,7 +144,7 @@ def _query(statement: ast.Statement, database: str) -> Route:
     writes = used.takes_values or used.calls_stored
     if not (leaves or takes or writes or used.assigned):
         return _READS
-    return Route(Way.DOOR, WRITE if writes else READ, tuple(used.assigned), leaves, takes)
+    return Route(Way.BACKEND, WRITE if writes else READ, tuple(used.assigned), leaves, takes)
 
 
 def _schemas(used: Used, database: str) -> tuple[set[str], set[str]]:
@@ -166,7 +166,7 @@ def _writing(statement: ast.Statement, database: str) -> Route:
     if system and not others:
         return HERE  # which refuses it
     leaves = locks_taken(used)
-    return Route(Way.DOOR, WRITE, tuple(used.assigned), leaves) if used.assigned or leaves else _WRITES
+    return Route(Way.BACKEND, WRITE, tuple(used.assigned), leaves) if used.assigned or leaves else _WRITES
 
 
 def _call(statement: ast.CallProcedure, database: str) -> Route:
@@ -199,7 +199,7 @@ def _flush(statement: ast.Flush, database: str) -> Route:
         return _HERE_AFTER_COMMIT
     if not statement.tables or _schemas(Used(statement), database)[0]:
         raise unsupported("FLUSH TABLES WITH READ LOCK of all tables or of system tables, on a cluster")
-    return Route(Way.DOOR, COMMIT, leaves=(_TABLE_LOCKS,))
+    return Route(Way.BACKEND, COMMIT, leaves=(_TABLE_LOCKS,))
 
 
 def _definition(statement: Any, database: str) -> Route:
@@ -216,11 +216,11 @@ def _definition(statement: Any, database: str) -> Route:
     if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)) and statement.body is not None:
         _must_go_there(statement.body)
     if isinstance(statement, ast.CreateTable) and statement.temporary:
-        return Route(Way.DOOR, WRITE, leaves=(_temporary(statement.table),))
+        return Route(Way.BACKEND, WRITE, leaves=(_temporary(statement.table),))
     takes = tuple(map(_temporary, statement.tables)) if isinstance(statement, ast.DropTable) else ()
     if isinstance(statement, ast.DropTable) and statement.temporary:
-        return Route(Way.DOOR, WRITE, takes=takes)
-    return Route(Way.DOOR, DEFINITION, takes=takes, defines=defined)
+        return Route(Way.BACKEND, WRITE, takes=takes)
+    return Route(Way.BACKEND, DEFINITION, takes=takes, defines=defined)
 
 
 def _must_go_there(body: ast.Statement) -> None:
@@ -234,7 +234,7 @@ def _must_go_there(body: ast.Statement) -> None:
                     must_be_the_clients(item.name)
         elif isinstance(statement, (ast.QueryStatement, ast.Do)) and not Used(statement).asks_for_client:
             continue
-        elif route_of(statement, "").way not in (Way.DOOR, Way.LAST, Way.LISTS, Way.SET, Way.NAMED):
+        elif route_of(statement, "").way not in (Way.BACKEND, Way.LAST, Way.LISTS, Way.SET, Way.NAMED):
             raise unsupported(f"{type(statement).__name__} in a procedure on a cluster")
 
 
@@ -303,12 +303,12 @@ def _refused(what: str) -> Callable[[Any, str], Route]:
 
 
 _FIXED: Final[dict[type, Route]] = {
-    ast.StartTransaction: Route(Way.DOOR, COMMIT),
-    ast.Commit: Route(Way.DOOR, COMMIT),
+    ast.StartTransaction: Route(Way.BACKEND, COMMIT),
+    ast.Commit: Route(Way.BACKEND, COMMIT),
     ast.Savepoint: _READS,
     ast.ReleaseSavepoint: _READS,
-    ast.LockTables: Route(Way.DOOR, COMMIT, leaves=(_TABLE_LOCKS,)),
-    ast.UnlockTables: Route(Way.DOOR, COMMIT, takes=(_TABLE_LOCKS,)),
+    ast.LockTables: Route(Way.BACKEND, COMMIT, leaves=(_TABLE_LOCKS,)),
+    ast.UnlockTables: Route(Way.BACKEND, COMMIT, takes=(_TABLE_LOCKS,)),
     ast.SetStatement: Route(Way.SET),
     ast.SetTransaction: Route(Way.SET),
     ast.Use: Route(Way.USE),
@@ -329,7 +329,7 @@ _SPECIAL: Final[dict[type, Callable[[Any, str], Route]]] = {
     ast.LoadData: _load,
     ast.Explain: _inner,
     ast.SetForStatement: _inner,
-    ast.Rollback: lambda statement, _: _READS if statement.savepoint else Route(Way.DOOR, ROLLBACK),
+    ast.Rollback: lambda statement, _: _READS if statement.savepoint else Route(Way.BACKEND, ROLLBACK),
     ast.Show: _show,
     ast.Flush: _flush,
     **dict.fromkeys((ast.XaStart, ast.XaEnd, ast.XaPrepare, ast.XaCommit, ast.XaRollback, ast.XaRecover), _refused("XA")),

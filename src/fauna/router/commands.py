@@ -26,7 +26,7 @@ from fauna.wire.command_phase import CommandPhase
 from fauna.wire.connection import Connection
 from fauna.wire.framing import frame
 
-_FIELDS: Final = Route(Way.DOOR, Command(ROWS))
+_FIELDS: Final = Route(Way.BACKEND, Command(ROWS))
 
 
 class RelayedCommands(CommandPhase):
@@ -86,7 +86,7 @@ class RelayedCommands(CommandPhase):
     def _go(self, payload: bytes, routed: tuple[Route, str, bool]) -> None:
         route, text, as_sent = routed
         way = route.way
-        if way is Way.DOOR or way is Way.LISTS:
+        if way is Way.BACKEND or way is Way.LISTS:
             self._statements.count(route)
             if self._statements.reads_replicas and self._statements.wants_replica(route):
                 self._await(self._statements.at_replica(text), payload)

@@ -83,7 +83,7 @@ class RelayedSession:
             return None
         statements.count(route)
         found: bytes | Forward | None = Forward(route, text)
-        if route.way is not Way.DOOR and route.way is not Way.LISTS:
+        if route.way is not Way.BACKEND and route.way is not Way.LISTS:
             found = await self._shared.run(text)
         elif route.secured:
             found = Forward(route, await statements.secured(text))

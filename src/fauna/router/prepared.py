@@ -20,8 +20,8 @@ from fauna.wire.prepared_statement import PreparedStatement
 from fauna.wire.prepared_statements import PreparedStatements
 
 _PREPARE: Final = Command(PREPARED)
-_FETCH: Final = Route(Way.DOOR, Command(ROWS))
-_RESET: Final = Route(Way.DOOR)
+_FETCH: Final = Route(Way.BACKEND, Command(ROWS))
+_RESET: Final = Route(Way.BACKEND)
 _EXECUTE: Final = b"\x17%b\0\1\0\0\0"
 _LONG_DATA_MAX: Final = 1 << 30
 
@@ -72,7 +72,7 @@ class RelayedPrepared:
         route, text = self._statements.routed(sent, several=False)
         if route.way is Way.HERE:
             self._here.com_stmt_prepare(payload)
-        elif route.way is Way.DOOR or route.way is Way.LISTS:
+        elif route.way is Way.BACKEND or route.way is Way.LISTS:
             if route.written or text is not sent:
                 payload = self._preparing(self._statements.written(text) if route.written else text)
             self._reply_with(self._prepare(payload, route, text), payload)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna import native
 from fauna.result.offload import LentSocket, least_busy, threads_max
-from fauna.router.backend.connection import Door
+from fauna.router.backend.connection import BackendConnection
 
 if TYPE_CHECKING:
     from fauna.native.library import RelayLoan, RelayThread
@@ -69,17 +69,17 @@ class RelayThreads:
             thread.allow_until(self._until_s)
 
     def lend(
-        self, socket: LentSocket, grounds: Sequence[native.Ground], door: Door, statements: Sequence[Relayed]
+        self, socket: LentSocket, grounds: Sequence[native.Ground], backend: BackendConnection, statements: Sequence[Relayed]
     ) -> RelayLoan | None:
         """To the thread that has the fewest.  None: none takes it."""
-        line = door.quiet_line()
+        line = backend.quiet_line()
         if line is None:
             return None
         thread = least_busy(self._threads, self._threads_max, self._start)
         if thread is None:
             return None
         return thread.lend(
-            socket, tuple(grounds), *line, door.deprecate_eof, door.end.status, door.end.warnings, tuple(statements)
+            socket, tuple(grounds), *line, backend.deprecate_eof, backend.end.status, backend.end.warnings, tuple(statements)
         )
 
     def _start(self) -> None:

@@ -58,7 +58,7 @@ class Routes:
 def _route(text: str, flags: int, system: str) -> Route:
     statement = parse_full(text, flags).statement
     route = route_of(statement, system)
-    if route.way in (Way.DOOR, Way.LISTS):
+    if route.way in (Way.BACKEND, Way.LISTS):
         name, written = counted_as_sent(statement), Dialect(text, flags, statement, str).written() is not text
         return replace(route, written=written, counted=(name,) if name else (), locks=locked_by(statement))
     return route

@@ -17,7 +17,7 @@ from fauna.parser.deparse import quote_name
 from fauna.parser.lexer import NO_BACKSLASH_ESCAPES, tokenize
 from fauna.parser.raw_text import raw
 from fauna.router import policy_statements, restrictions
-from fauna.router.backend.connection import DoorClosed
+from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.primary_status import PrimaryStatus
 from fauna.router.backend.replicas import Replicas
 from fauna.router.backend.session import AUTOCOMMIT, IN_TRANSACTION, READ, Command, ServerSession
@@ -53,7 +53,7 @@ from fauna.sqltypes import CHARS, SqlType, Stored
 log = logging.getLogger("fauna")
 # With which a session begins, whatever the server's own are.
 _FIRST: Final = (NAMES, "sql_mode", "time_zone", "innodb_snapshot_isolation")
-_ALL_READS: Final = Route(Way.DOOR)
+_ALL_READS: Final = Route(Way.BACKEND)
 _OF_TRANSACTIONS: Final = IN_TRANSACTION | AUTOCOMMIT
 _UTF8: Final = ("utf8mb4", "utf8mb3")
 _SYNTAX: Final = 1064
@@ -228,7 +228,7 @@ class ClientStatements:
         route = self._routes.find(text, flags, session.database)
         if session.security.rights is not None and route.way is Way.LISTS:
             route = HERE
-        if route.way is Way.DOOR or route.way is Way.LISTS:
+        if route.way is Way.BACKEND or route.way is Way.LISTS:
             if self.must_be_allowed(text, route):
                 route = replace(route, secured=True)
             if session.security.rights is not None and (
@@ -262,7 +262,7 @@ class ClientStatements:
     def wants_replica(self, route: Route) -> bool:
         """Whether a replica is to answer: nothing but a read, and not in a transaction, whose snapshot is the primary's."""
         return (
-            route.way is Way.DOOR and route.command is READ and not (route.after or route.written or route.secured)
+            route.way is Way.BACKEND and route.command is READ and not (route.after or route.written or route.secured)
             and self.server.status & _OF_TRANSACTIONS == AUTOCOMMIT
         )  # fmt: skip
 
@@ -379,14 +379,14 @@ class ClientStatements:
 
     async def after(self, route: Route, text: str, reply: bytes) -> bytes:
         """Note what a statement has left behind, before the client has the end of its reply."""
-        door = self.server.door
-        done = door is not None and not door.end.error
+        backend = self.server.backend
+        done = backend is not None and not backend.end.error
         try:
             for each in self.session.split(text) if route.defines else ():
                 await asyncio.to_thread(self._note_definition, each, done=done)
             if route.calls and any(effects := self._routine_ddl.effects(route.calls)):  # also after an error: DDL commits
                 await asyncio.to_thread(self._note_call, effects)
-        except (FaunaError, DoorClosed) as problem:  # it is done, whatever the other nodes know of it
+        except (FaunaError, BackendClosed) as problem:  # it is done, whatever the other nodes know of it
             log.warning("query nodes do not know of a definition: %s", problem)
         if done:
             lost = self.server.remembered.lost
@@ -479,13 +479,13 @@ def _of_all(routes: list[Route]) -> Route:
     """Of a text with these statements."""
     if all(route.way is Way.HERE for route in routes):
         return HERE
-    if any(route.way not in (Way.DOOR, Way.LISTS) or route.written or route.secured for route in routes):
+    if any(route.way not in (Way.BACKEND, Way.LISTS) or route.written or route.secured for route in routes):
         raise unsupported("SET, USE and what a query node answers itself in one text with other statements")
     command = Command(
         writes=any(route.command.writes for route in routes), commits=any(route.command.commits for route in routes)
     )
     return Route(
-        Way.DOOR,
+        Way.BACKEND,
         command,
         tuple([name for route in routes for name in route.variables]),
         tuple([each for route in routes for each in route.leaves]),

@@ -37,7 +37,7 @@ from fauna.session.system_tables import SYSTEM_SCHEMAS
 
 _COM_QUERY: Final = b"\x03"
 _OF_TRANSACTIONS: Final = ("transaction_isolation", "transaction_read_only")
-_READS: Final = Route(Way.DOOR)
+_READS: Final = Route(Way.BACKEND)
 _SHARED: Final = (Way.SET, Way.USE, Way.KILL, Way.POLICY)
 _NUMBER: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?")
 _OK: Final = Forward(_READS, "DO 0")
@@ -145,8 +145,8 @@ class SharedStatements:
             try:
                 await self._must(f"SET {before}", READ)
             except SqlError:
-                if self._server.door is not None:
-                    self._server.door.abandon()
+                if self._server.backend is not None:
+                    self._server.backend.abandon()
             raise
 
     async def _must(self, text: str, command: Command, codec: str = "") -> bytes:
@@ -229,8 +229,8 @@ class SharedStatements:
         else:
             self._server.remembered.database = database
             self._statements.leave_replica()
-            if self._server.door is not None:
-                self._server.door.database = database
+            if self._server.backend is not None:
+                self._server.backend.database = database
         return reply
 
     # --- PREPARE and its like --------------------------------------------------------------------------------------------

@@ -21,7 +21,7 @@ WAITING_MAX: Final = 32  # logins whose password is still to be hashed
 _CHALLENGE: Final = ("WWW-Authenticate", 'Basic realm="FaunaDB", charset="UTF-8"')
 
 
-class Doors(Protocol):
+class Admission(Protocol):
     """look_up     what is to be awaited before an account is asked for
     must_admit  SqlError for who may not come in now, though he has proved who he is
     must_read_changes  SqlError for who may not read these tables now; none: all of them
@@ -37,8 +37,8 @@ class Doors(Protocol):
 class Logins:
     """Checks the credentials of requests.  For an account whose password was right before it costs no hashing and no thread."""
 
-    def __init__(self, authenticator: Authenticator, doors: Doors) -> None:
-        self.doors = doors
+    def __init__(self, authenticator: Authenticator, admission: Admission) -> None:
+        self.admission = admission
         self._authenticator = authenticator
         self._threads = ThreadPoolExecutor(VERIFY_THREADS, "fauna-web-auth")
         self._waiting = 0
@@ -50,7 +50,7 @@ class Logins:
             raise _denied("", request.peer_host, "NO")
         user, password = credentials
         host, delays = request.peer_host, self._authenticator.delays
-        looking_up = self.doors.look_up(user, host)
+        looking_up = self.admission.look_up(user, host)
         if looking_up is not None:
             await looking_up
         wait_s = delays.before(user, host)
@@ -68,21 +68,21 @@ class Logins:
             await asyncio.sleep(delays.told_after(wait_s))
             raise refusal
         try:
-            self.doors.must_admit(ClientInfo(
+            self.admission.must_admit(ClientInfo(
                 0, user, host, None, tls_version="TLS", tls_cipher=request.tls_cipher, tls_certificate=request.tls_certificate
             ))
         except SqlError as problem:
-            self.doors.refused(user, host, problem)
+            self.admission.refused(user, host, problem)
             raise HttpError(403, problem) from None
         return user
 
     def came(self, user: str, request: Request) -> None:
         """He reads what no session does."""
-        self.doors.came(user, request.peer_host)
+        self.admission.came(user, request.peer_host)
 
     def _refused(self, user: str, host: str, password_sent: str) -> HttpError:
         denied = _denied(user, host, password_sent)
-        self.doors.refused(user, host, denied.problem)
+        self.admission.refused(user, host, denied.problem)
         return denied
 
     async def _is_right(self, user: str, host: str, password: str) -> bool:

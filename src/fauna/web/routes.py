@@ -48,7 +48,7 @@ class App:
     async def _changes(self, request: Request, channel: Channel) -> None:
         user = await self._logins.user(request)
         self._logins.came(user, request)
-        must_read = partial(self._logins.doors.must_read_changes, user, request.peer_host)
+        must_read = partial(self._logins.admission.must_read_changes, user, request.peer_host)
         await self._streams.serve(request, channel, user, must_read)
 
     async def _query(self, request: Request, channel: Channel) -> None:

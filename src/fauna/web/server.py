@@ -13,7 +13,7 @@ from fauna.settings import Settings
 from fauna.web.change_stream import HEARTBEAT_S, ChangeStreams
 from fauna.web.changes import ChangeSource
 from fauna.web.connection import Connection
-from fauna.web.login import Doors, Logins
+from fauna.web.login import Admission, Logins
 from fauna.web.query import Queries
 from fauna.web.routes import App
 from fauna.wire.auth import Authenticator
@@ -24,7 +24,7 @@ BACKLOG: Final = 128
 SWEEP_S: Final = 1.0
 
 
-class Backend(Doors, Protocol):
+class Backend(Admission, Protocol):
     """The server behind the web."""
 
     def change_source(self, user: str, host: str) -> ChangeSource | None:

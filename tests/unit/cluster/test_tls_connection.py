@@ -10,7 +10,7 @@ import pytest
 
 from fauna.cluster.certificates import make_authority, make_certificate
 from fauna.cluster.proxy.tls_connection import accepted, connect
-from fauna.cluster.tls import door_context, guest_context
+from fauna.cluster.tls import server_context, client_context
 
 SIZES = (1, 100, 16_384, 16_385, 3_000_000)
 
@@ -75,7 +75,7 @@ def spoken(door: ssl.SSLContext, guest: ssl.SSLContext, sizes: tuple[int, ...]) 
 
 def test_any_number_of_bytes_goes_both_ways(tmp_path: Path) -> None:
     node = cluster(tmp_path)
-    found = spoken(door_context(node), guest_context(node), SIZES)
+    found = spoken(server_context(node), client_context(node), SIZES)
     assert found.lost
     assert found.found == b"x" * sum(SIZES)
 
@@ -83,7 +83,7 @@ def test_any_number_of_bytes_goes_both_ways(tmp_path: Path) -> None:
 def test_another_cluster_s_guest_gets_nothing(tmp_path: Path) -> None:
     node, other = cluster(tmp_path / "a"), cluster(tmp_path / "b")
     with pytest.raises(ssl.SSLError):
-        spoken(door_context(node), guest_context(other), (1,))
+        spoken(server_context(node), client_context(other), (1,))
     without = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     without.check_hostname, without.verify_mode = False, ssl.CERT_NONE
-    assert spoken(door_context(node), without, (1,)).found == b""
+    assert spoken(server_context(node), without, (1,)).found == b""

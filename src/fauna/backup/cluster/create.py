@@ -129,7 +129,7 @@ class Backup:
             for node in givers:
                 question = {"backup": since, "has": givers.get(group.primary or "", "")}
                 try:
-                    with self._peers.asked(group.members[node].door, question, _SILENCE_S_MAX) as (_, line):
+                    with self._peers.asked(group.members[node].address, question, _SILENCE_S_MAX) as (_, line):
                         taken = self._written(Given(node, line), number, since, group.epoch, key)
                     if since:
                         taken = replace(taken, at_us=begun_us)
@@ -150,8 +150,8 @@ class Backup:
 
     def _givers(self, group: Group) -> dict[str, str]:
         """How far each is that answers; replicas that are least behind first, who leads last."""
-        doors = [(name, group.members[name].door) for name in sorted(group.voters)]
-        answers = self._peers.ask_all(doors, {"status": True}, _STATUS_S_MAX)
+        addresses = [(name, group.members[name].address) for name in sorted(group.voters)]
+        answers = self._peers.ask_all(addresses, {"status": True}, _STATUS_S_MAX)
         found = {name: answer for name, answer in answers.items() if isinstance(answer, dict) and answer["lag_ms"] is not None}
         order = sorted(found, key=lambda name: (name == group.primary, found[name]["lag_ms"], name))
         return {name: str(found[name]["gtid"]) for name in order}

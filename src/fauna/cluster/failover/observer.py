@@ -62,14 +62,14 @@ class Outlook:
     def others(self) -> list[tuple[str, str]]:
         """The other voters, and their doors."""
         group = self.group
-        return [(name, group.members[name].door) for name in group.voters - {self._node.name}] if group is not None else []
+        return [(name, group.members[name].address) for name in group.voters - {self._node.name}] if group is not None else []
 
     def placed(self, group: Group) -> Group:
         """With the addresses that I have.  Whether I am a reader is not for a restart to change."""
         known, own = group.members.get(self._node.name), self._node.member
         if known is None:
             return group
-        return group.with_member(self._node.name, replace(known, door=own.door, replication=own.replication))
+        return group.with_member(self._node.name, replace(known, address=own.address, replication=own.replication))
 
     def publish(self, group: Group) -> None:
         """In the place of the one that was seen; an error when that has changed."""

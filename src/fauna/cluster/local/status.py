@@ -10,13 +10,13 @@ from fauna.cluster.local.processes import Process, read_processes, server_below
 from fauna.cluster.local.programs import Program
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.status import NodeStatus, asked
-from fauna.cluster.tls import guest_context
+from fauna.cluster.tls import client_context
 
 
 def node_statuses(cluster: LocalCluster) -> list[NodeStatus]:
     """Data nodes first, then query nodes and the coordinator's."""
     processes = read_processes(cluster.directory)
-    peers = Peers("status", guest_context(cluster.certificates("query1")))
+    peers = Peers("status", client_context(cluster.certificates("query1")))
     try:
         with ThreadPoolExecutor(len(cluster.programs)) as threads:
             order = ("data", "query", "coordinator")

@@ -29,7 +29,7 @@ _LAST_WORD_S: Final = 5.0
 Answer = dict[str, Any]
 
 
-class Door:
+class Proxy:
     """Lives on one event loop.
 
     ask     what an agent's question is answered; called in a thread
@@ -53,29 +53,29 @@ class Door:
         self.kill = kill
         self.server_socket = server_socket
         self.threads = threads
-        self.sessions: set[Guest] = set()
+        self.sessions: set[ProxyConnection] = set()
         self._listening: asyncio.Server | None = None
 
     async def open(self, host: str, port: int, tls: ssl.SSLContext) -> None:
         self._listening = await asyncio.get_running_loop().create_server(
-            lambda: accepted(Guest(self), tls), host, port, backlog=512
+            lambda: accepted(ProxyConnection(self), tls), host, port, backlog=512
         )
 
     @property
     def quiet(self) -> bool:
         """No command that was handed on waits for its answer."""
-        return all(guest.answered for guest in list(self.sessions))
+        return all(client.answered for client in list(self.sessions))
 
     def dismiss_sessions(self) -> None:
         """Of those who wait for no answer."""
-        for guest in list(self.sessions):
-            if guest.answered:
-                guest.dismiss()
+        for client in list(self.sessions):
+            if client.answered:
+                client.dismiss()
 
     def end_sessions(self) -> None:
         """At once: whoever waits for an answer gets none."""
-        for guest in list(self.sessions):
-            guest.end()
+        for client in list(self.sessions):
+            client.end()
 
     def close(self) -> None:
         if self._listening is not None:
@@ -83,20 +83,20 @@ class Door:
         self.end_sessions()
 
 
-class Guest(asyncio.Protocol):
+class ProxyConnection(asyncio.Protocol):
     """One who has come to the door; with `inner` a query node's connection to the server.
 
     answered  the server has begun to answer its last command: what comes next begins another one, or is a file that it wants
     over      the server's side has ended in good order
     """
 
-    def __init__(self, door: Door) -> None:
+    def __init__(self, proxy: Proxy) -> None:
         self.transport: asyncio.Transport
         self.inner: Inner | None = None
         self.answered = True
         self.connection = 0
-        self._door = door
-        self._gate = door.gate
+        self._proxy = proxy
+        self._gate = proxy.gate
         self._line = b""
         self.over = False
         self._greeting: asyncio.Task[None] | None = None
@@ -133,7 +133,7 @@ class Guest(asyncio.Protocol):
                 await self._send_copy(hello)
                 return
             if "ask" in hello or "status" in hello:
-                answer = await asyncio.get_running_loop().run_in_executor(self._door.threads, self._door.ask, hello)
+                answer = await asyncio.get_running_loop().run_in_executor(self._proxy.threads, self._proxy.ask, hello)
             else:
                 answer = await self._let_in(hello)
         except SqlError as refused:
@@ -152,13 +152,13 @@ class Guest(asyncio.Protocol):
 
     async def _kill(self, connection: int, ends: bool) -> None:
         """Nothing is handed on of its answer until that can be believed."""
-        session = next((guest for guest in self._door.sessions if guest.connection == connection), None)
+        session = next((client for client in self._proxy.sessions if client.connection == connection), None)
         if session is None or session.inner is None:
             self.transport.write(_error(error("NO_SUCH_THREAD", connection)))
             return
         session.inner.transport.pause_reading()
         try:
-            await asyncio.get_running_loop().run_in_executor(self._door.threads, self._door.kill, connection)
+            await asyncio.get_running_loop().run_in_executor(self._proxy.threads, self._proxy.kill, connection)
         except FaunaError as problem:
             session.end()
             self.transport.write(_error(SqlError(1105, "HY000", str(problem))))
@@ -171,8 +171,8 @@ class Guest(asyncio.Protocol):
 
     async def _send_copy(self, hello: Answer) -> None:
         """Pieces as fast as they are taken; the last one is missing when something went wrong."""
-        loop, threads = asyncio.get_running_loop(), self._door.threads
-        copy = await loop.run_in_executor(threads, self._door.copy, hello)
+        loop, threads = asyncio.get_running_loop(), self._proxy.threads
+        copy = await loop.run_in_executor(threads, self._proxy.copy, hello)
         self.transport.write(b"{}\n")
         try:
             while (
@@ -188,7 +188,7 @@ class Guest(asyncio.Protocol):
         loop, gate = asyncio.get_running_loop(), self._gate
         gate.must_let_in(int(hello["epoch"]), int(hello["catalog"]))
         login = await loop.run_in_executor(
-            self._door.threads, log_in, self._door.server_socket(), int(hello.get("capabilities", 0))
+            self._proxy.threads, log_in, self._proxy.server_socket(), int(hello.get("capabilities", 0))
         )
         _, inner = await loop.create_unix_connection(lambda: Inner(self), sock=login.socket)
         if self.transport.is_closing() or not gate.open:
@@ -196,7 +196,7 @@ class Guest(asyncio.Protocol):
             gate.must_let_in(int(hello["epoch"]), int(hello["catalog"]))
         self.inner = inner
         self.connection = login.connection
-        self._door.sessions.add(self)
+        self._proxy.sessions.add(self)
         return {"capabilities": login.capabilities, "connection": login.connection, "version": login.version,
                 "role": "primary" if gate.leads else "replica"}  # fmt: skip
 
@@ -214,7 +214,7 @@ class Guest(asyncio.Protocol):
 
     def end(self) -> None:
         """At once: an answer that has not come is lost."""
-        self._door.sessions.discard(self)
+        self._proxy.sessions.discard(self)
         self.transport.abort()
         if self.inner is not None:
             self.inner.transport.abort()
@@ -222,7 +222,7 @@ class Guest(asyncio.Protocol):
     def dismiss(self) -> None:
         """It waits for no answer, but may have sent a command just now: it is told that this was not done."""
         assert self.inner is not None
-        self._door.sessions.discard(self)
+        self._proxy.sessions.discard(self)
         self.over = True
         self.inner.transport.abort()
         self._too_late = asyncio.get_running_loop().call_later(_LAST_WORD_S, self.transport.abort)
@@ -245,10 +245,10 @@ class Guest(asyncio.Protocol):
 class Inner(asyncio.Protocol):
     """The server's side of a query node's connection."""
 
-    def __init__(self, guest: Guest) -> None:
+    def __init__(self, client: ProxyConnection) -> None:
         self.transport: asyncio.Transport
-        self._guest = guest
-        self._gate = guest._gate
+        self._guest = client
+        self._gate = client._gate
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)

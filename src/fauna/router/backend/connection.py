@@ -27,11 +27,11 @@ _GREETING_BYTES_MAX: Final = 64 * 1024
 _COM_QUERY: Final = b"\x03"
 
 
-class DoorClosed(Exception):
+class BackendClosed(Exception):
     """The connection has ended, or there was none: the server has done what it had been told, or has not."""
 
 
-class DoorRefused(SqlError):
+class BackendRefused(SqlError):
     """The door has let nobody in: it says why, and nothing was done."""
 
 
@@ -42,12 +42,12 @@ class Reader(Protocol):
         """verdict: of `ReplyEnd.feed`."""
         ...
 
-    def door_closed(self) -> None:
+    def backend_closed(self) -> None:
         """The rest of it will not come."""
         ...
 
 
-class Door(asyncio.Protocol):
+class BackendConnection(asyncio.Protocol):
     """connection_id   the thread's number at the server
     capabilities       of the agent's login there; wanted: those that were asked for
     end                what the server has said of its session last
@@ -66,7 +66,7 @@ class Door(asyncio.Protocol):
         self.open = False
         self.database: str | None = None
         self.used = False
-        self.on_lost: Callable[[Door], None] = _nobody
+        self.on_lost: Callable[[BackendConnection], None] = _nobody
         self.end = ReplyEnd(True)
         self.reader: Reader | None = None
         self.owner: Reader | None = None
@@ -77,21 +77,21 @@ class Door(asyncio.Protocol):
         self._greeted: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
     @classmethod
-    async def connect(cls, address: str, tls: ssl.SSLContext | None, hello: dict[str, Any]) -> Door:
-        """DoorClosed when nobody answers there, DoorRefused with what the agent says."""
+    async def connect(cls, address: str, tls: ssl.SSLContext | None, hello: dict[str, Any]) -> BackendConnection:
+        """BackendClosed when nobody answers there, BackendRefused with what the agent says."""
         host, port = host_and_port(address)
-        door = cls(hello)
-        door.address = address
+        backend = cls(hello)
+        backend.address = address
         try:
-            await connect(door, host, port, tls)
-            await door._greeted
+            await connect(backend, host, port, tls)
+            await backend._greeted
         except OSError as problem:
-            raise DoorClosed(f"the door at {address} cannot be reached: {shown(problem)}") from None
+            raise BackendClosed(f"the door at {address} cannot be reached: {shown(problem)}") from None
         except BaseException:
-            if hasattr(door, "transport"):
-                door.transport.abort()
+            if hasattr(backend, "transport"):
+                backend.transport.abort()
             raise
-        return door
+        return backend
 
     # --- the socket --------------------------------------------------------------------------------------------------
 
@@ -118,15 +118,15 @@ class Door(asyncio.Protocol):
             answer = json.loads(line)
             if "error" in answer:
                 errno, sqlstate, text = answer["error"]
-                raise DoorRefused(int(errno), str(sqlstate), str(text))
+                raise BackendRefused(int(errno), str(sqlstate), str(text))
             self.capabilities = int(answer["capabilities"])
             self.connection_id = int(answer["connection"])
             if rest:
                 raise ValueError
-        except DoorRefused as refused:
+        except BackendRefused as refused:
             self._greeted.set_exception(refused)
         except (ValueError, KeyError, TypeError):
-            self._greeted.set_exception(DoorClosed("what answers there is no door of this cluster"))
+            self._greeted.set_exception(BackendClosed("what answers there is no door of this cluster"))
         else:
             self.end = ReplyEnd(self.deprecate_eof)
             self.open = True
@@ -135,14 +135,14 @@ class Door(asyncio.Protocol):
     def connection_lost(self, exc: Exception | None) -> None:
         self.open = False
         if not self._greeted.done():
-            self._greeted.set_exception(DoorClosed("the door has closed"))
+            self._greeted.set_exception(BackendClosed("the door has closed"))
         reader, owner = self.reader, self.owner
         self.reader = self.owner = None
         self.on_lost(self)
         if reader is not None:
-            reader.door_closed()
+            reader.backend_closed()
         if owner is not None and owner is not reader:
-            owner.door_closed()
+            owner.backend_closed()
 
     def close(self) -> None:
         """Now, without telling anybody."""
@@ -178,7 +178,7 @@ class Door(asyncio.Protocol):
     # --- our own statements --------------------------------------------------------------------------------------------
 
     async def ask(self, statement: str | bytes) -> Sequence[Row]:
-        """Run one of our own: its rows, as text; SqlError for the server's, DoorClosed when no answer came."""
+        """Run one of our own: its rows, as text; SqlError for the server's, BackendClosed when no answer came."""
         text = statement.encode("utf-8", "surrogateescape") if isinstance(statement, str) else statement
         return rows_of(await self.command(_COM_QUERY + text), self.deprecate_eof)
 
@@ -189,7 +189,7 @@ class Door(asyncio.Protocol):
     async def command(self, payload: bytes, kind: int = FIRST) -> bytes:
         """The whole reply to a command."""
         if not self.open:
-            raise DoorClosed("the door has closed")
+            raise BackendClosed("the door has closed")
         reply = _Collected()
         self.send(payload, reply, kind)
         try:
@@ -215,7 +215,7 @@ class Door(asyncio.Protocol):
         """The reply to a command.  If the last one is still unread the connection ends: nobody could tell them apart."""
         if self.reader is not None:
             self.abandon()
-            asyncio.get_running_loop().call_soon(self.reader.door_closed)
+            asyncio.get_running_loop().call_soon(self.reader.backend_closed)
         self.reader = reader
         self.end.begin(kind)
 
@@ -237,7 +237,7 @@ def _pieces(payload: bytes) -> Iterator[bytes]:
         sequence += 1
 
 
-def _nobody(door: Door) -> None:
+def _nobody(backend: BackendConnection) -> None:
     """Nobody is interested in its end."""
 
 
@@ -251,6 +251,6 @@ class _Collected:
         if verdict == DONE and not self.whole.done():
             self.whole.set_result(b"".join(self._pieces))
 
-    def door_closed(self) -> None:
+    def backend_closed(self) -> None:
         if not self.whole.done():
-            self.whole.set_exception(DoorClosed("the door has closed"))
+            self.whole.set_exception(BackendClosed("the door has closed"))

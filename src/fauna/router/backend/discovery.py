@@ -39,10 +39,10 @@ class Primary:
             await asyncio.to_thread(self._end_watch)
 
     @property
-    def door(self) -> str | None:
+    def address(self) -> str | None:
         """host:port of where clients' statements go now, if anywhere."""
         leader = self.group.leader if self.group is not None else None
-        return leader.door if leader is not None else None
+        return leader.address if leader is not None else None
 
     async def changed(self, timeout_s: float) -> None:
         """Wait for another group than the one that stands here, or for the time to be over."""

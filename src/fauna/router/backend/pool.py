@@ -17,7 +17,7 @@ from typing import Final, Protocol
 
 from fauna.cluster.topology import Group
 from fauna.errors import SqlError, error
-from fauna.router.backend.connection import Door, DoorClosed, DoorRefused
+from fauna.router.backend.connection import BackendConnection, BackendClosed, BackendRefused
 from fauna.router.backend.response_parser import PREPARED
 from fauna.router.backend.session import ServerSession
 from fauna.router.relay_threads import RelayThreads
@@ -36,7 +36,7 @@ class Leader(Protocol):
     @property
     def group(self) -> Group | None: ...
     @property
-    def door(self) -> str | None: ...
+    def address(self) -> str | None: ...
     @property
     def look(self) -> Callable[[], None]: ...
     @property
@@ -63,9 +63,9 @@ class Pool:
         self._node = node
         self._tls = tls
         self._loop = asyncio.get_running_loop()
-        self._doors: dict[Door, ServerSession | None] = {}
-        self._made: set[Door] = set()  # those outside of the pool, too
-        self._cleaning: set[Door] = set()  # given back, and not yet reset
+        self._backends: dict[BackendConnection, ServerSession | None] = {}
+        self._made: set[BackendConnection] = set()  # those outside of the pool, too
+        self._cleaning: set[BackendConnection] = set()  # given back, and not yet reset
         self._opening = 0
         self.waiting: deque[asyncio.Future[None]] = deque()
         self._tasks: set[asyncio.Task[None]] = set()
@@ -81,7 +81,7 @@ class Pool:
         return group is not None and group.alone
 
     def has_spare(self, besides: ServerSession) -> bool:
-        owners = self._doors.values()
+        owners = self._backends.values()
         return self._has_room() or any(owner is None or owner is not besides and owner.can_share for owner in owners)
 
     def _has_room(self) -> bool:
@@ -89,38 +89,38 @@ class Pool:
 
     def _recall(self) -> None:
         """No thread has a door."""
-        for owner in [*self._doors.values()]:
+        for owner in [*self._backends.values()]:
             if owner is not None:
                 owner.recall()
 
-    def give_back(self, door: Door) -> None:
+    def give_back(self, backend: BackendConnection) -> None:
         """Its session is over."""
-        door.owner = None
-        if not door.open:
+        backend.owner = None
+        if not backend.open:
             return
-        self._doors[door] = None
-        self._cleaning.add(door)
-        self._start(self._clean(door))
+        self._backends[backend] = None
+        self._cleaning.add(backend)
+        self._start(self._clean(backend))
 
-    async def _clean(self, door: Door) -> None:
+    async def _clean(self, backend: BackendConnection) -> None:
         """At once: an open transaction has locks."""
         try:
-            await self._reset(door)
-        except (DoorClosed, SqlError):
-            self._drop(door)
+            await self._reset(backend)
+        except (BackendClosed, SqlError):
+            self._drop(backend)
         finally:
-            self._cleaning.discard(door)
+            self._cleaning.discard(backend)
         self.wake()
 
     async def _find(self, session: ServerSession) -> None:
         try:
-            door = await self._door_for(session)
+            backend = await self._backend_for(session)
         except Exception as problem:  # noqa: BLE001 (the client is told)
             session.refused(problem)
         else:
-            session.go_on(door)
+            session.go_on(backend)
 
-    async def _door_for(self, session: ServerSession) -> Door:
+    async def _backend_for(self, session: ServerSession) -> BackendConnection:
         deadline = self._loop.time() + self.wait_s
         reason = "there is none yet"
         while True:
@@ -131,27 +131,27 @@ class Pool:
                 reason = "its accounts cannot be asked about"
                 await self._until_current(left)
                 continue
-            if session.door is not None and session.door.open:
-                return session.door
-            if self._primary.door is None:
+            if session.backend is not None and session.backend.open:
+                return session.backend
+            if self._primary.address is None:
                 await self._primary.changed(left)
                 continue
             if not self.has_spare(session):
                 self._recall()
             try:
-                door = self._free(session) or await self._opened(session, left)
-                if door is None:
+                backend = self._free(session) or await self._opened(session, left)
+                if backend is None:
                     reason = "all connections are taken"
                     continue
                 try:
-                    await self._prepare(door, session)
+                    await self._prepare(backend, session)
                 except BaseException:
-                    self._drop(door)
+                    self._drop(backend)
                     raise
-                return door
-            except DoorRefused as refused:
+                return backend
+            except BackendRefused as refused:
                 reason = refused.message
-            except DoorClosed as problem:
+            except BackendClosed as problem:
                 reason = str(problem)
             self._primary.look()
             await self._primary.changed(min(left, _AGAIN_S))
@@ -170,49 +170,49 @@ class Pool:
         self.current = True
         self._again_current.set()
 
-    def _free(self, session: ServerSession) -> Door | None:
+    def _free(self, session: ServerSession) -> BackendConnection | None:
         """One that nobody has, or, when there are enough, that somebody can do without.  One that does not fit makes room."""
-        free = [door for door, owner in self._doors.items() if owner is None and door not in self._cleaning]
-        fitting = next((door for door in free if _fits(door, session)), None)
+        free = [backend for backend, owner in self._backends.items() if owner is None and backend not in self._cleaning]
+        fitting = next((backend for backend in free if _fits(backend, session)), None)
         if fitting is not None:
             return self._given(fitting, session)
         if self._has_room():
             return None
-        door = free[0] if free else self._taken()
-        if door is None:
+        backend = free[0] if free else self._taken()
+        if backend is None:
             return None
-        if _fits(door, session):
-            return self._given(door, session)
-        self._drop(door)
+        if _fits(backend, session):
+            return self._given(backend, session)
+        self._drop(backend)
         return None
 
-    def _taken(self) -> Door | None:
+    def _taken(self) -> BackendConnection | None:
         """From a session that could go on with another one; those that are used less go first."""
-        for door, owner in [*self._doors.items()] * 2:
+        for backend, owner in [*self._backends.items()] * 2:
             if owner is not None and owner.can_share:
                 if owner.recent:
                     owner.recent = False
                 else:
                     owner.leave()
-                    return door
+                    return backend
         return None
 
-    def _drop(self, door: Door) -> None:
-        self._doors.pop(door, None)
-        self._made.discard(door)
-        door.close()
+    def _drop(self, backend: BackendConnection) -> None:
+        self._backends.pop(backend, None)
+        self._made.discard(backend)
+        backend.close()
 
     def _shared(self) -> int:
         """With those outside of the pool."""
-        shared = sum(owner is None or not owner.remembered.stays and not owner.in_transaction for owner in self._doors.values())
-        return shared + len(self._made) - len(self._doors)
+        shared = sum(owner is None or not owner.remembered.stays and not owner.in_transaction for owner in self._backends.values())
+        return shared + len(self._made) - len(self._backends)
 
-    def _given(self, door: Door, session: ServerSession) -> Door:
-        self._doors.pop(door, None)
-        self._doors[door] = session
-        return door
+    def _given(self, backend: BackendConnection, session: ServerSession) -> BackendConnection:
+        self._backends.pop(backend, None)
+        self._backends[backend] = session
+        return backend
 
-    async def _opened(self, session: ServerSession, left_s: float) -> Door | None:
+    async def _opened(self, session: ServerSession, left_s: float) -> BackendConnection | None:
         """A new one, or None after another session has ended a command."""
         if not self._has_room():
             free = self._loop.create_future()
@@ -223,33 +223,33 @@ class Pool:
             return None
         self._opening += 1
         try:
-            door = await self.connect(session.capabilities)
+            backend = await self.connect(session.capabilities)
         finally:
             self._opening -= 1
-        return self._given(door, session)
+        return self._given(backend, session)
 
-    async def connect(self, capabilities: int) -> Door:
+    async def connect(self, capabilities: int) -> BackendConnection:
         """A connection of nobody's, outside of the pool."""
-        group, address = self._primary.group, self._primary.door
+        group, address = self._primary.group, self._primary.address
         if group is None or address is None:
-            raise DoorClosed("nobody leads the group")
+            raise BackendClosed("nobody leads the group")
         hello = {"node": self._node, "epoch": group.epoch, "catalog": group.catalog, "capabilities": capabilities}
-        door = await self._reached(address, hello, group.epoch)
-        if door.open:
-            self._made.add(door)
-            door.on_lost = self._forget
-        return door
+        backend = await self._reached(address, hello, group.epoch)
+        if backend.open:
+            self._made.add(backend)
+            backend.on_lost = self._forget
+        return backend
 
-    async def _reached(self, address: str, hello: dict[str, object], epoch: int) -> Door:
+    async def _reached(self, address: str, hello: dict[str, object], epoch: int) -> BackendConnection:
         """A machine that is gone says nothing: the attempt ends when another one leads."""
-        attempt = self._loop.create_task(Door.connect(address, self._tls, hello))
+        attempt = self._loop.create_task(BackendConnection.connect(address, self._tls, hello))
         try:
             while not attempt.done() and self._primary.group is not None and self._primary.group.epoch == epoch:
                 changed = self._loop.create_task(self._primary.changed(_LOOK_S))
                 await asyncio.wait((attempt, changed), return_when=asyncio.FIRST_COMPLETED)
                 changed.cancel()
             if not attempt.done():
-                raise DoorClosed(f"another node than that at {address} leads")
+                raise BackendClosed(f"another node than that at {address} leads")
             return attempt.result()
         finally:
             attempt.cancel()
@@ -259,67 +259,67 @@ class Pool:
         while True:
             await self._primary.changed(_LOOK_S)
             self._recall()
-            address = self._primary.door
-            for door in [each for each in self._made if address not in (None, each.address)]:
-                door.transport.abort()
+            address = self._primary.address
+            for backend in [each for each in self._made if address not in (None, each.address)]:
+                backend.transport.abort()
 
     async def leave_idle(self) -> None:
         """Sessions that have left something behind have a connection of their own, while they are used: whoever says nothing for
         ten seconds or twenty gives it back when there are too many, and finds all of it again at the next one."""
         while True:
             await asyncio.sleep(_IDLE_S)
-            for door, owner in [*self._doors.items()]:
+            for backend, owner in [*self._backends.items()]:
                 if len(self._made) <= self.shared_max:
                     break
                 if owner is None:
-                    if door not in self._cleaning:
-                        self._drop(door)
+                    if backend not in self._cleaning:
+                        self._drop(backend)
                 elif owner.recent:
                     owner.recent = False
                 elif owner.can_leave:
                     owner.leave()
-                    self._drop(door)
+                    self._drop(backend)
 
     # --- what a session finds there --------------------------------------------------------------------------------------
 
-    async def _prepare(self, door: Door, session: ServerSession) -> None:
+    async def _prepare(self, backend: BackendConnection, session: ServerSession) -> None:
         """Make it what the session has left behind."""
         remembered = session.remembered
-        if door.used:
-            await self._reset(door)
-        door.used = True
-        door.owner = session
-        door.end.insert_id = remembered.insert_id  # not that of who had it before
+        if backend.used:
+            await self._reset(backend)
+        backend.used = True
+        backend.owner = session
+        backend.end.insert_id = remembered.insert_id  # not that of who had it before
         if remembered.database is not None:
-            if door.database == remembered.database:  # it would keep to what it has known of it, which may be old
-                await door.must(_COM_INIT_DB + b"information_schema")
+            if backend.database == remembered.database:  # it would keep to what it has known of it, which may be old
+                await backend.must(_COM_INIT_DB + b"information_schema")
             try:
-                await door.must(_COM_INIT_DB + remembered.database.encode())
-                door.database = remembered.database
+                await backend.must(_COM_INIT_DB + remembered.database.encode())
+                backend.database = remembered.database
             except SqlError:  # it has been dropped: the session has none then, as on one server
                 remembered.database = None
         for statement in remembered.statements():
-            await door.ask(statement)
+            await backend.ask(statement)
         for name, (text, database) in remembered.named.items():
-            if await _enter(door, database):
-                await door.ask(f"PREPARE {name} FROM {text}")
+            if await _enter(backend, database):
+                await backend.ask(f"PREPARE {name} FROM {text}")
         for prepared in remembered.prepared.values():
             prepared.there, prepared.told = 0, False
-            if await _enter(door, prepared.database):
-                await door.command(prepared.command, PREPARED)
-                prepared.there = 0 if door.end.error else door.end.statement_id
-        await _enter(door, remembered.database)
+            if await _enter(backend, prepared.database):
+                await backend.command(prepared.command, PREPARED)
+                prepared.there = 0 if backend.end.error else backend.end.statement_id
+        await _enter(backend, remembered.database)
 
-    async def _reset(self, door: Door) -> None:
-        await door.must(_COM_RESET_CONNECTION)
-        await door.ask("SELECT 1 LIMIT 0")  # the reset leaves the last client's FOUND_ROWS()
-        door.used = False
+    async def _reset(self, backend: BackendConnection) -> None:
+        await backend.must(_COM_RESET_CONNECTION)
+        await backend.ask("SELECT 1 LIMIT 0")  # the reset leaves the last client's FOUND_ROWS()
+        backend.used = False
 
     # --- the connections -------------------------------------------------------------------------------------------------
 
-    def _forget(self, door: Door) -> None:
-        self._doors.pop(door, None)
-        self._made.discard(door)
+    def _forget(self, backend: BackendConnection) -> None:
+        self._backends.pop(backend, None)
+        self._made.discard(backend)
         self._primary.look()
         self.wake()
 
@@ -341,22 +341,22 @@ class Pool:
         self.threads.close()
         for task in list(self._tasks):
             task.cancel()
-        for door in list(self._doors):
-            door.close()
-        self._doors.clear()
+        for backend in list(self._backends):
+            backend.close()
+        self._backends.clear()
 
 
-async def _enter(door: Door, database: str | None) -> bool:
+async def _enter(backend: BackendConnection, database: str | None) -> bool:
     """Switch to the database that a statement was authorised in; False when it has been dropped."""
-    if database is not None and database != door.database:
+    if database is not None and database != backend.database:
         try:
-            await door.must(_COM_INIT_DB + database.encode())
+            await backend.must(_COM_INIT_DB + database.encode())
         except SqlError:
             return False
-        door.database = database
+        backend.database = database
     return True
 
 
-def _fits(door: Door, session: ServerSession) -> bool:
+def _fits(backend: BackendConnection, session: ServerSession) -> bool:
     """Nobody leaves a database but for another one."""
-    return door.wanted == session.capabilities and (door.database is None or session.remembered.database is not None)
+    return backend.wanted == session.capabilities and (backend.database is None or session.remembered.database is not None)

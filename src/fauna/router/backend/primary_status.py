@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Final
 
 from fauna.errors import FaunaError
-from fauna.router.backend.connection import DoorClosed
+from fauna.router.backend.connection import BackendClosed
 from fauna.router.metadata.connection import Control
 from fauna.session.status.global_counters import OF_ENGINE, Counters
 
@@ -30,6 +30,6 @@ class PrimaryStatus:
         await asyncio.wait([self._asking], timeout=_WAIT_S)
 
     async def _ask(self) -> None:
-        with suppress(FaunaError, DoorClosed):
+        with suppress(FaunaError, BackendClosed):
             rows = await self._control.ask("SHOW GLOBAL STATUS")
             self._counters.of_primary = {name: value or "" for name, value in rows if name and name.startswith(OF_ENGINE)}

@@ -14,7 +14,7 @@ from typing import Final
 from fauna.cluster.topology import Group, State
 from fauna.errors import FaunaError
 from fauna.parser.deparse import quote_string
-from fauna.router.backend.connection import DoorClosed
+from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.session import READ, ServerSession
@@ -38,12 +38,12 @@ class AnyReplica:
         return self._primary.group
 
     @property
-    def door(self) -> str | None:
+    def address(self) -> str | None:
         group = self._primary.group
         if group is None or group.state is not State.OPEN:
             return None
-        doors = [member.door for name, member in group.members.items() if name != group.primary]
-        return random.choice(doors) if doors else None
+        backends = [member.address for name, member in group.members.items() if name != group.primary]
+        return random.choice(backends) if backends else None
 
 
 class Replicas:
@@ -68,7 +68,7 @@ class Replicas:
         try:
             async with asyncio.timeout(2 * WAIT_S):
                 position = await self._wanted()
-                if session.position == position and session.door is not None:
+                if session.position == position and session.backend is not None:
                     return True
                 asked = f"SELECT MASTER_GTID_WAIT({quote_string(position)}, {WAIT_S})"
                 reply = await session.whole(b"\x03" + asked.encode(), READ)
@@ -76,7 +76,7 @@ class Replicas:
                     return False
                 session.position = position
                 return True
-        except (FaunaError, DoorClosed, TimeoutError):
+        except (FaunaError, BackendClosed, TimeoutError):
             return False
 
     async def _wanted(self) -> str:

@@ -10,7 +10,7 @@ from fauna import native
 from fauna.cluster.failover.fence import NOT_DONE
 from fauna.errors import error
 from fauna.result.offload import LentSocket
-from fauna.router.backend.connection import Door
+from fauna.router.backend.connection import BackendConnection
 from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST
 from fauna.router.backend.session_state import Prepared, Remembered
 from fauna.router.relay_threads import Left, Relayed, RelayThreads
@@ -67,7 +67,7 @@ class Client(Protocol):
         ...
 
 
-class Doors(Protocol):
+class BackendSource(Protocol):
     """Where connections come from (`pool`)."""
 
     written: int
@@ -77,7 +77,7 @@ class Doors(Protocol):
         """Get the session a door that is as it has left its last one, then call `go_on` or `refused`."""
         ...
 
-    def give_back(self, door: Door) -> None: ...
+    def give_back(self, backend: BackendConnection) -> None: ...
 
     @property
     def current(self) -> bool:
@@ -105,7 +105,7 @@ class Doors(Protocol):
 
 class ServerSession:
     """remembered   what it has set
-    door            its connection; None, or one that is closed: it gets another with the next command
+    backend            its connection; None, or one that is closed: it gets another with the next command
     recent          it has been used since the pool has looked for one that can be shared
     running         a command of its is under way
     killed          that was to be stopped, there
@@ -113,15 +113,15 @@ class ServerSession:
     telling         of an error that names tables: what its client is told of it
     """
 
-    def __init__(self, doors: Doors, capabilities: int) -> None:
+    def __init__(self, backends: BackendSource, capabilities: int) -> None:
         self.remembered = Remembered()
         self.capabilities = capabilities
-        self.door: Door | None = None
+        self.backend: BackendConnection | None = None
         self.recent = False
         self.killed = False
         self.position = ""
         self.telling: Callable[[bytes, int], bytes] = _everything
-        self._doors = doors
+        self._backends = backends
         self._client: Client
         self._payload = b""
         self._command = READ
@@ -134,7 +134,7 @@ class ServerSession:
 
     @property
     def in_transaction(self) -> bool:
-        return self.door is not None and bool(self.door.end.status & IN_TRANSACTION)
+        return self.backend is not None and bool(self.backend.end.status & IN_TRANSACTION)
 
     @property
     def can_share(self) -> bool:
@@ -152,24 +152,24 @@ class ServerSession:
 
     def leave(self) -> None:
         """Another session gets the door."""
-        assert self.door is not None
-        self.remembered.insert_id = self.door.end.insert_id
-        self.door.owner = None
-        self.door = None
+        assert self.backend is not None
+        self.remembered.insert_id = self.backend.end.insert_id
+        self.backend.owner = None
+        self.backend = None
 
     @property
     def status(self) -> int:
         """The flags that the server sent last."""
-        return self.door.end.status if self.door is not None else AUTOCOMMIT
+        return self.backend.end.status if self.backend is not None else AUTOCOMMIT
 
     @property
     def deprecate_eof(self) -> bool:
-        return self.door is not None and self.door.deprecate_eof
+        return self.backend is not None and self.backend.deprecate_eof
 
     @property
     def extended(self) -> bool:
         """Definitions of columns have MariaDB's extended metadata."""
-        return self.door is not None and bool(self.door.capabilities & MARIADB_CLIENT_EXTENDED_METADATA)
+        return self.backend is not None and bool(self.backend.capabilities & MARIADB_CLIENT_EXTENDED_METADATA)
 
     async def whole(self, payload: bytes, command: Command) -> bytes:
         """The reply to a command of our own for this session.  Cancelling it ends the session: the reply would be left unread."""
@@ -188,16 +188,16 @@ class ServerSession:
     def run(self, payload: bytes, command: Command, client: Client) -> None:
         """Send it, now or when there is a door; the client gets the answer."""
         self._begin(payload, command, client)
-        if command.writes and self._doors.alone:
+        if command.writes and self._backends.alone:
             self.refused(error("NO_REPLICA"))
             return
-        door = self.door
-        if door is not None and door.open and self._doors.current and not self._state_lost:
+        backend = self.backend
+        if backend is not None and backend.open and self._backends.current and not self._state_lost:
             self.recent = True
             if payload[0] in _OF_PREPARED:
-                self._send_prepared(door)
+                self._send_prepared(backend)
             else:
-                door.send(payload, self, command.kind)
+                backend.send(payload, self, command.kind)
         else:
             self._run_anew()
 
@@ -214,31 +214,31 @@ class ServerSession:
         ROLLBACK makes the loss of a transaction moot, but not that of temporary tables and locks."""
         transaction_lost, self._transaction_lost = self._transaction_lost, False
         if self._command.undoes or not (transaction_lost or self._state_lost):
-            self._doors.have(self)
+            self._backends.have(self)
         elif transaction_lost:
             self.refused(error("TRANSACTION_LOST"))
         else:
             lost, self._state_lost = self._state_lost, {}
             self.refused(error("SESSION_LOST", ", ".join(lost)))
 
-    def go_on(self, door: Door) -> None:
+    def go_on(self, backend: BackendConnection) -> None:
         """The door is there."""
         if self._ended:
-            self._doors.give_back(door)
+            self._backends.give_back(backend)
             return
-        self.door = door
+        self.backend = backend
         if self._payload[0] in _OF_PREPARED:
-            self._send_prepared(door)
+            self._send_prepared(backend)
         else:
-            door.send(self._payload, self, self._command.kind)
+            backend.send(self._payload, self, self._command.kind)
 
-    def _send_prepared(self, door: Door) -> None:
+    def _send_prepared(self, backend: BackendConnection) -> None:
         """What is about a prepared statement: the numbers in it are the client's."""
         payload = self._payload
         prepared = self.remembered.prepared[int.from_bytes(payload[1:5], "little")]
         for part in prepared.long_data:
-            door.tell(prepared.for_server(part))
-        door.send(prepared.for_server(payload), self, self._command.kind)
+            backend.tell(prepared.for_server(part))
+        backend.send(prepared.for_server(payload), self, self._command.kind)
 
     def refused(self, problem: Exception) -> None:
         """There will be none."""
@@ -250,18 +250,18 @@ class ServerSession:
 
     @property
     def can_be_lent(self) -> bool:
-        doors, door = self._doors, self.door
-        is_idle = door is not None and door.open and self._is_at_rest and not self.killed and not self._state_lost
-        return is_idle and doors.current and not doors.alone and doors.has_spare(self)
+        backends, backend = self._backends, self.backend
+        is_idle = backend is not None and backend.open and self._is_at_rest and not self.killed and not self._state_lost
+        return is_idle and backends.current and not backends.alone and backends.has_spare(self)
 
     def lend(
         self, socket: LentSocket, grounds: Sequence[native.Ground], statements: Sequence[Relayed], recall: Callable[[], None]
     ) -> RelayLoan | None:
         """Its door, with the client's socket.  recall: has the loan taken back."""
-        assert self.door is not None
-        loan = self._doors.threads.lend(socket, grounds, self.door, statements)
+        assert self.backend is not None
+        loan = self._backends.threads.lend(socket, grounds, self.backend, statements)
         if loan is not None:
-            self.door.transport.pause_reading()
+            self.backend.transport.pause_reading()
             self._recall = recall
         return loan
 
@@ -272,39 +272,39 @@ class ServerSession:
 
     def adopt(self, payload: bytes, command: Command, client: Client) -> None:
         """The thread has sent this, and the client has nothing of the reply."""
-        assert self.door is not None
+        assert self.backend is not None
         self._begin(payload, command, client)
-        self.door.expect(self, command.kind)
+        self.backend.expect(self, command.kind)
 
     def taken_back(self, left: Left) -> None:
-        door = self.door
-        assert door is not None
+        backend = self.backend
+        assert backend is not None
         self._recall = None
         self.recent = True
-        door.end.status, door.end.warnings = left.status, left.warnings
-        door.end.insert_id = left.insert_id or door.end.insert_id
+        backend.end.status, backend.end.warnings = left.status, left.warnings
+        backend.end.insert_id = left.insert_id or backend.end.insert_id
         if self.running:  # the reply comes from the loop, as any does, and not to who has recalled
-            asyncio.get_running_loop().call_soon(door.go_on, left.unsent_there, left.reply)
+            asyncio.get_running_loop().call_soon(backend.go_on, left.unsent_there, left.reply)
         else:
-            door.go_on(b"", b"")
+            backend.go_on(b"", b"")
 
     # --- the reply -----------------------------------------------------------------------------------------------------
 
     def reply(self, data: bytes, verdict: int) -> None:
         if verdict == DONE:
-            door = self.door
-            assert door is not None
-            door.reader = None
-            if door.end.error == NOT_DONE:
-                self._run_elsewhere(door)
+            backend = self.backend
+            assert backend is not None
+            backend.reader = None
+            if backend.end.error == NOT_DONE:
+                self._run_elsewhere(backend)
                 return
             self.running = False
-            if door.end.error:
-                data = self._failed(door, data)
+            if backend.end.error:
+                data = self._failed(backend, data)
             if self._command is not READ:
-                self._doors.written += 1
-            if self._doors.waiting:
-                self._doors.wake()
+                self._backends.written += 1
+            if self._backends.waiting:
+                self._backends.wake()
             self._client.answer(data, last=True)
         elif verdict == FILE_WANTED:
             self._begun = True
@@ -313,30 +313,30 @@ class ServerSession:
             self._begun = True
             self._client.answer(data, last=False)
 
-    def _failed(self, door: Door, reply: bytes) -> bytes:
+    def _failed(self, backend: BackendConnection, reply: bytes) -> bytes:
         """The reply with the error that the client is to have."""
-        if door.end.error == _RECORD_HAS_CHANGED:
-            door.end.status &= ~IN_TRANSACTION
+        if backend.end.error == _RECORD_HAS_CHANGED:
+            backend.end.status &= ~IN_TRANSACTION
             return with_last(reply, reply.rindex(b"\xff\xfc\x03#"), error("SNAPSHOT_CONFLICT"))
-        return self.telling(reply, door.end.error) if door.end.error in _NAMING else reply
+        return self.telling(reply, backend.end.error) if backend.end.error in _NAMING else reply
 
-    def _run_elsewhere(self, door: Door) -> None:
+    def _run_elsewhere(self, backend: BackendConnection) -> None:
         """The door is about to close, and has not handed the command on."""
-        self.door = None
-        self._note_losses(door)
-        door.close()
+        self.backend = None
+        self._note_losses(backend)
+        backend.close()
         self._run_anew()
 
-    def door_closed(self) -> None:
+    def backend_closed(self) -> None:
         """While a command was under way, or between two."""
-        door, self.door = self.door, None
-        if self._ended or door is None:
+        backend, self.backend = self.backend, None
+        if self._ended or backend is None:
             return
-        in_transaction = self._note_losses(door)
+        in_transaction = self._note_losses(backend)
         if not self.running:
             return
         command = self._command
-        kept_at_once = command.writes and not in_transaction and bool(door.end.status & AUTOCOMMIT)
+        kept_at_once = command.writes and not in_transaction and bool(backend.end.status & AUTOCOMMIT)
         if self._begun:
             self.running = False
             self._client.break_off()
@@ -346,10 +346,10 @@ class ServerSession:
         else:
             self._run_anew()
 
-    def _note_losses(self, door: Door) -> bool:
+    def _note_losses(self, backend: BackendConnection) -> bool:
         """What has ended with it.  Whether a transaction has."""
-        self.remembered.insert_id = door.end.insert_id
-        in_transaction = bool(door.end.status & IN_TRANSACTION)
+        self.remembered.insert_id = backend.end.insert_id
+        in_transaction = bool(backend.end.status & IN_TRANSACTION)
         self._transaction_lost |= in_transaction
         self._state_lost |= self.remembered.lost
         self.remembered.lost.clear()
@@ -357,28 +357,28 @@ class ServerSession:
 
     def pause(self) -> Callable[[], None]:
         """The client does not read: let nothing more come, until what this gives is called."""
-        if self.door is None:
+        if self.backend is None:
             return _nothing
-        transport = self.door.transport
+        transport = self.backend.transport
         transport.pause_reading()
         return lambda: None if transport.is_closing() else transport.resume_reading()
 
     def close_prepared(self, number: int) -> None:
         """COM_STMT_CLOSE, which has no reply."""
         prepared = self.remembered.prepared.pop(number)
-        if self.door is not None and self.door.open:
-            self.door.tell(b"\x19" + prepared.there.to_bytes(4, "little"))
+        if self.backend is not None and self.backend.open:
+            self.backend.tell(b"\x19" + prepared.there.to_bytes(4, "little"))
 
     def prepared_anew(self, prepared: Prepared, command: bytes, there: int) -> None:
         """The client's statement is another one at the server now."""
-        if self.door is not None and self.door.open:
-            self.door.tell(b"\x19" + prepared.there.to_bytes(4, "little"))
+        if self.backend is not None and self.backend.open:
+            self.backend.tell(b"\x19" + prepared.there.to_bytes(4, "little"))
         prepared.command, prepared.there, prepared.told = command, there, False
 
     def send_file(self, packet: bytes) -> None:
         """A piece of the file that was asked for."""
-        if self.door is not None:
-            self.door.transport.write(packet)
+        if self.backend is not None:
+            self.backend.transport.write(packet)
 
     # --- the end -------------------------------------------------------------------------------------------------------
 
@@ -387,20 +387,20 @@ class ServerSession:
         self.remembered.clear()
         self._transaction_lost = False
         self._state_lost = {}
-        door, self.door = self.door, None
-        if door is not None:
-            self._doors.give_back(door)
+        backend, self.backend = self.backend, None
+        if backend is not None:
+            self._backends.give_back(backend)
 
     def end(self) -> None:
         """The client has gone."""
         self._ended = True
-        door, self.door = self.door, None
-        if door is None:
+        backend, self.backend = self.backend, None
+        if backend is None:
             return
         if self.running:
-            door.close()
+            backend.close()
         else:
-            self._doors.give_back(door)
+            self._backends.give_back(backend)
 
 
 def _nothing() -> None:

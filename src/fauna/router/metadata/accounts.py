@@ -11,7 +11,7 @@ from fauna.access.accounts import Accounts
 from fauna.access.acl import Roster
 from fauna.access.acl_json import roster_json, roster_of
 from fauna.parser.deparse import quote_string
-from fauna.router.backend.connection import DoorClosed
+from fauna.router.backend.connection import BackendClosed
 from fauna.router.metadata.connection import Control
 from fauna.router.metadata.schema_tracker import SHARED
 
@@ -69,7 +69,7 @@ class GroupAccounts:
             written = _written(after)
             try:
                 ask(f"UPDATE {ACCOUNTS} SET number = {number + 1}, roster = {written} WHERE id = 1 AND number = {number}")
-            except DoorClosed:
+            except BackendClosed:
                 pass  # whether it was done is asked next
             if ask(f"SELECT 1 FROM {ACCOUNTS} WHERE id = 1 AND number > {number} AND roster = {written}"):
                 self._learn(number + 1, after)

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.errors import error
-from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, Door, DoorClosed, DoorRefused
+from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, BackendConnection, BackendClosed, BackendRefused
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.text_rows import Row
 
@@ -21,24 +21,24 @@ class Control:
         self._pool = pool
         self._loop = asyncio.get_running_loop()
         self._one = asyncio.Lock()
-        self._door: Door | None = None
+        self._backend: BackendConnection | None = None
 
     async def ask(self, statement: str) -> Sequence[Row]:
-        """DoorClosed when its answer is lost: it may have been done.  Waits for a primary."""
+        """BackendClosed when its answer is lost: it may have been done.  Waits for a primary."""
         async with self._one:
-            door = self._door
-            if door is None or not door.open:
-                door = self._door = await self._connected()
-            return await door.ask(statement)
+            backend = self._backend
+            if backend is None or not backend.open:
+                backend = self._backend = await self._connected()
+            return await backend.ask(statement)
 
-    async def _connected(self) -> Door:
+    async def _connected(self) -> BackendConnection:
         deadline = self._loop.time() + self._pool.wait_s
         while True:
             try:
-                door = await self._pool.connect(CLIENT_DEPRECATE_EOF)
-                await door.ask("SET lock_wait_timeout = 1")  # a client may have locked the table that is asked about
-                return door
-            except (DoorClosed, DoorRefused) as problem:
+                backend = await self._pool.connect(CLIENT_DEPRECATE_EOF)
+                await backend.ask("SET lock_wait_timeout = 1")  # a client may have locked the table that is asked about
+                return backend
+            except (BackendClosed, BackendRefused) as problem:
                 if self._loop.time() > deadline:
                     raise error("NO_PRIMARY", problem) from None
             await asyncio.sleep(_AGAIN_S)
@@ -48,5 +48,5 @@ class Control:
         return asyncio.run_coroutine_threadsafe(self.ask(statement), self._loop).result()
 
     def close(self) -> None:
-        if self._door is not None:
-            self._door.close()
+        if self._backend is not None:
+            self._backend.close()

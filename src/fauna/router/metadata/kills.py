@@ -15,7 +15,7 @@ from typing import Final
 from fauna.access.acl import Name
 from fauna.errors import FaunaError, SqlError, error
 from fauna.parser.deparse import quote_string
-from fauna.router.backend.connection import DoorClosed
+from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.session import ServerSession
 from fauna.router.metadata.connection import Control
 from fauna.router.metadata.schema_tracker import SHARED
@@ -107,15 +107,15 @@ class Kills:
     async def stop(self, session: ServerSession) -> None:
         """End the statement that the session has there."""
         session.recall()
-        door = session.door
-        if door is None or not session.running:
+        backend = session.backend
+        if backend is None or not session.running:
             return
         try:
-            state = await self._control.ask(f"SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = {door.connection_id}")
+            state = await self._control.ask(f"SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = {backend.connection_id}")
             if not _waits_for_replica(state) and session.running:
                 session.killed = True
-                await self._control.ask(f"KILL QUERY {door.connection_id}")
-        except (DoorClosed, FaunaError) as problem:
+                await self._control.ask(f"KILL QUERY {backend.connection_id}")
+        except (BackendClosed, FaunaError) as problem:
             log.info("a statement could not be stopped: %s", problem)
 
     async def acknowledged(self) -> None:

@@ -11,7 +11,7 @@ import logging
 from typing import Final
 
 from fauna.errors import FaunaError
-from fauna.router.backend.connection import DoorClosed
+from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.pool import Pool
 from fauna.router.metadata.accounts import ACCOUNTS, GroupAccounts
 from fauna.router.metadata.connection import Control
@@ -62,7 +62,7 @@ class Watch:
                     self._reading = self._loop.create_task(self._read_definitions())
                 if kills:
                     await self._kills.look()
-            except (DoorClosed, FaunaError) as problem:
+            except (BackendClosed, FaunaError) as problem:
                 log.info("the group cannot be asked about accounts: %s", problem)
             finally:
                 stale.cancel()
@@ -72,5 +72,5 @@ class Watch:
         """They may take long: accounts are asked about meanwhile."""
         try:
             await asyncio.to_thread(self._definitions.look)
-        except (DoorClosed, FaunaError) as problem:
+        except (BackendClosed, FaunaError) as problem:
             log.info("the group cannot be asked about definitions: %s", problem)

@@ -9,7 +9,7 @@ from typing import Final
 
 from fauna.errors import SqlError, error
 from fauna.parser.deparse import quote_string
-from fauna.router.backend.connection import DoorClosed
+from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.text_rows import Row
 from fauna.router.metadata.schema_tracker import SHARED, LocalCatalog, Named
 from fauna.router.rewrite.hashed_columns import hashed_tables
@@ -189,7 +189,7 @@ class Definitions:
         for left in reversed(range(_TRIES_MAX)):
             try:
                 self._ask(statement)
-            except (SqlError, DoorClosed):
+            except (SqlError, BackendClosed):
                 if not left:
                     raise
             else:
