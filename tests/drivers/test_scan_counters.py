@@ -87,8 +87,8 @@ def test_what_a_reader_thread_answers(running, cursor):
     times = STREAK_MAX // 2 + 50 if running.options == ("--native", "on") else 20
     found = effort(cursor, *["SELECT n FROM small ORDER BY n", "SELECT n FROM small WHERE id = 1"] * times)
     assert found == {**NONE, "Select_scan": times, "Sort_scan": times, "Handler_read_rnd_next": 50 * times}
-    is_lent = running.options == ("--native", "on") and native.compiled() is not None
-    assert (status(cursor)["Fauna_reader_thread_selects"] != "0") == is_lent
+    is_offloaded = running.options == ("--native", "on") and native.compiled() is not None
+    assert (status(cursor)["Fauna_reader_thread_selects"] != "0") == is_offloaded
 
 
 def test_pages(cursor):

@@ -15,7 +15,7 @@ import pytest
 
 from fauna import native
 from fauna.execute.engine import configure
-from fauna.session.status.session_counters import ON_LOAN
+from fauna.session.status.session_counters import OFFLOADED
 from fauna.wire import protocol
 from fauna.wire.offload import STREAK_MAX, STREAK_MIN, WORTH_IT, next_streak
 from tests.harness import faunadb
@@ -87,18 +87,18 @@ class Asker(Client):
         self.command(protocol.COM_QUERY, sql.encode())
         return self.reply(protocol.COM_QUERY)
 
-    def lent(self, argument=1):
+    def offloaded(self, argument=1):
         """Until a thread has answered it.  No other client asks meanwhile."""
-        before = status(self.server, ON_LOAN)
+        before = status(self.server, OFFLOADED)
         for _ in range(STREAK_MAX):
             for _ in range(WORTH_IT + STREAK_MIN + 2):
                 self.run(argument)
-            if status(self.server, ON_LOAN) > before:
+            if status(self.server, OFFLOADED) > before:
                 return self
         raise AssertionError("it is never lent")
 
 
-def test_short_loans_make_the_next_one_rarer():
+def test_short_offloads_make_the_next_one_rarer():
     streaks = [STREAK_MIN]
     for _ in range(9):
         streaks.append(next_streak(streaks[-1], WORTH_IT - 1))
@@ -122,14 +122,14 @@ def test_every_statement_is_counted(server):
         def counted():
             cursor.execute("SHOW GLOBAL STATUS")
             found = dict(cursor.fetchall())
-            return [int(found[name]) for name in (*names, ON_LOAN)]
+            return [int(found[name]) for name in (*names, OFFLOADED)]
 
         before = counted()
         for _ in range(100):
             asker.n()
-        *statements, on_loan = [after - each for after, each in zip(counted(), before, strict=True)]
+        *statements, offloaded_count = [after - each for after, each in zip(counted(), before, strict=True)]
         assert statements == [100, 100, 101]
-        assert 50 < on_loan < 100
+        assert 50 < offloaded_count < 100
         assert b"\x0aCom_select\x03100" in asker.text("SHOW SESSION STATUS LIKE 'Com_select'")
 
 
@@ -137,14 +137,14 @@ def test_every_statement_is_counted(server):
 def test_texts_of_an_ordinary_driver(server, end):
     server.query("UPDATE lent.t SET n = id")
     server.query("CREATE TABLE lent.names (name VARCHAR(9) PRIMARY KEY, n INT) SELECT CONCAT('é', id) AS name, n FROM lent.t")
-    before = [status(server, name) for name in (ON_LOAN, "Com_stmt_execute")]
+    before = [status(server, name) for name in (OFFLOADED, "Com_stmt_execute")]
     with server.connect(database="lent", autocommit=True) as connection, connection.cursor() as cursor:
         for key in range(1, 101):
             cursor.execute(f"SELECT n FROM t WHERE id = %s LIMIT 21{end}", (key,))
             assert cursor.fetchall() == ((key,),)
             cursor.execute(f"SELECT n FROM names WHERE name = %s{end}", (f"É{key}",))
             assert cursor.fetchall() == ((key,),)
-        assert status(server, ON_LOAN) > before[0] + 100
+        assert status(server, OFFLOADED) > before[0] + 100
         assert status(server, "Com_stmt_execute") == before[1]
         server.query("ALTER TABLE lent.t MODIFY n VARCHAR(9)")
         cursor.execute(f"SELECT n FROM t WHERE id = 5 LIMIT 21{end}")
@@ -152,18 +152,18 @@ def test_texts_of_an_ordinary_driver(server, end):
 
 
 def test_found_rows_are_those_of_the_last_statement(server):
-    with Asker(server, "SELECT id FROM lent.t WHERE id <= ?").lent() as asker:
+    with Asker(server, "SELECT id FROM lent.t WHERE id <= ?").offloaded() as asker:
         assert len(asker.run(123)) == 123
         assert b"\x03123\x02-1" in asker.text("SELECT FOUND_ROWS(), ROW_COUNT()")
 
 
 def test_a_commit_is_seen_at_once(server):
-    with Asker(server).lent() as asker, server.connect(autocommit=True) as writer:
-        before = status(server, ON_LOAN)
+    with Asker(server).offloaded() as asker, server.connect(autocommit=True) as writer:
+        before = status(server, OFFLOADED)
         for turn in range(1, 51):
             writer.query("UPDATE lent.t SET n = n + 1" + ("" if turn % 10 == 0 else " WHERE id = 1"))
             assert asker.n() == turn
-        assert status(server, ON_LOAN) > before
+        assert status(server, OFFLOADED) > before
 
 
 def test_what_one_has_seen_all_see(server):
@@ -175,7 +175,7 @@ def test_what_one_has_seen_all_see(server):
             while not enough.is_set():
                 writer.query("UPDATE lent.t SET n = n + 1")
 
-    with Asker(server).lent() as one, Asker(server).lent() as other, server.connect(autocommit=True) as plain:
+    with Asker(server).offloaded() as one, Asker(server).offloaded() as other, server.connect(autocommit=True) as plain:
         with ThreadPoolExecutor(1) as thread, plain.cursor() as cursor:
             writing, seen = thread.submit(write), [0]
             try:
@@ -191,7 +191,7 @@ def test_what_one_has_seen_all_see(server):
 
 def test_a_transaction_keeps_its_snapshot(server):
     for begin in ("BEGIN", "SET autocommit = 0"):
-        with Asker(server).lent() as asker:
+        with Asker(server).offloaded() as asker:
             asker.text(begin)
             first = asker.n()
             server.query("UPDATE lent.t SET n = n + 1 WHERE id = 1")
@@ -205,7 +205,7 @@ def test_a_transaction_keeps_its_snapshot(server):
     [("DROP TABLE lent.t", 1146), ("RENAME TABLE lent.t TO lent.u", 1146), ("ALTER TABLE lent.t DROP n", 1054)],
 )
 def test_a_definition_is_seen_at_once(server, change, errno):
-    with Asker(server).lent() as asker:
+    with Asker(server).offloaded() as asker:
         server.query(change)
         with pytest.raises(ServerError) as raised:
             asker.n()
@@ -213,11 +213,11 @@ def test_a_definition_is_seen_at_once(server, change, errno):
 
 
 def test_another_table_under_the_name(server):
-    with Asker(server).lent() as asker:
+    with Asker(server).offloaded() as asker:
         server.query("CREATE TABLE lent.u (id INT PRIMARY KEY, n BIGINT NOT NULL) SELECT 1 AS id, 77 AS n")
         server.query("RENAME TABLE lent.t TO lent.old, lent.u TO lent.t")
         assert asker.n() == 77
-        assert asker.lent().n() == 77
+        assert asker.offloaded().n() == 77
 
 
 @contextlib.contextmanager
@@ -231,7 +231,7 @@ def as_reader(server):
     finally:
         server.user, server.password = user, password
     with asker:
-        yield asker.lent()
+        yield asker.offloaded()
 
 
 def test_a_right_that_is_revoked(server):
@@ -245,7 +245,7 @@ def test_a_right_that_is_revoked(server):
 def test_a_row_policy_that_is_new(server):
     with as_reader(server) as asker:
         server.query("CREATE POLICY some ON lent.t USING (id > 1)")
-        asker.lent()
+        asker.offloaded()
         server.query("ALTER TABLE lent.t ENABLE ROW LEVEL SECURITY")
         assert {len(asker.run(1)) for _ in range(100)} == {0}
 
@@ -258,15 +258,15 @@ def test_bytes_that_are_no_text_are_left_to_the_loop(server, text):
             return struct.pack("<I", len(payload)) + payload
 
     server.query("CREATE TABLE lent.names (name VARCHAR(9) PRIMARY KEY) SELECT 'Zoë😀' AS name")
-    with Texts(server, "SELECT name FROM lent.names WHERE name = ?").lent("ZOE😀".encode()) as asker:
+    with Texts(server, "SELECT name FROM lent.names WHERE name = ?").offloaded("ZOE😀".encode()) as asker:
         assert asker.run("zoé😀".encode()) == [b"\x08" + "Zoë😀".encode()]
-        before = status(server, ON_LOAN)
+        before = status(server, OFFLOADED)
         assert asker.run(text) == []
-        assert status(server, ON_LOAN) == before
+        assert status(server, OFFLOADED) == before
 
 
 def test_kill(server):
-    with Asker(server).lent() as asker:
+    with Asker(server).offloaded() as asker:
         server.query(f"KILL QUERY {asker.connection_id}")
         assert asker.n() == 0
         server.query(f"KILL {asker.connection_id}")
@@ -277,24 +277,24 @@ def test_kill(server):
 def test_what_is_too_much_for_a_thread(server):
     with Asker(server, "SELECT wide FROM lent.t WHERE id <= ?") as asker:
         for rows in (400, 501, ROWS):  # too many bytes, and rows
-            assert len(asker.lent().run(rows)) == rows
-    with Asker(server, "SELECT COUNT(*) FROM lent.t a JOIN lent.t b ON b.id <= a.id WHERE a.id <= ?").lent() as asker:
+            assert len(asker.offloaded().run(rows)) == rows
+    with Asker(server, "SELECT COUNT(*) FROM lent.t a JOIN lent.t b ON b.id <= a.id WHERE a.id <= ?").offloaded() as asker:
         assert asker.n(2000) == 2000 * 2001 // 2
 
 
 def test_commands_that_come_together_or_in_pieces(server):
-    with Asker(server, "SELECT id FROM lent.t WHERE id = ?").lent() as asker:
+    with Asker(server, "SELECT id FROM lent.t WHERE id = ?").offloaded() as asker:
         asker.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         asker.socket.sendall(b"".join(asker.packet(key) for key in range(1, 2001)))
         assert [asker.answer() for _ in range(2000)] == [[struct.pack("<I", key)] for key in range(1, 2001)]
-        for byte in asker.lent().packet(5):
+        for byte in asker.offloaded().packet(5):
             asker.socket.sendall(bytes([byte]))
         assert asker.answer() == [struct.pack("<I", 5)]
 
 
 def test_a_client_that_does_not_read(server):
     """Each command comes alone, until its socket is full; no other client waits for it."""
-    with Asker(server, "SELECT wide FROM lent.t WHERE id <= ?").lent() as asker, server.connect() as other:
+    with Asker(server, "SELECT wide FROM lent.t WHERE id <= ?").offloaded() as asker, server.connect() as other:
         asker.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         for rows in range(150, 250):
             asker.socket.sendall(asker.packet(rows))
@@ -304,7 +304,7 @@ def test_a_client_that_does_not_read(server):
 
 def test_clients_that_vanish(server):
     files = f"/proc/{server.pid}/fd"
-    with Asker(server).lent(), Asker(server).lent():  # so that the threads have their files
+    with Asker(server).offloaded(), Asker(server).offloaded():  # so that the threads have their files
         pass
     connected, before = status(server, "Threads_connected"), len(os.listdir(files))
     askers = [Asker(server) for _ in range(40)]
@@ -325,7 +325,7 @@ def test_tls_that_is_ended_or_broken(running, monkeypatch):
     monkeypatch.setattr(Asker, "layers", protocol.CLIENT_SSL)
     server = fill(running)
     for last_words in (b"", b"\x17\3\3\0\x20" + bytes(32), b"no record at all"):
-        with Asker(server).lent() as asker:
+        with Asker(server).offloaded() as asker:
             if last_words:
                 os.write(asker.socket.fileno(), last_words)
             with contextlib.suppress(OSError):
@@ -337,18 +337,18 @@ def test_tls_that_is_ended_or_broken(running, monkeypatch):
 def test_wait_timeout(server):
     with Asker(server) as asker:
         asker.text("SET wait_timeout = 1")
-        assert asker.lent().reply(protocol.COM_PING) == CLOSED
+        assert asker.offloaded().reply(protocol.COM_PING) == CLOSED
 
 
 def test_the_log_is_started_over_and_the_server_ends(tmp_path):
     """A thread that has read last keeps its transaction; it is in the way of neither."""
-    with faunadb.start(data=tmp_path / "data") as server, Asker(fill(server)).lent() as asker:
+    with faunadb.start(data=tmp_path / "data") as server, Asker(fill(server)).offloaded() as asker:
         with server.connect(autocommit=True) as writer:
             for turn in range(60):  # 200 MB in all
                 writer.query(f"UPDATE lent.t SET wide = REPEAT('{turn % 10}', 1000), n = n + 1")
                 assert turn > 5 or asker.n() == turn + 1
         assert max(log.stat().st_size for log in (tmp_path / "data").glob("*-wal")) < 150 << 20
-        asker.lent()
+        asker.offloaded()
         assert server.stop() == 0
         assert asker.reply(protocol.COM_PING) == CLOSED
 
@@ -356,6 +356,6 @@ def test_the_log_is_started_over_and_the_server_ends(tmp_path):
 def test_a_further_shard(tmp_path):
     with faunadb.start(data=tmp_path / "data") as server:
         fill(server).query("UPDATE lent.t SET n = id")
-        with Asker(server).lent() as asker:
+        with Asker(server).offloaded() as asker:
             server.query("CALL fauna.shards_add(1)")
             assert [asker.n(key) for key in range(1, 200)] == list(range(1, 200))

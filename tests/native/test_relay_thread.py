@@ -14,7 +14,7 @@ import pytest
 
 from fauna import native
 from fauna.cluster.tls import server_context, client_context
-from fauna.result.offload import LentSocket
+from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.response_parser import DONE, FIRST, ReplyEnd
 from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
 from tests.unit.cluster.test_tls_connection import cluster as certificates_in
@@ -51,12 +51,12 @@ class Line:
 
     def __init__(self, tls=None, *, deprecate_eof=True, allowed_s=WAIT_S):
         library = native.compiled()
-        self.client, self.lent_client = socket.socketpair()
-        self.server, self.lent_server = socket.socketpair()
+        self.client, self.offloaded_client = socket.socketpair()
+        self.server, self.offloaded_server = socket.socketpair()
         self.bell, self.ground, self.thread = library.Bell(), library.Generation(), library.RelayThread()
         self.thread.allow_until(time.monotonic() + allowed_s)
-        self.loan = self.thread.lend(
-            LentSocket(self.lent_client.fileno(), None, self.bell, 1 << 20), ((self.ground, 0),), self.lent_server.fileno(),
+        self.offload = self.thread.offload_socket(
+            OffloadedSocket(self.offloaded_client.fileno(), None, self.bell, 1 << 20), ((self.ground, 0),), self.offloaded_server.fileno(),
             tls and tls.records, deprecate_eof, 2, 0, STATEMENTS,
         )  # fmt: skip
 
@@ -65,7 +65,7 @@ class Line:
 
     def __exit__(self, *_):
         self.thread.close()
-        for each in (self.client, self.lent_client, self.server, self.lent_server):
+        for each in (self.client, self.offloaded_client, self.server, self.offloaded_server):
             each.close()
 
     def next_of(self, end):
@@ -75,8 +75,8 @@ class Line:
         return end.recv(1 << 20) if end in ready else b""
 
     def over(self):
-        assert select.select([self.bell], [], [], WAIT_S)[0] and self.loan.is_over()
-        return Left(*self.loan.take_back())
+        assert select.select([self.bell], [], [], WAIT_S)[0] and self.offload.is_over()
+        return Left(*self.offload.take_back())
 
 
 def waiting_at(end):
@@ -100,7 +100,7 @@ def test_a_prepared_statement_gets_the_servers_number():
         assert line.next_of(line.server) == EXECUTE[:5] + b"\x09" + EXECUTE[6:]
         line.server.sendall(reply := packets(ok(3, insert_id=b"\xfc\1\1")))
         assert line.next_of(line.client) == reply and line.thread.written() == 1
-        left = Left(*line.loan.take_back())
+        left = Left(*line.offload.take_back())
         assert (left.types, left.status, left.insert_id, left.under_way) == ((b"", b"\x01\0"), 3, 257, NOT_UNDER_WAY)
 
 
@@ -122,7 +122,7 @@ def test_damaged_commands():
             there = line.next_of(line.server)
             if there:
                 handed_on += 1
-                assert len(there) == len(command) and Left(*line.loan.take_back()).payload == command[4:]
+                assert len(there) == len(command) and Left(*line.offload.take_back()).payload == command[4:]
                 assert there[4] == 0x17 or there[4:].startswith(b"\x03SELECT ") and there.count(b"'") == 2
             else:
                 assert line.over().unanswered == command
@@ -192,4 +192,4 @@ class TestTls:
             records = tls.sealed(packets(ok()))
             line.server.sendall(records[:-1] + bytes([records[-1] ^ 1]))
             left = line.over()
-            assert (left.under_way, left.reply, waiting_at(line.client), line.lent_server.recv(1)) == (0, b"", b"", b"")
+            assert (left.under_way, left.reply, waiting_at(line.client), line.offloaded_server.recv(1)) == (0, b"", b"", b"")

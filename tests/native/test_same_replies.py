@@ -13,7 +13,7 @@ import apsw
 import pytest
 
 from fauna import native
-from fauna.session.status.session_counters import ON_LOAN
+from fauna.session.status.session_counters import OFFLOADED
 from fauna.wire import protocol
 from fauna.wire.offload import STREAK_MIN, WORTH_IT
 from tests.harness import Server, faunadb
@@ -156,11 +156,11 @@ class Client:
         number = int.from_bytes(reply[5:9], "little")
         values = [any_value(hole, dice) for hole in question.holes]
         for turn in range(3 * STREAK_MIN):
-            is_lent = turn > STREAK_MIN + 1
-            if is_lent:
+            is_offloaded = turn > STREAK_MIN + 1
+            if is_offloaded:
                 values = [any_value(hole, dice) for hole in question.holes]
             body = usual_execution(number, values, question.holes, self._codec)
-            self._send(protocol.COM_STMT_EXECUTE, self._spoil(body, kept=4) if is_lent else body)
+            self._send(protocol.COM_STMT_EXECUTE, self._spoil(body, kept=4) if is_offloaded else body)
         self._ask(dice.choice(("SHOW WARNINGS", "SELECT FOUND_ROWS(), ROW_COUNT(), @@warning_count")))
 
     def repeat_text(self) -> None:
@@ -231,12 +231,12 @@ def test_spoiled_packets(servers: tuple[Server, Server]) -> None:
 @pytest.mark.parametrize("repeat", [Client.repeat, Client.repeat_text], ids=["prepared", "texts"])
 def test_selects_in_a_row(servers: tuple[Server, Server], clients: int, repeat: Callable[[Client], None]) -> None:
     fill(servers)
-    ((_, before),) = servers[0].query(f"SHOW GLOBAL STATUS LIKE '{ON_LOAN}'")
+    ((_, before),) = servers[0].query(f"SHOW GLOBAL STATUS LIKE '{OFFLOADED}'")
     for seed in range(clients):
         dice = random.Random(seed)
         with contextlib.closing(Client(servers, Questions(dice), dice, dice.choice((0.0, 0.0, 0.3)))) as client:
             repeat(client)
-    ((_, after),) = servers[0].query(f"SHOW GLOBAL STATUS LIKE '{ON_LOAN}'")
+    ((_, after),) = servers[0].query(f"SHOW GLOBAL STATUS LIKE '{OFFLOADED}'")
     assert int(after) - int(before) > clients
 
 

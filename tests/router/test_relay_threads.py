@@ -96,7 +96,7 @@ class Asker(Client):
         """Asking ends a loan."""
         return int(self.value(f"SHOW SESSION STATUS LIKE '{RELAYED}'"))
 
-    def lent(self, *rounds):
+    def offloaded(self, *rounds):
         """Until a thread has answered each of these, a text or what is called, and has the client again."""
 
         def ask(times):
@@ -174,7 +174,7 @@ def test_the_bytes_are_those_of_a_node_without_c(group, capabilities):
 @contextmanager
 def held_up(group, client, statement=ADDS):
     """Its statement, which a thread has sent, waits for row 5."""
-    client.lent(statement.format(1))
+    client.offloaded(statement.format(1))
     with group.server.connect() as other, other.cursor() as cursor:
         cursor.execute("BEGIN")
         cursor.execute("SELECT * FROM relay.t WHERE id = 5 FOR UPDATE")
@@ -193,8 +193,8 @@ def test_kill_stops_what_a_thread_has_sent(group):
     assert group.node.query("SELECT n FROM relay.t WHERE id = 5") == ((0,),)
 
 
-def test_a_statement_outlasts_its_loan(group):
-    with Asker(group.node).lent(WAITS.format(0)) as client:
+def test_a_statement_outlasts_its_offload(group):
+    with Asker(group.node).offloaded(WAITS.format(0)) as client:
         assert client.value(WAITS.format(3)) == "0"
 
 
@@ -209,7 +209,7 @@ def test_commands_that_do_not_wait_are_answered_in_order(group):
 
 
 def test_the_transaction_of_a_client_that_has_gone_is_rolled_back(group):
-    with Asker(group.node).lent("BEGIN", ADDS.format(1), "ROLLBACK") as client:
+    with Asker(group.node).offloaded("BEGIN", ADDS.format(1), "ROLLBACK") as client:
         client.text("BEGIN")
         client.text(ADDS.format(5))
         client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -223,7 +223,7 @@ class TestThePrimaryIsLost:
         group.open_again()
 
     def test_in_a_transaction(self, group):
-        with Asker(group.node).lent("BEGIN", ADDS.format(1), "ROLLBACK") as client:
+        with Asker(group.node).offloaded("BEGIN", ADDS.format(1), "ROLLBACK") as client:
             client.text("BEGIN")
             client.text(ADDS.format(5))
             self.replace(group)
@@ -245,11 +245,11 @@ class TestThePrimaryIsLost:
         """The types of parameters, and the last id.  Its numbers for statements are other ones."""
         with Asker(group.node) as client:
             number = client.prepare("INSERT INTO t (n) VALUES (?)")
-            client.lent(lambda: client.execute(number, b"\1", TINY))
+            client.offloaded(lambda: client.execute(number, b"\1", TINY))
             client.execute(number, struct.pack("<q", 1 << 40), LONGLONG)
             self.replace(group)
             assert client.value("SELECT LAST_INSERT_ID() = MAX(id) FROM t") == "1"
-            client.lent(lambda: client.check(client.execute(number, struct.pack("<q", 1 << 41))[4:]))
+            client.offloaded(lambda: client.check(client.execute(number, struct.pack("<q", 1 << 41))[4:]))
             assert client.value("SELECT GROUP_CONCAT(DISTINCT n ORDER BY n) FROM t") == f"0,1,{1 << 40},{1 << 41}"
 
 
@@ -263,7 +263,7 @@ class TestWhatAClientMayDo:
         with Asker(as_ann) as client:
             number = client.prepare(BY_KEY.format("?"))
             client.prepared = lambda: client.execute(number, b"\1", TINY)
-            yield client.lent(BY_KEY.format(1), client.prepared)
+            yield client.offloaded(BY_KEY.format(1), client.prepared)
         group.node.query("DROP USER ann")
 
     @pytest.mark.parametrize("asks", ["text", "prepared"])
@@ -303,7 +303,7 @@ def test_no_thread_keeps_a_backend_that_another_client_needs(group):
     with ThreadPoolExecutor(SHARED_MAX + 16) as threads:
         sums = list(threads.map(add, range(1, SHARED_MAX + 17)))
     assert set(sums) == {"40"}
-    with Asker(group.node).lent(BY_KEY.format(1)) as client:  # there is room again
+    with Asker(group.node).offloaded(BY_KEY.format(1)) as client:  # there is room again
         assert client.value(BY_KEY.format(1)) == "40"
 
 

@@ -55,7 +55,7 @@ class _ZstdFile(io.RawIOBase):
         return size
 
 
-class _Borrowed(io.RawIOBase):
+class _UnownedReader(io.RawIOBase):
     """Reads `file`, as soon as there is something, and does not close it."""
 
     def __init__(self, file: Any) -> None:
@@ -121,7 +121,7 @@ def unpacked(file: BinaryIO, name: str) -> io.BufferedReader:
 
 
 def _buffered(file: Any) -> io.BufferedReader:
-    return io.BufferedReader(_Borrowed(file), HEAD_BYTES)
+    return io.BufferedReader(_UnownedReader(file), HEAD_BYTES)
 
 
 @contextmanager

@@ -17,7 +17,7 @@ static int read_ground(Ground *self, PyObject *given) {
   return PyArg_ParseTuple(given, "O!K", GenerationType, &self->generation, &self->number);
 }
 
-static int read_terms(Loan *self, PyObject *socket, PyObject *grounds) {
+static int read_terms(Offload *self, PyObject *socket, PyObject *grounds) {
   PyObject *bell, *tls;
   Py_ssize_t payload_bytes_max;
   if (!PyTuple_Check(socket) || !PyTuple_Check(grounds)) return is_wrong("the socket and the grounds are tuples");
@@ -31,9 +31,9 @@ static int read_terms(Loan *self, PyObject *socket, PyObject *grounds) {
   return 1;
 }
 
-Loan *new_loan(PyTypeObject *type, PyObject *terms) {
+Offload *new_offload(PyTypeObject *type, PyObject *terms) {
   PyObject *grounds = PyTuple_GetItem(terms, 1);
-  Loan *self = grounds == NULL ? NULL : (Loan *)PyType_GenericAlloc(type, 0);
+  Offload *self = grounds == NULL ? NULL : (Offload *)PyType_GenericAlloc(type, 0);
   if (self == NULL) return NULL;
   self->terms = Py_NewRef(terms);
   self->server.socket = -1;
@@ -41,7 +41,7 @@ Loan *new_loan(PyTypeObject *type, PyObject *terms) {
   return self;
 }
 
-void free_loan(Loan *self) {
+void free_offload(Offload *self) {
   PyTypeObject *type = Py_TYPE((PyObject *)self);
   buffer_free(&self->client.unsent);
   buffer_free(&self->server.unsent);
@@ -81,7 +81,7 @@ int is_sent(Line *self, Room *room, const unsigned char *bytes, size_t size) {
   return gone == size;
 }
 
-static int is_free_command(const Loan *self, const unsigned char *bytes, size_t size) {
+static int is_free_command(const Offload *self, const unsigned char *bytes, size_t size) {
   if (size <= HEADER_BYTES || size - HEADER_BYTES > self->payload_bytes_max) return 0;
   if (four_bytes(bytes) != size - HEADER_BYTES) return 0; /* with the length goes the packet's id, which is 0 */
   for (Py_ssize_t i = 0; i < self->ground_count; i++)
@@ -89,7 +89,7 @@ static int is_free_command(const Loan *self, const unsigned char *bytes, size_t 
   return 1;
 }
 
-Received receive_command(Loan *self, Room *room) {
+Received receive_command(Offload *self, Room *room) {
   room->command.size = 0;
   room->command.failed = 0;
   Received received = receive(&self->client, room, COMMAND_BYTES_MAX, &room->command);
@@ -98,7 +98,7 @@ Received receive_command(Loan *self, Room *room) {
   return IS_THE_LOOPS;
 }
 
-int leave_command(Loan *self, const Room *room) {
+int leave_command(Offload *self, const Room *room) {
   keep_for_loop(&self->client, &self->unanswered, room->command.data, room->command.size);
   return 0;
 }
@@ -109,7 +109,7 @@ uint32_t statement_executed(const unsigned char *payload, size_t size) {
 
 PyObject *bytes_of(const Buffer *buffer) { return PyBytes_FromStringAndSize((const char *)buffer->data, (Py_ssize_t)buffer->size); }
 
-PyObject *Loan_is_over(PyObject *object, PyObject *nothing) {
+PyObject *Offload_is_over(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  return PyBool_FromLong(((Loan *)object)->is_over);
+  return PyBool_FromLong(((Offload *)object)->is_over);
 }

@@ -1,7 +1,7 @@
 /* A client's socket that an event loop has lent to a thread in C (`offload_worker.h`): what every kind of loan begins with.
    It is the thread's, without Python's lock, from the loan's beginning until it is over. */
-#ifndef FAUNA_LOAN_H
-#define FAUNA_LOAN_H
+#ifndef FAUNA_OFFLOAD_H
+#define FAUNA_OFFLOAD_H
 
 #include "generation.h"
 #include "rows.h"
@@ -36,7 +36,7 @@ typedef struct {
 typedef struct {
   PyObject_HEAD
   PyObject *terms;    /* all that it was made of, which never changes */
-  PyObject *borrower; /* NULL once it is taken back */
+  PyObject *worker; /* NULL once it is taken back */
   int slot;           /* among that one's loans */
   Line client, server; /* server: a second one that is lent with it; its socket is -1 where there is none */
   int bell;
@@ -45,7 +45,7 @@ typedef struct {
   Py_ssize_t ground_count;
   Buffer unanswered; /* plain bytes of the client's, which the loop has to go on with */
   _Atomic int is_over;
-} Loan;
+} Offload;
 
 static inline uint32_t four_bytes(const unsigned char *at) {
   return at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
@@ -54,11 +54,11 @@ static inline uint32_t four_bytes(const unsigned char *at) {
 /* 0, with a ValueError. */
 int is_wrong(const char *what);
 
-/* A loan of that type on `terms`, which are a LentSocket, the grounds, and what is the type's own; NULL with an exception set. */
-Loan *new_loan(PyTypeObject *type, PyObject *terms);
+/* A loan of that type on `terms`, which are a OffloadedSocket, the grounds, and what is the type's own; NULL with an exception set. */
+Offload *new_offload(PyTypeObject *type, PyObject *terms);
 
 /* The end of a type's own dealloc. */
-void free_loan(Loan *self);
+void free_offload(Offload *self);
 
 typedef enum { NOTHING_YET, HAS_COME, IS_THE_LOOPS } Received;
 
@@ -69,10 +69,10 @@ Received receive(Line *self, Room *room, size_t bytes_max, Buffer *plain);
 int is_sent(Line *self, Room *room, const unsigned char *bytes, size_t size);
 
 /* HAS_COME: the room's `command` is one whole packet, with which the thread may deal now. */
-Received receive_command(Loan *self, Room *room);
+Received receive_command(Offload *self, Room *room);
 
 /* The room's `command` stays unanswered; gives 0. */
-int leave_command(Loan *self, const Room *room);
+int leave_command(Offload *self, const Room *room);
 
 /* The number of the statement that a payload executes without a cursor; 0: it does something else. */
 uint32_t statement_executed(const unsigned char *payload, size_t size);
@@ -80,6 +80,6 @@ uint32_t statement_executed(const unsigned char *payload, size_t size);
 PyObject *bytes_of(const Buffer *buffer);
 
 /* A method of every type of loan. */
-PyObject *Loan_is_over(PyObject *object, PyObject *nothing);
+PyObject *Offload_is_over(PyObject *object, PyObject *nothing);
 
 #endif

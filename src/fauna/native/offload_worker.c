@@ -4,39 +4,39 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-enum { EVENTS_MAX = 32, KNOCK = 2 * LOANS_MAX }; /* what is polled is known by twice its slot, and one more for a server's socket */
+enum { EVENTS_MAX = 32, KNOCK = 2 * OFFLOADS_MAX }; /* what is polled is known by twice its slot, and one more for a server's socket */
 
-static int is_polled(Borrower *self, int descriptor, int known_by) {
+static int is_polled(OffloadWorker *self, int descriptor, int known_by) {
   struct epoll_event event = {EPOLLIN, {.u32 = (uint32_t)known_by}};
   return epoll_ctl(self->poll, EPOLL_CTL_ADD, descriptor, &event) == 0;
 }
 
 /* With the lock. */
-static void end_loan(Borrower *self, Loan *loan) {
-  if (loan->is_over) return;
-  epoll_ctl(self->poll, EPOLL_CTL_DEL, loan->client.socket, NULL);
-  if (loan->server.socket >= 0) epoll_ctl(self->poll, EPOLL_CTL_DEL, loan->server.socket, NULL);
-  loan->is_over = 1;
+static void end_offload(OffloadWorker *self, Offload *offload) {
+  if (offload->is_over) return;
+  epoll_ctl(self->poll, EPOLL_CTL_DEL, offload->client.socket, NULL);
+  if (offload->server.socket >= 0) epoll_ctl(self->poll, EPOLL_CTL_DEL, offload->server.socket, NULL);
+  offload->is_over = 1;
 }
 
 /* With the lock, which is free meanwhile.  The slot may have become another loan's since it was polled: that one has nothing to read. */
-static void serve_polled(Borrower *self, uint32_t known_by) {
-  Loan *loan = known_by < KNOCK ? self->loans[known_by / 2] : NULL;
-  if (loan == NULL || loan->is_over) return;
-  self->serving = loan;
+static void serve_polled(OffloadWorker *self, uint32_t known_by) {
+  Offload *offload = known_by < KNOCK ? self->offloads[known_by / 2] : NULL;
+  if (offload == NULL || offload->is_over) return;
+  self->serving = offload;
   pthread_mutex_unlock(&self->lock);
-  int goes_on = self->serve(self, loan, known_by % 2 ? &loan->server : &loan->client);
-  if (!goes_on) self->leave(loan); /* here, or the loop would wait for it */
+  int goes_on = self->serve(self, offload, known_by % 2 ? &offload->server : &offload->client);
+  if (!goes_on) self->leave(offload); /* here, or the loop would wait for it */
   pthread_mutex_lock(&self->lock);
   self->serving = NULL;
   if (self->watchers) pthread_cond_broadcast(&self->served);
   if (goes_on) return;
-  end_loan(self, loan);
-  eventfd_write(loan->bell, 1);
+  end_offload(self, offload);
+  eventfd_write(offload->bell, 1);
 }
 
 static void *run(void *given) {
-  Borrower *self = given;
+  OffloadWorker *self = given;
   struct epoll_event events[EVENTS_MAX];
   for (int closed = 0; !closed;) {
     int count = epoll_wait(self->poll, events, EVENTS_MAX, -1);
@@ -48,7 +48,7 @@ static void *run(void *given) {
   return NULL;
 }
 
-int begin_borrower(Borrower *self, Serve serve, Leave leave) {
+int begin_worker(OffloadWorker *self, Serve serve, Leave leave) {
   self->serve = serve;
   self->leave = leave;
   self->process = getpid();
@@ -60,61 +60,61 @@ int begin_borrower(Borrower *self, Serve serve, Leave leave) {
   return (self->poll >= 0 && self->knock >= 0 && is_polled(self, self->knock, KNOCK)) || PyErr_SetFromErrno(PyExc_OSError) != NULL;
 }
 
-PyObject *borrow(Borrower *self, Loan *loan) {
+PyObject *accept_socket(OffloadWorker *self, Offload *offload) {
   pthread_mutex_lock(&self->lock);
-  while (loan->slot < LOANS_MAX && self->loans[loan->slot] != NULL) loan->slot++;
-  int lent = !self->closed && loan->slot < LOANS_MAX && thread_runs(&self->thread, run, self) &&
-             is_polled(self, loan->client.socket, 2 * loan->slot) &&
-             (loan->server.socket < 0 || is_polled(self, loan->server.socket, 2 * loan->slot + 1));
-  if (lent) {
-    self->loans[loan->slot] = (Loan *)Py_NewRef((PyObject *)loan);
-    self->loan_count++;
-    loan->borrower = Py_NewRef((PyObject *)self);
-  } else end_loan(self, loan);
+  while (offload->slot < OFFLOADS_MAX && self->offloads[offload->slot] != NULL) offload->slot++;
+  int offloaded = !self->closed && offload->slot < OFFLOADS_MAX && thread_runs(&self->thread, run, self) &&
+             is_polled(self, offload->client.socket, 2 * offload->slot) &&
+             (offload->server.socket < 0 || is_polled(self, offload->server.socket, 2 * offload->slot + 1));
+  if (offloaded) {
+    self->offloads[offload->slot] = (Offload *)Py_NewRef((PyObject *)offload);
+    self->offload_count++;
+    offload->worker = Py_NewRef((PyObject *)self);
+  } else end_offload(self, offload);
   pthread_mutex_unlock(&self->lock);
-  if (lent) return (PyObject *)loan;
-  Py_DECREF((PyObject *)loan);
+  if (offloaded) return (PyObject *)offload;
+  Py_DECREF((PyObject *)offload);
   Py_RETURN_NONE;
 }
 
-int take_back(Loan *loan) {
-  Borrower *self = (Borrower *)loan->borrower;
+int take_back(Offload *offload) {
+  OffloadWorker *self = (OffloadWorker *)offload->worker;
   if (self == NULL) return PyErr_Format(PyExc_RuntimeError, "it is taken back already") != NULL;
-  loan->borrower = NULL;
+  offload->worker = NULL;
   Py_BEGIN_ALLOW_THREADS
   pthread_mutex_lock(&self->lock);
-  end_loan(self, loan);
-  for (self->watchers++; self->serving == loan;) pthread_cond_wait(&self->served, &self->lock);
+  end_offload(self, offload);
+  for (self->watchers++; self->serving == offload;) pthread_cond_wait(&self->served, &self->lock);
   self->watchers--;
   pthread_mutex_unlock(&self->lock);
-  self->leave(loan);
+  self->leave(offload);
   Py_END_ALLOW_THREADS
   pthread_mutex_lock(&self->lock);
-  self->loans[loan->slot] = NULL;
-  self->loan_count--;
+  self->offloads[offload->slot] = NULL;
+  self->offload_count--;
   pthread_mutex_unlock(&self->lock);
-  Py_DECREF((PyObject *)loan);
+  Py_DECREF((PyObject *)offload);
   Py_DECREF((PyObject *)self);
   return 1;
 }
 
 /* Without Python's lock. */
-static void stop(Borrower *self) {
+static void stop(OffloadWorker *self) {
   pthread_mutex_lock(&self->lock);
   eventfd_write(self->knock, 1);
   thread_end(&self->thread, &self->lock);
   pthread_mutex_lock(&self->lock);
-  for (int slot = 0; slot < LOANS_MAX; slot++) {
-    Loan *loan = self->loans[slot];
-    if (loan == NULL || loan->is_over) continue; /* who has ended it leaves it */
-    self->leave(loan);
-    end_loan(self, loan);
-    eventfd_write(loan->bell, 1);
+  for (int slot = 0; slot < OFFLOADS_MAX; slot++) {
+    Offload *offload = self->offloads[slot];
+    if (offload == NULL || offload->is_over) continue; /* who has ended it leaves it */
+    self->leave(offload);
+    end_offload(self, offload);
+    eventfd_write(offload->bell, 1);
   }
   pthread_mutex_unlock(&self->lock);
 }
 
-int close_borrower(Borrower *self) {
+int close_worker(OffloadWorker *self) {
   if (self->closed || self->process != getpid()) return 0;
   pthread_mutex_lock(&self->lock);
   self->closed = 1;
@@ -125,7 +125,7 @@ int close_borrower(Borrower *self) {
   return 1;
 }
 
-void free_borrower(Borrower *self) {
+void free_worker(OffloadWorker *self) {
   PyTypeObject *type = Py_TYPE((PyObject *)self);
   if (self->process == getpid()) {
     thread_destroy(&self->thread);
@@ -140,7 +140,7 @@ void free_borrower(Borrower *self) {
   Py_DECREF(type);
 }
 
-PyObject *Borrower_loans(PyObject *object, PyObject *nothing) {
+PyObject *Worker_offloads(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  return PyLong_FromLong(((Borrower *)object)->loan_count);
+  return PyLong_FromLong(((OffloadWorker *)object)->offload_count);
 }

@@ -2,23 +2,23 @@
 
    Whatever it does not deal with ends that loan: the bytes are left for the event loop, whose bell is rung.  So no error is ever
    told from here. */
-#ifndef FAUNA_BORROWER_H
-#define FAUNA_BORROWER_H
+#ifndef FAUNA_WORKER_H
+#define FAUNA_WORKER_H
 
 #include "offload.h"
 #include "threads.h"
 
-enum { LOANS_MAX = 256 };
+enum { OFFLOADS_MAX = 256 };
 
-typedef struct Borrower Borrower;
+typedef struct OffloadWorker OffloadWorker;
 
 /* In the thread, when that line of the loan's may have something to read.  0: the loan is over. */
-typedef int (*Serve)(Borrower *self, Loan *loan, Line *line);
+typedef int (*Serve)(OffloadWorker *self, Offload *offload, Line *line);
 
 /* Once or more, when the loan is over; in any thread, without Python's lock. */
-typedef void (*Leave)(Loan *loan);
+typedef void (*Leave)(Offload *offload);
 
-struct Borrower {
+struct OffloadWorker {
   PyObject_HEAD
   Serve serve;
   Leave leave;
@@ -29,28 +29,28 @@ struct Borrower {
   pthread_cond_t served;
   Thread thread;
   int closed, watchers;   /* watchers: so many wait for `served` */
-  Loan *loans[LOANS_MAX]; /* referred to, until they are taken back; written with Python's lock too */
-  int loan_count;
-  const Loan *serving;
+  Offload *offloads[OFFLOADS_MAX]; /* referred to, until they are taken back; written with Python's lock too */
+  int offload_count;
+  const Offload *serving;
   Room room; /* the thread's */
 };
 
-/* 0 with an exception set; `free_borrower` has to follow all the same. */
-int begin_borrower(Borrower *self, Serve serve, Leave leave);
+/* 0 with an exception set; `free_worker` has to follow all the same. */
+int begin_worker(OffloadWorker *self, Serve serve, Leave leave);
 
 /* The loan, whose reference is taken; None: the thread takes no more. */
-PyObject *borrow(Borrower *self, Loan *loan);
+PyObject *accept_socket(OffloadWorker *self, Offload *offload);
 
 /* The thread does not touch it any more; this waits for it.  0 with an exception set. */
-int take_back(Loan *loan);
+int take_back(Offload *offload);
 
 /* The thread ends, and loans that are left are over.  0: that is done already, or this is a fork, which has no thread. */
-int close_borrower(Borrower *self);
+int close_worker(OffloadWorker *self);
 
 /* The end of a type's own dealloc, which has closed it. */
-void free_borrower(Borrower *self);
+void free_worker(OffloadWorker *self);
 
 /* A method of every type of borrower. */
-PyObject *Borrower_loans(PyObject *object, PyObject *nothing);
+PyObject *Worker_offloads(PyObject *object, PyObject *nothing);
 
 #endif

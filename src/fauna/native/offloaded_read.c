@@ -7,7 +7,7 @@
 
 enum { SEQUENCE_AT = 3 };
 
-int read_lent_read(LentRead *self, PyObject *given, long long rows_max, Py_ssize_t bytes_max) {
+int read_offloaded_read(OffloadedRead *self, PyObject *given, long long rows_max, Py_ssize_t bytes_max) {
   PyObject *format, *sort;
   Py_ssize_t types_size;
   unsigned sequence;
@@ -25,13 +25,13 @@ int read_lent_read(LentRead *self, PyObject *given, long long rows_max, Py_ssize
   return 1;
 }
 
-int is_asked_for(const LentRead *read, const unsigned char *payload, size_t size) {
+int is_asked_for(const OffloadedRead *read, const unsigned char *payload, size_t size) {
   if (!read->template_size) return read->id && statement_executed(payload, size) == read->id;
   return payload[0] == COM_QUERY && text_fits(read->template, (size_t)read->template_size, (const char *)payload + 1, size - 1);
 }
 
 /* The literals of a text that fits the template. */
-static int are_bound(const LentRead *read, const char *payload, size_t size) {
+static int are_bound(const OffloadedRead *read, const char *payload, size_t size) {
   TextArguments arguments = {read->template, read->template + read->template_size, payload + 1, payload + size};
   Argument argument;
   for (int i = 0; i < read->parameters; i++)
@@ -40,19 +40,19 @@ static int are_bound(const LentRead *read, const char *payload, size_t size) {
   return next_text_argument(&arguments, &argument) == ENDS;
 }
 
-static int is_bound(LentRead *read, const char *payload, size_t size) {
+static int is_bound(OffloadedRead *read, const char *payload, size_t size) {
   if (read->template_size) return are_bound(read, payload, size);
   return bind_packet(read->statement, payload, size, read->codes, read->types, (size_t)read->parameters);
 }
 
 /* One that calls a function of Python's cannot be: this connection has none. */
-static int is_prepared(LentRead *read, sqlite3 *database) {
+static int is_prepared(OffloadedRead *read, sqlite3 *database) {
   if (read->statement == NULL) sqlite3_prepare_v3(database, read->sql, (int)read->sql_size, 0, &read->statement, NULL);
   if (read->statement == NULL) return 0;
   return sqlite3_bind_parameter_count(read->statement) == read->parameters && has_columns(read->statement, &read->wanted);
 }
 
-static void count_effort(LentRead *read, Effort effort) {
+static void count_effort(OffloadedRead *read, Effort effort) {
   effort.sorts += read->wanted.sort != NULL;
   if (!is_any(effort)) return;
   read->rows_scanned += effort.rows_scanned;
@@ -61,14 +61,14 @@ static void count_effort(LentRead *read, Effort effort) {
   read->runs++;
 }
 
-PyObject *take_efforts(LentRead *read) {
+PyObject *take_efforts(OffloadedRead *read) {
   long long runs = atomic_exchange(&read->runs, 0);
   if (!runs) return Py_BuildValue("iiii", 0, 0, 0, 0);
   return Py_BuildValue("LLLL", runs, atomic_exchange(&read->rows_scanned, 0), atomic_exchange(&read->sorts, 0),
                        atomic_exchange(&read->rows_indexed, 0));
 }
 
-int write_reply(LentRead *read, sqlite3 *database, const unsigned char *bytes, size_t size, ShortResult *result, Buffer *reply) {
+int write_reply(OffloadedRead *read, sqlite3 *database, const unsigned char *bytes, size_t size, ShortResult *result, Buffer *reply) {
   if (!is_prepared(read, database)) return 0;
   int done = is_bound(read, (const char *)bytes + HEADER_BYTES, size - HEADER_BYTES) &&
              read_result(result, read->statement, &read->wanted);

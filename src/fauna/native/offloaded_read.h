@@ -1,6 +1,6 @@
 /* A SELECT that a reader thread may answer on a socket that is lent to it. */
-#ifndef FAUNA_LENT_READ_H
-#define FAUNA_LENT_READ_H
+#ifndef FAUNA_OFFLOADED_READ_H
+#define FAUNA_OFFLOADED_READ_H
 
 #include "offload.h"
 #include "short_result.h"
@@ -14,17 +14,17 @@ typedef struct {
   Wanted wanted;
   sqlite3_stmt *statement; /* prepared when it is first asked for */
   _Atomic long long runs, rows_scanned, sorts, rows_indexed; /* of those answers that took an effort */
-} LentRead;
+} OffloadedRead;
 
-/* From one of the tuples that `ReaderThread.lend` gets; 0 with an exception set. */
-int read_lent_read(LentRead *self, PyObject *given, long long rows_max, Py_ssize_t bytes_max);
+/* From one of the tuples that `ReaderThread.offload_socket` gets; 0 with an exception set. */
+int read_offloaded_read(OffloadedRead *self, PyObject *given, long long rows_max, Py_ssize_t bytes_max);
 
-int is_asked_for(const LentRead *read, const unsigned char *payload, size_t size);
+int is_asked_for(const OffloadedRead *read, const unsigned char *payload, size_t size);
 
 /* All of its reply in `reply`; 0: the loop has to answer.  The caller has the connection's mutex. */
-int write_reply(LentRead *read, sqlite3 *database, const unsigned char *bytes, size_t size, ShortResult *result, Buffer *reply);
+int write_reply(OffloadedRead *read, sqlite3 *database, const unsigned char *bytes, size_t size, ShortResult *result, Buffer *reply);
 
 /* Since it was asked last: how many answers took an effort, and the sum of it; NULL with an exception set. */
-PyObject *take_efforts(LentRead *read);
+PyObject *take_efforts(OffloadedRead *read);
 
 #endif

@@ -12,14 +12,14 @@ enum {
 };
 
 typedef struct {
-  Loan loan;
-  LentRead *reads;
+  Offload offload;
+  OffloadedRead *reads;
   Py_ssize_t read_count;
   _Atomic long long queried, executed, found_rows; /* how many texts and prepared statements; the rows of the last one */
-} ReadLoan;
+} ReadOffload;
 
 typedef struct {
-  Borrower borrower;
+  OffloadWorker worker;
   PyObject *connection;
   const Generation *commits; /* referred to */
   /* With the connection's mutex: */
@@ -34,7 +34,7 @@ typedef struct {
   Buffer reply;
 } ReaderThread;
 
-static PyTypeObject *ReadLoanType;
+static PyTypeObject *ReadOffloadType;
 
 /* --- reading, with the connection's mutex ------------------------------------------------------------------------------ */
 
@@ -61,7 +61,7 @@ static int see_latest(ReaderThread *self) {
   return 1;
 }
 
-static int answer(ReaderThread *self, LentRead *read, const Buffer *command) {
+static int answer(ReaderThread *self, OffloadedRead *read, const Buffer *command) {
   sqlite3_mutex *mutex = sqlite3_db_mutex(self->database);
   sqlite3_mutex_enter(mutex);
   int done = see_latest(self);
@@ -74,66 +74,66 @@ static int answer(ReaderThread *self, LentRead *read, const Buffer *command) {
 
 /* --- the thread ---------------------------------------------------------------------------------------------------------- */
 
-static LentRead *read_asked_for(ReadLoan *self, const Buffer *command) {
+static OffloadedRead *read_asked_for(ReadOffload *self, const Buffer *command) {
   for (Py_ssize_t i = 0; i < self->read_count; i++)
     if (is_asked_for(&self->reads[i], command->data + HEADER_BYTES, command->size - HEADER_BYTES)) return &self->reads[i];
   return NULL;
 }
 
 /* One command. */
-static int serve(Borrower *borrower, Loan *loan, Line *client) {
-  ReaderThread *self = (ReaderThread *)borrower;
-  ReadLoan *lent = (ReadLoan *)loan;
-  Room *room = &borrower->room;
-  Received received = receive_command(loan, room);
+static int serve(OffloadWorker *worker, Offload *offload, Line *client) {
+  ReaderThread *self = (ReaderThread *)worker;
+  ReadOffload *offloaded = (ReadOffload *)offload;
+  Room *room = &worker->room;
+  Received received = receive_command(offload, room);
   if (received != HAS_COME) return received == NOTHING_YET;
-  LentRead *read = read_asked_for(lent, &room->command);
-  if (read == NULL || !answer(self, read, &room->command)) return leave_command(loan, room);
-  lent->found_rows = self->result.count;
-  ++*(read->template_size ? &lent->queried : &lent->executed); /* before the client can ask anybody how many there were */
+  OffloadedRead *read = read_asked_for(offloaded, &room->command);
+  if (read == NULL || !answer(self, read, &room->command)) return leave_command(offload, room);
+  offloaded->found_rows = self->result.count;
+  ++*(read->template_size ? &offloaded->queried : &offloaded->executed); /* before the client can ask anybody how many there were */
   ++*(read->template_size ? &self->queried : &self->executed);
   return is_sent(client, room, self->reply.data, self->reply.size);
 }
 
 /* Nothing of it stays prepared.  It waits for the connection's mutex. */
-static void leave(Loan *loan) {
-  ReadLoan *self = (ReadLoan *)loan;
+static void leave(Offload *offload) {
+  ReadOffload *self = (ReadOffload *)offload;
   for (Py_ssize_t i = 0; i < self->read_count; i++) {
     if (self->reads[i].statement != NULL) sqlite3_finalize(self->reads[i].statement);
     self->reads[i].statement = NULL;
   }
 }
 
-/* --- ReadLoan ------------------------------------------------------------------------------------------------------------ */
+/* --- ReadOffload ------------------------------------------------------------------------------------------------------------ */
 
-static int read_own_terms(ReadLoan *self) {
+static int read_own_terms(ReadOffload *self) {
   PyObject *socket, *grounds, *reads;
   Py_ssize_t bytes_max;
   long long rows_max;
-  if (!PyArg_ParseTuple(self->loan.terms, "OOO!Ln", &socket, &grounds, &PyTuple_Type, &reads, &rows_max, &bytes_max)) return 0;
+  if (!PyArg_ParseTuple(self->offload.terms, "OOO!Ln", &socket, &grounds, &PyTuple_Type, &reads, &rows_max, &bytes_max)) return 0;
   self->reads = calloc((size_t)PyTuple_Size(reads) + 1, sizeof *self->reads);
   if (self->reads == NULL) return PyErr_NoMemory() != NULL;
   for (; self->read_count < PyTuple_Size(reads); self->read_count++)
-    if (!read_lent_read(&self->reads[self->read_count], PyTuple_GetItem(reads, self->read_count), rows_max, bytes_max)) return 0;
+    if (!read_offloaded_read(&self->reads[self->read_count], PyTuple_GetItem(reads, self->read_count), rows_max, bytes_max)) return 0;
   return 1;
 }
 
-static PyObject *ReadLoan_take_back(PyObject *object, PyObject *nothing) {
+static PyObject *ReadOffload_take_back(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  Loan *self = (Loan *)object;
+  Offload *self = (Offload *)object;
   return take_back(self) ? Py_BuildValue("NN", bytes_of(&self->client.unsent), bytes_of(&self->unanswered)) : NULL;
 }
 
-static PyObject *ReadLoan_take_count(PyObject *object, PyObject *nothing) {
+static PyObject *ReadOffload_take_count(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  ReadLoan *self = (ReadLoan *)object;
+  ReadOffload *self = (ReadOffload *)object;
   long long executed = atomic_exchange(&self->executed, 0), queried = atomic_exchange(&self->queried, 0);
   return Py_BuildValue("LLL", queried + executed, executed, (long long)self->found_rows);
 }
 
-static PyObject *ReadLoan_take_efforts(PyObject *object, PyObject *nothing) {
+static PyObject *ReadOffload_take_efforts(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  ReadLoan *self = (ReadLoan *)object;
+  ReadOffload *self = (ReadOffload *)object;
   PyObject *all = PyList_New(self->read_count);
   for (Py_ssize_t i = 0; all != NULL && i < self->read_count; i++) {
     PyObject *one = take_efforts(&self->reads[i]);
@@ -142,35 +142,35 @@ static PyObject *ReadLoan_take_efforts(PyObject *object, PyObject *nothing) {
   return all;
 }
 
-static void ReadLoan_dealloc(PyObject *object) {
-  free(((ReadLoan *)object)->reads);
-  free_loan((Loan *)object);
+static void ReadOffload_dealloc(PyObject *object) {
+  free(((ReadOffload *)object)->reads);
+  free_offload((Offload *)object);
 }
 
-static PyMethodDef ReadLoan_methods[] = {
-    {"is_over", Loan_is_over, METH_NOARGS, "Whether the thread has left the socket to the loop."},
-    {"take_count", ReadLoan_take_count, METH_NOARGS, "Since the last call: statements, prepared ones of them, and the last one's rows."},
-    {"take_efforts", ReadLoan_take_efforts, METH_NOARGS, "Since the last call, of each read: answers that took an effort, and its sum."},
-    {"take_back", ReadLoan_take_back, METH_NOARGS, "The socket is the loop's again: what is yet to be sent, and to be answered."},
+static PyMethodDef ReadOffload_methods[] = {
+    {"is_over", Offload_is_over, METH_NOARGS, "Whether the thread has left the socket to the loop."},
+    {"take_count", ReadOffload_take_count, METH_NOARGS, "Since the last call: statements, prepared ones of them, and the last one's rows."},
+    {"take_efforts", ReadOffload_take_efforts, METH_NOARGS, "Since the last call, of each read: answers that took an effort, and its sum."},
+    {"take_back", ReadOffload_take_back, METH_NOARGS, "The socket is the loop's again: what is yet to be sent, and to be answered."},
     {NULL, NULL, 0, NULL},
 };
-static PyType_Slot ReadLoan_slots[] = {{Py_tp_dealloc, ReadLoan_dealloc}, {Py_tp_methods, ReadLoan_methods}, {0, NULL}};
-static PyType_Spec ReadLoan_spec = {"fauna.native.library.ReadLoan", sizeof(ReadLoan), 0,
-                                    Py_TPFLAGS_DEFAULT | Py_TPFLAGS_DISALLOW_INSTANTIATION, ReadLoan_slots};
+static PyType_Slot ReadOffload_slots[] = {{Py_tp_dealloc, ReadOffload_dealloc}, {Py_tp_methods, ReadOffload_methods}, {0, NULL}};
+static PyType_Spec ReadOffload_spec = {"fauna.native.library.ReadOffload", sizeof(ReadOffload), 0,
+                                    Py_TPFLAGS_DEFAULT | Py_TPFLAGS_DISALLOW_INSTANTIATION, ReadOffload_slots};
 
 /* --- ReaderThread -------------------------------------------------------------------------------------------------------- */
 
-static PyObject *ReaderThread_lend(PyObject *object, PyObject *terms) {
-  Loan *loan = new_loan(ReadLoanType, terms);
-  if (loan != NULL && read_own_terms((ReadLoan *)loan)) return borrow((Borrower *)object, loan);
-  Py_XDECREF((PyObject *)loan);
+static PyObject *ReaderThread_offload_socket(PyObject *object, PyObject *terms) {
+  Offload *offload = new_offload(ReadOffloadType, terms);
+  if (offload != NULL && read_own_terms((ReadOffload *)offload)) return accept_socket((OffloadWorker *)object, offload);
+  Py_XDECREF((PyObject *)offload);
   return NULL;
 }
 
 static PyObject *ReaderThread_end_reading(PyObject *object, PyObject *nothing) {
   (void)nothing;
   ReaderThread *self = (ReaderThread *)object;
-  if (self->borrower.closed) Py_RETURN_NONE;
+  if (self->worker.closed) Py_RETURN_NONE;
   sqlite3_mutex *mutex = sqlite3_db_mutex(self->database);
   Py_BEGIN_ALLOW_THREADS
   sqlite3_mutex_enter(mutex);
@@ -195,7 +195,7 @@ static PyObject *ReaderThread_answered(PyObject *object, PyObject *nothing) {
 static PyObject *ReaderThread_close(PyObject *object, PyObject *nothing) {
   (void)nothing;
   ReaderThread *self = (ReaderThread *)object;
-  if (!close_borrower(&self->borrower)) Py_RETURN_NONE;
+  if (!close_worker(&self->worker)) Py_RETURN_NONE;
   Py_BEGIN_ALLOW_THREADS
   if (self->commit != NULL) end_reading(self);
   sqlite3_finalize(self->begin);
@@ -224,7 +224,7 @@ static PyObject *ReaderThread_new(PyTypeObject *type, PyObject *arguments, PyObj
   self->database = database;
   self->reads_at = NOWHERE;
   self->may_last = 1;
-  if (begin_borrower(&self->borrower, serve, leave) && is_kept(self, "BEGIN", &self->begin) && is_kept(self, "COMMIT", &self->commit))
+  if (begin_worker(&self->worker, serve, leave) && is_kept(self, "BEGIN", &self->begin) && is_kept(self, "COMMIT", &self->commit))
     sqlite3_progress_handler(database, steps, look, self);
   else Py_CLEAR(self);
   return (PyObject *)self;
@@ -237,12 +237,12 @@ static void ReaderThread_dealloc(PyObject *object) {
   buffer_free(&self->reply);
   Py_DECREF((PyObject *)self->commits);
   Py_DECREF(self->connection);
-  free_borrower(&self->borrower);
+  free_worker(&self->worker);
 }
 
 static PyMethodDef ReaderThread_methods[] = {
-    {"lend", ReaderThread_lend, METH_VARARGS, "A ReadLoan; None: it takes no more."},
-    {"loans", Borrower_loans, METH_NOARGS, "How many are not taken back."},
+    {"offload_socket", ReaderThread_offload_socket, METH_VARARGS, "A ReadOffload; None: it takes no more."},
+    {"offloads", Worker_offloads, METH_NOARGS, "How many are not taken back."},
     {"answered", ReaderThread_answered, METH_NOARGS, "Of all loans ever: statements, and prepared ones of them."},
     {"end_reading", ReaderThread_end_reading, METH_NOARGS, "End the transaction that is open; it waits for a statement that runs."},
     {"let_last", ReaderThread_let_last, METH_O, "Whether a transaction may stay open after a statement."},
@@ -255,6 +255,6 @@ static PyType_Spec ReaderThread_spec = {"fauna.native.library.ReaderThread", siz
                                         ReaderThread_slots};
 
 int add_reader_threads(PyObject *module) {
-  ReadLoanType = (PyTypeObject *)PyType_FromSpec(&ReadLoan_spec);
-  return ReadLoanType == NULL ? -1 : add_type(module, "ReaderThread", &ReaderThread_spec);
+  ReadOffloadType = (PyTypeObject *)PyType_FromSpec(&ReadOffload_spec);
+  return ReadOffloadType == NULL ? -1 : add_type(module, "ReaderThread", &ReaderThread_spec);
 }

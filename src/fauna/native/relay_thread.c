@@ -21,7 +21,7 @@ typedef struct {
 } Relayed;
 
 typedef struct {
-  Loan loan;
+  Offload offload;
   Relayed *statements;
   Py_ssize_t count;
   int deprecate_eof;
@@ -33,15 +33,15 @@ typedef struct {
   /* Of the replies that the client has: */
   unsigned status, warnings;
   uint64_t insert_id;
-} RelayLoan;
+} RelayOffload;
 
 typedef struct {
-  Borrower borrower;
+  OffloadWorker worker;
   _Atomic long long written;
   _Atomic double until_s; /* by CLOCK_MONOTONIC: no command begins later */
 } RelayThread;
 
-static PyTypeObject *RelayLoanType;
+static PyTypeObject *RelayOffloadType;
 
 /* --- the thread ---------------------------------------------------------------------------------------------------------- */
 
@@ -56,7 +56,7 @@ static int is_relayed(const Relayed *statement, const unsigned char *payload, si
   return !statement->types.size || (size > at && (payload[at] == 0 || (payload[at] == 1 && size > at + statement->types.size)));
 }
 
-static Relayed *statement_of(RelayLoan *self, const unsigned char *payload, size_t size) {
+static Relayed *statement_of(RelayOffload *self, const unsigned char *payload, size_t size) {
   for (Py_ssize_t i = 0; i < self->count; i++)
     if (is_relayed(&self->statements[i], payload, size)) return &self->statements[i];
   return NULL;
@@ -74,52 +74,52 @@ static int is_allowed(const RelayThread *thread) {
   return (double)now.tv_sec + (double)now.tv_nsec / 1e9 < thread->until_s;
 }
 
-static int hand_on(RelayThread *thread, RelayLoan *self) {
-  Room *room = &thread->borrower.room;
-  Received received = receive_command(&self->loan, room);
+static int hand_on(RelayThread *thread, RelayOffload *self) {
+  Room *room = &thread->worker.room;
+  Received received = receive_command(&self->offload, room);
   if (received != HAS_COME) return received == NOTHING_YET;
   unsigned char *payload = room->command.data + HEADER_BYTES;
   size_t size = room->command.size - HEADER_BYTES;
   Relayed *statement = is_allowed(thread) ? statement_of(self, payload, size) : NULL;
   self->payload.size = 0;
   if (statement != NULL) buffer_put(&self->payload, payload, size);
-  if (statement == NULL || self->payload.failed) return leave_command(&self->loan, room);
+  if (statement == NULL || self->payload.failed) return leave_command(&self->offload, room);
   if (!statement->template_size) make_it_the_servers(statement, payload);
   self->under_way = statement;
   self->following = (PlainReply){.deprecate_eof = self->deprecate_eof};
-  return is_sent(&self->loan.server, room, room->command.data, room->command.size);
+  return is_sent(&self->offload.server, room, room->command.data, room->command.size);
 }
 
-static int hand_back(RelayThread *thread, RelayLoan *self) {
+static int hand_back(RelayThread *thread, RelayOffload *self) {
   self->status = self->following.status;
   self->warnings = self->following.warnings;
   if (self->following.insert_id) self->insert_id = self->following.insert_id;
   if (!self->under_way->is_read) thread->written++; /* before the client can ask a replica for it */
   self->under_way->answered++;
   self->under_way = NULL;
-  int goes_on = is_sent(&self->loan.client, &thread->borrower.room, self->reply.data, self->reply.size);
+  int goes_on = is_sent(&self->offload.client, &thread->worker.room, self->reply.data, self->reply.size);
   self->reply.size = 0;
   if (self->reply.capacity > KEPT_BYTES_MAX) buffer_free(&self->reply);
   return goes_on;
 }
 
-static int follow(RelayThread *thread, RelayLoan *self) {
-  Received received = receive(&self->loan.server, &thread->borrower.room, RECEIVED_BYTES_MAX, &self->reply);
+static int follow(RelayThread *thread, RelayOffload *self) {
+  Received received = receive(&self->offload.server, &thread->worker.room, RECEIVED_BYTES_MAX, &self->reply);
   if (received != HAS_COME) return received == NOTHING_YET;
   ReplyOutcome outcome = follow_reply(&self->following, self->reply.data, self->reply.size);
   return outcome == IS_WHOLE ? hand_back(thread, self) : outcome == GOES_ON && self->reply.size < REPLY_BYTES_MAX;
 }
 
 /* Who speaks out of turn is the loop's: a client that does not wait for its reply, a server that closes. */
-static int serve(Borrower *borrower, Loan *loan, Line *line) {
-  RelayLoan *self = (RelayLoan *)loan;
-  if (self->under_way == NULL) return line == &loan->client && hand_on((RelayThread *)borrower, self);
-  return line == &loan->server && follow((RelayThread *)borrower, self);
+static int serve(OffloadWorker *worker, Offload *offload, Line *line) {
+  RelayOffload *self = (RelayOffload *)offload;
+  if (self->under_way == NULL) return line == &offload->client && hand_on((RelayThread *)worker, self);
+  return line == &offload->server && follow((RelayThread *)worker, self);
 }
 
-static void leave(Loan *loan) { (void)loan; }
+static void leave(Offload *offload) { (void)offload; }
 
-/* --- RelayLoan ----------------------------------------------------------------------------------------------------------- */
+/* --- RelayOffload ----------------------------------------------------------------------------------------------------------- */
 
 static int read_statement(Relayed *self, PyObject *given) {
   const char *types;
@@ -133,13 +133,13 @@ static int read_statement(Relayed *self, PyObject *given) {
   return !self->types.failed || PyErr_NoMemory() != NULL;
 }
 
-static int read_own_terms(RelayLoan *self) {
+static int read_own_terms(RelayOffload *self) {
   PyObject *socket, *grounds, *tls, *statements;
-  if (!PyArg_ParseTuple(self->loan.terms, "OOiOpIIO!", &socket, &grounds, &self->loan.server.socket, &tls, &self->deprecate_eof,
+  if (!PyArg_ParseTuple(self->offload.terms, "OOiOpIIO!", &socket, &grounds, &self->offload.server.socket, &tls, &self->deprecate_eof,
                         &self->status, &self->warnings, &PyTuple_Type, &statements))
     return 0;
-  if (self->loan.server.socket < 0) return is_wrong("the server has no socket");
-  if (!read_tls(&self->loan.server.tls, tls)) return 0;
+  if (self->offload.server.socket < 0) return is_wrong("the server has no socket");
+  if (!read_tls(&self->offload.server.tls, tls)) return 0;
   self->statements = calloc((size_t)PyTuple_Size(statements) + 1, sizeof *self->statements);
   if (self->statements == NULL) return PyErr_NoMemory() != NULL;
   for (; self->count < PyTuple_Size(statements); self->count++)
@@ -147,7 +147,7 @@ static int read_own_terms(RelayLoan *self) {
   return 1;
 }
 
-static PyObject *all_types(const RelayLoan *self) {
+static PyObject *all_types(const RelayOffload *self) {
   PyObject *all = PyTuple_New(self->count);
   for (Py_ssize_t i = 0; all != NULL && i < self->count; i++) {
     PyObject *types = bytes_of(&self->statements[i].types);
@@ -156,19 +156,19 @@ static PyObject *all_types(const RelayLoan *self) {
   return all;
 }
 
-static PyObject *RelayLoan_take_back(PyObject *object, PyObject *nothing) {
+static PyObject *RelayOffload_take_back(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  RelayLoan *self = (RelayLoan *)object;
-  if (!take_back(&self->loan)) return NULL;
+  RelayOffload *self = (RelayOffload *)object;
+  if (!take_back(&self->offload)) return NULL;
   Py_ssize_t under_way = self->under_way == NULL ? -1 : self->under_way - self->statements;
-  return Py_BuildValue("NNNIIKnNNN", bytes_of(&self->loan.client.unsent), bytes_of(&self->loan.unanswered), all_types(self), self->status,
+  return Py_BuildValue("NNNIIKnNNN", bytes_of(&self->offload.client.unsent), bytes_of(&self->offload.unanswered), all_types(self), self->status,
                        self->warnings, (unsigned long long)self->insert_id, under_way, bytes_of(&self->payload),
-                       bytes_of(&self->loan.server.unsent), bytes_of(&self->reply));
+                       bytes_of(&self->offload.server.unsent), bytes_of(&self->reply));
 }
 
-static PyObject *RelayLoan_take_counts(PyObject *object, PyObject *nothing) {
+static PyObject *RelayOffload_take_counts(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  RelayLoan *self = (RelayLoan *)object;
+  RelayOffload *self = (RelayOffload *)object;
   PyObject *all = PyList_New(self->count);
   for (Py_ssize_t i = 0; all != NULL && i < self->count; i++) {
     PyObject *times = PyLong_FromLongLong(atomic_exchange(&self->statements[i].answered, 0));
@@ -177,31 +177,31 @@ static PyObject *RelayLoan_take_counts(PyObject *object, PyObject *nothing) {
   return all;
 }
 
-static void RelayLoan_dealloc(PyObject *object) {
-  RelayLoan *self = (RelayLoan *)object;
+static void RelayOffload_dealloc(PyObject *object) {
+  RelayOffload *self = (RelayOffload *)object;
   for (Py_ssize_t i = 0; i < self->count; i++) buffer_free(&self->statements[i].types);
   free(self->statements);
   buffer_free(&self->payload);
   buffer_free(&self->reply);
-  free_loan(&self->loan);
+  free_offload(&self->offload);
 }
 
-static PyMethodDef RelayLoan_methods[] = {
-    {"is_over", Loan_is_over, METH_NOARGS, "Whether the thread has left the sockets to the loop."},
-    {"take_counts", RelayLoan_take_counts, METH_NOARGS, "How often each statement was answered since the last call."},
-    {"take_back", RelayLoan_take_back, METH_NOARGS, "The sockets are the loop's again: how things stand."},
+static PyMethodDef RelayOffload_methods[] = {
+    {"is_over", Offload_is_over, METH_NOARGS, "Whether the thread has left the sockets to the loop."},
+    {"take_counts", RelayOffload_take_counts, METH_NOARGS, "How often each statement was answered since the last call."},
+    {"take_back", RelayOffload_take_back, METH_NOARGS, "The sockets are the loop's again: how things stand."},
     {NULL, NULL, 0, NULL},
 };
-static PyType_Slot RelayLoan_slots[] = {{Py_tp_dealloc, RelayLoan_dealloc}, {Py_tp_methods, RelayLoan_methods}, {0, NULL}};
-static PyType_Spec RelayLoan_spec = {"fauna.native.library.RelayLoan", sizeof(RelayLoan), 0,
-                                     Py_TPFLAGS_DEFAULT | Py_TPFLAGS_DISALLOW_INSTANTIATION, RelayLoan_slots};
+static PyType_Slot RelayOffload_slots[] = {{Py_tp_dealloc, RelayOffload_dealloc}, {Py_tp_methods, RelayOffload_methods}, {0, NULL}};
+static PyType_Spec RelayOffload_spec = {"fauna.native.library.RelayOffload", sizeof(RelayOffload), 0,
+                                     Py_TPFLAGS_DEFAULT | Py_TPFLAGS_DISALLOW_INSTANTIATION, RelayOffload_slots};
 
 /* --- RelayThread --------------------------------------------------------------------------------------------------------- */
 
-static PyObject *RelayThread_lend(PyObject *object, PyObject *terms) {
-  Loan *loan = new_loan(RelayLoanType, terms);
-  if (loan != NULL && read_own_terms((RelayLoan *)loan)) return borrow((Borrower *)object, loan);
-  Py_XDECREF((PyObject *)loan);
+static PyObject *RelayThread_offload_socket(PyObject *object, PyObject *terms) {
+  Offload *offload = new_offload(RelayOffloadType, terms);
+  if (offload != NULL && read_own_terms((RelayOffload *)offload)) return accept_socket((OffloadWorker *)object, offload);
+  Py_XDECREF((PyObject *)offload);
   return NULL;
 }
 
@@ -219,25 +219,25 @@ static PyObject *RelayThread_allow_until(PyObject *object, PyObject *given) {
 
 static PyObject *RelayThread_close(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  close_borrower((Borrower *)object);
+  close_worker((OffloadWorker *)object);
   Py_RETURN_NONE;
 }
 
 static PyObject *RelayThread_new(PyTypeObject *type, PyObject *arguments, PyObject *named) {
   (void)arguments, (void)named;
-  Borrower *self = (Borrower *)PyType_GenericAlloc(type, 0);
-  if (self != NULL && !begin_borrower(self, serve, leave)) Py_CLEAR(self);
+  OffloadWorker *self = (OffloadWorker *)PyType_GenericAlloc(type, 0);
+  if (self != NULL && !begin_worker(self, serve, leave)) Py_CLEAR(self);
   return (PyObject *)self;
 }
 
 static void RelayThread_dealloc(PyObject *object) {
-  close_borrower((Borrower *)object);
-  free_borrower((Borrower *)object);
+  close_worker((OffloadWorker *)object);
+  free_worker((OffloadWorker *)object);
 }
 
 static PyMethodDef RelayThread_methods[] = {
-    {"lend", RelayThread_lend, METH_VARARGS, "A RelayLoan; None: it takes no more."},
-    {"loans", Borrower_loans, METH_NOARGS, "How many are not taken back."},
+    {"offload_socket", RelayThread_offload_socket, METH_VARARGS, "A RelayOffload; None: it takes no more."},
+    {"offloads", Worker_offloads, METH_NOARGS, "How many are not taken back."},
     {"written", RelayThread_written, METH_NOARGS, "Of all loans ever: statements that were answered and are no mere reads."},
     {"allow_until", RelayThread_allow_until, METH_O, "No command begins later than this, by time.monotonic()."},
     {"close", RelayThread_close, METH_NOARGS, "The thread ends."},
@@ -248,6 +248,6 @@ static PyType_Slot RelayThread_slots[] = {
 static PyType_Spec RelayThread_spec = {"fauna.native.library.RelayThread", sizeof(RelayThread), 0, Py_TPFLAGS_DEFAULT, RelayThread_slots};
 
 int add_relay_threads(PyObject *module) {
-  RelayLoanType = (PyTypeObject *)PyType_FromSpec(&RelayLoan_spec);
-  return RelayLoanType == NULL ? -1 : add_type(module, "RelayThread", &RelayThread_spec);
+  RelayOffloadType = (PyTypeObject *)PyType_FromSpec(&RelayOffload_spec);
+  return RelayOffloadType == NULL ? -1 : add_type(module, "RelayThread", &RelayThread_spec);
 }

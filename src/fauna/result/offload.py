@@ -12,7 +12,7 @@ THREADS_MAX: Final = 16
 """Of each kind, however many processors there are."""
 
 
-class LentSocket(NamedTuple):
+class OffloadedSocket(NamedTuple):
     """descriptor         nobody else reads, writes or closes it until the loan is taken back
     tls                its `TlsRecords`, of which the same holds; None: its bytes are its packets
     bell               a `Bell` of `fauna.native`'s, which is rung when the loan is over
@@ -25,7 +25,7 @@ class LentSocket(NamedTuple):
     payload_bytes_max: int
 
 
-class LentRead(NamedTuple):
+class OffloadedRead(NamedTuple):
     """A prepared SELECT, or with a `template` the texts that fit it.
 
     head, end  the packets before its rows and the one after them, whose id is set each time"""
@@ -37,14 +37,14 @@ class LentRead(NamedTuple):
     end: bytes
 
 
-class Answered(NamedTuple):
+class OffloadedCounts(NamedTuple):
     """By reader threads: so many SELECTs, of which so many were prepared."""
 
     selects: int = 0
     prepared: int = 0
 
 
-class Loan(Protocol):
+class Offload(Protocol):
     """Used in the event loop's thread alone."""
 
     def is_over(self) -> bool:
@@ -58,11 +58,11 @@ class Loan(Protocol):
         ...
 
 
-class ReadLoan(Loan, Protocol):
+class ReadOffload(Offload, Protocol):
     """To a reader thread."""
 
     def take_count(self) -> tuple[int, int, int]:
-        """What was `Answered` since the last call, and the rows of the last one."""
+        """What was `OffloadedCounts` since the last call, and the rows of the last one."""
         ...
 
     def take_efforts(self) -> list[tuple[int, int, int, int]]:
@@ -70,13 +70,13 @@ class ReadLoan(Loan, Protocol):
         ...
 
 
-class Borrower(Protocol):
+class OffloadWorker(Protocol):
     """A thread in C."""
 
-    def loans(self) -> int: ...
+    def offloads(self) -> int: ...
 
 
-_Borrower = TypeVar("_Borrower", bound=Borrower)
+_Worker = TypeVar("_Worker", bound=OffloadWorker)
 
 
 def threads_max() -> int:
@@ -84,8 +84,8 @@ def threads_max() -> int:
     return min(processors(), THREADS_MAX)
 
 
-def least_busy(threads: list[_Borrower], most: int, start: Callable[[], None]) -> _Borrower | None:
+def least_busy(threads: list[_Worker], most: int, start: Callable[[], None]) -> _Worker | None:
     """The one that has the fewest loans.  start: adds another to them if it can, which is asked only when all have a client."""
-    if len(threads) < most and all(thread.loans() for thread in threads):
+    if len(threads) < most and all(thread.offloads() for thread in threads):
         start()
-    return min(threads, key=lambda thread: thread.loans(), default=None)
+    return min(threads, key=lambda thread: thread.offloads(), default=None)

@@ -14,7 +14,7 @@ from typing import Any, Final
 from fauna.router.backend.response_parser import ROWS
 from fauna.router.backend.session import Command, ServerSession
 from fauna.router.classify import STATUS, Route, Way
-from fauna.router.offload import LentCommands
+from fauna.router.offload import CommandOffloader
 from fauna.router.prepared import RelayedPrepared
 from fauna.router.session import ClientStatements, Forward
 from fauna.router.shared_statements import SharedStatements
@@ -39,7 +39,7 @@ class RelayedCommands(CommandPhase):
         self._server: ServerSession = statements.server
         self._answering = self._server
         self._relayed_prepared = RelayedPrepared(self._prepared, statements, self._charsets, self.forward, self._await)
-        self._lent = LentCommands(connection, statements, self._relayed_prepared, self._charsets, self._adopt)
+        self._offloaded = CommandOffloader(connection, statements, self._relayed_prepared, self._charsets, self._adopt)
         self._after: tuple[Route, str] | None = None  # a command after which something is to be done
         self._task: asyncio.Task[bytes | Forward | None] | None = None
 
@@ -131,7 +131,7 @@ class RelayedCommands(CommandPhase):
                 text = self._relayed_prepared.text_of(payload)
             self._after = route, text or self._charsets.decoded(payload[1:])
         elif route.is_plain:
-            self._lent.forwarded(payload)
+            self._offloaded.forwarded(payload)
         self.reply.begin_wait()
         self._answering = server or self._server
         self._answering.run(payload, route.command, self)
@@ -191,8 +191,8 @@ class RelayedCommands(CommandPhase):
         connection.write(data)
         if last:
             self.reply.end()
-            if self._lent.earned:
-                self._lent.lend()
+            if self._offloaded.earned:
+                self._offloaded.offload_socket()
         elif connection.write_paused:
             connection.on_writable = self._answering.pause()
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.parser.normalize import lift
 from fauna.parser.text_template import text_template
-from fauna.result.offload import LentSocket
+from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.session import READ, Command
 from fauna.router.classify import Route
 from fauna.router.prepared import RelayedPrepared
@@ -24,9 +24,9 @@ from fauna.wire.connection import Connection
 from fauna.wire.protocol import COM_QUERY, COM_STMT_EXECUTE
 
 if TYPE_CHECKING:
-    from fauna.native.library import RelayLoan
+    from fauna.native.library import RelayOffload
 
-LENT_MAX: Final = 64
+OFFLOADED_MAX: Final = 64
 """Prepared statements, and as many shapes of texts."""
 RECENT_MAX: Final = 32
 PAYLOAD_BYTES_MAX: Final = 4096
@@ -34,8 +34,8 @@ Adopt = Callable[[bytes, Command], None]
 """Goes on with a command that a thread has sent."""
 
 
-class LentCommands:
-    """earned  there have been enough in a row: `lend` is to be called when the reply is complete"""
+class CommandOffloader:
+    """earned  there have been enough in a row: `offload_socket` is to be called when the reply is complete"""
 
     def __init__(
         self, connection: Connection, statements: ClientStatements, prepared: RelayedPrepared, charsets: ClientCharsets,
@@ -55,25 +55,25 @@ class LentCommands:
         """This command goes to the primary."""
         if len(payload) <= PAYLOAD_BYTES_MAX:
             self._recent.append(payload)
-            self.earned = self._connection.lending.is_earned()
+            self.earned = self._connection.offloader.is_earned()
 
-    def lend(self) -> None:
+    def offload_socket(self) -> None:
         self.earned = False
         if not self._statements.server.in_transaction:
-            self._connection.lending.lend(self._borrow, _Loan.take_count)
+            self._connection.offloader.offload_socket(self._start_offload, _Offload.take_count)
 
-    def _borrow(self, socket: LentSocket) -> _Loan | None:
+    def _start_offload(self, socket: OffloadedSocket) -> _Offload | None:
         statements, server = self._statements, self._statements.server
         session = statements.session
         grounds = [(each, each.number()) for each in (session.storage.catalogs, session.asked)]  # before it is looked at
-        if session.security.held_back or statements.reads_replicas or not server.can_be_lent:
+        if session.security.held_back or statements.reads_replicas or not server.can_offload:
             return None
         self._learn()
         found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]
-        lent = [each for each in found if each is not None]
-        relayed = [statement for statement, _ in lent]
-        loan = server.lend(socket, grounds, relayed, self._connection.lending.recall) if lent else None
-        return _Loan(loan, statements, lent, self._adopt) if loan is not None else None
+        offloaded = [each for each in found if each is not None]
+        relayed = [statement for statement, _ in offloaded]
+        offload = server.offload_socket(socket, grounds, relayed, self._connection.offloader.recall) if offloaded else None
+        return _Offload(offload, statements, offloaded, self._adopt) if offload is not None else None
 
     def _learn(self) -> None:
         """What has come lately, in the place of what came longest ago."""
@@ -87,8 +87,8 @@ class LentCommands:
                 template = _template(text, flags)
                 if template is not None:
                     self._texts[template] = text
-        self._numbers = dict.fromkeys([*self._numbers][-LENT_MAX:])
-        self._texts = dict([*self._texts.items()][-LENT_MAX:])
+        self._numbers = dict.fromkeys([*self._numbers][-OFFLOADED_MAX:])
+        self._texts = dict([*self._texts.items()][-OFFLOADED_MAX:])
 
     def _of_prepared(self, number: int) -> tuple[Relayed, Route] | None:
         prepared = self._statements.server.remembered.prepared.get(number)
@@ -114,22 +114,22 @@ def _template(text: str, flags: int) -> str | None:
     return text_template(text, lifted, len(lifted.literals), flags)
 
 
-class _Loan:
-    """An `result.offload.Loan`, with which the door comes back too."""
+class _Offload:
+    """An `result.offload.Offload`, with which the door comes back too."""
 
-    def __init__(self, loan: RelayLoan, statements: ClientStatements, lent: list[tuple[Relayed, Route]], adopt: Adopt) -> None:
-        self._loan = loan
+    def __init__(self, offload: RelayOffload, statements: ClientStatements, offloaded: list[tuple[Relayed, Route]], adopt: Adopt) -> None:
+        self._offload = offload
         self._statements = statements
         self._server = statements.server
-        self._lent = lent
+        self._offloaded = offloaded
         self._adopt = adopt
 
     def is_over(self) -> bool:
-        return self._loan.is_over()
+        return self._offload.is_over()
 
     def take_count(self) -> int:
         """The session counts what the thread has answered since the last call."""
-        counts = self._loan.take_counts()
+        counts = self._offload.take_counts()
         for place, times in enumerate(counts):
             if times:
                 self._count(place, times)
@@ -137,17 +137,17 @@ class _Loan:
         return sum(counts)
 
     def _count(self, place: int, times: int) -> None:
-        statement, route = self._lent[place]
+        statement, route = self._offloaded[place]
         self._statements.asked("Com_stmt_execute" if statement.number else ASKED, times)
         self._statements.count(route, times)
 
     def take_back(self) -> tuple[bytes, bytes]:
-        left = Left(*self._loan.take_back())
-        for (statement, _), types in zip(self._lent, left.types, strict=True):
+        left = Left(*self._offload.take_back())
+        for (statement, _), types in zip(self._offloaded, left.types, strict=True):
             if statement.number:
                 self._server.remembered.prepared[statement.number].types = types
         if left.under_way != NOT_UNDER_WAY:
             self._count(left.under_way, 1)
-            self._adopt(left.payload, self._lent[left.under_way][1].command)
+            self._adopt(left.payload, self._offloaded[left.under_way][1].command)
         self._server.taken_back(left)
         return left.unsent, left.unanswered

@@ -10,11 +10,11 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna import native
-from fauna.result.offload import LentSocket, least_busy, threads_max
+from fauna.result.offload import OffloadedSocket, least_busy, threads_max
 from fauna.router.backend.connection import BackendConnection
 
 if TYPE_CHECKING:
-    from fauna.native.library import RelayLoan, RelayThread
+    from fauna.native.library import RelayOffload, RelayThread
 
 NOT_UNDER_WAY: Final = -1
 
@@ -32,7 +32,7 @@ class Relayed(NamedTuple):
 class Left(NamedTuple):
     """How things stand when a loan is taken back.
 
-    unsent, unanswered             the client's, as `Loan.take_back` gives them
+    unsent, unanswered             the client's, as `Offload.take_back` gives them
     types                          of each statement's parameters
     status, warnings, insert_id    as `ReplyEnd` has them, of the replies that the client has
     under_way                      which of the statements is sent and not answered; the rest is about that one
@@ -68,9 +68,9 @@ class RelayThreads:
         for thread in self._threads:
             thread.allow_until(self._until_s)
 
-    def lend(
-        self, socket: LentSocket, grounds: Sequence[native.Ground], backend: BackendConnection, statements: Sequence[Relayed]
-    ) -> RelayLoan | None:
+    def offload_socket(
+        self, socket: OffloadedSocket, grounds: Sequence[native.Ground], backend: BackendConnection, statements: Sequence[Relayed]
+    ) -> RelayOffload | None:
         """To the thread that has the fewest.  None: none takes it."""
         line = backend.quiet_line()
         if line is None:
@@ -78,7 +78,7 @@ class RelayThreads:
         thread = least_busy(self._threads, self._threads_max, self._start)
         if thread is None:
             return None
-        return thread.lend(
+        return thread.offload_socket(
             socket, tuple(grounds), *line, backend.deprecate_eof, backend.end.status, backend.end.warnings, tuple(statements)
         )
 

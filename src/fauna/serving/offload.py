@@ -7,34 +7,34 @@ from collections.abc import Callable
 from typing import Any
 
 from fauna import native
-from fauna.result.offload import Loan
+from fauna.result.offload import Offload
 
 
-class Loans:
+class Offloads:
     """Of one loop, and used in its thread alone.
 
     bell  what threads ring; None: nothing can be lent"""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
-        self._open: dict[Loan, Callable[[], None]] = {}
+        self._open: dict[Offload, Callable[[], None]] = {}
         library = native.compiled()
         self.bell: Any = library.Bell() if library is not None else None
         if self.bell is not None:
             loop.add_reader(self.bell.fileno(), self._rung)
 
-    def add(self, loan: Loan, is_over: Callable[[], None]) -> None:
+    def add(self, offload: Offload, is_over: Callable[[], None]) -> None:
         """is_over: called when it is, unless it is removed before."""
-        self._open[loan] = is_over
+        self._open[offload] = is_over
 
-    def remove(self, loan: Loan) -> None:
-        del self._open[loan]
+    def remove(self, offload: Offload) -> None:
+        del self._open[offload]
 
     def _rung(self) -> None:
         self.bell.hush()  # first: what ends from here on rings again
-        for loan in [each for each in self._open if each.is_over()]:
-            if loan in self._open:  # the command of one before it may have ended this connection
-                self._open[loan]()
+        for offload in [each for each in self._open if each.is_over()]:
+            if offload in self._open:  # the command of one before it may have ended this connection
+                self._open[offload]()
 
     def close(self) -> None:
         """All have been taken back."""

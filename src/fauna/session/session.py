@@ -23,7 +23,7 @@ from fauna.plan.plan import CachedPlan, Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.writing import InsertPlan
 from fauna.result import LocalInfile, Result
-from fauna.result.offload import Answered, LentRead, LentSocket, ReadLoan
+from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketForms, PacketQuery, Packets
 from fauna.session import run_plans, system_time
 from fauna.session.accounts import dumped_system_tables
@@ -38,7 +38,7 @@ from fauna.session.digest_plans import TogetherOnly, insert_plans, literals_at, 
 from fauna.session.embedded_shards import EmbeddedShards
 from fauna.session.failures import discreet, failed
 from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, plain_rows
-from fauna.session.fastpath.offload import answered_on_loan, lend, text_read
+from fauna.session.fastpath.offload import count_offloaded, offload_socket, text_read
 from fauna.session.fastpath.point_write import packet_write, write
 from fauna.session.fastpath.select import ArgumentsOf, PacketRead, answer, packet_read
 from fauna.session.fastpath.transaction_control import WORDS_CHARACTERS_MAX, of_words
@@ -348,15 +348,15 @@ class Session(State):
         return answer(self, read, packet)
 
     def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[PacketRead, str] | None:
-        """What `lend` takes for texts like this one, which was answered with these columns, and their template."""
+        """What `offload_socket` takes for texts like this one, which was answered with these columns, and their template."""
         return text_read(self, text, columns, query)
 
-    def lend(self, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> ReadLoan | None:
+    def offload_socket(self, reads: Sequence[tuple[PacketRead, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
         """Have a reader thread answer these on the client's socket.  None: it stays with the loop."""
-        return lend(self, reads, socket)
+        return offload_socket(self, reads, socket)
 
-    def answered_on_loan(self, answered: Answered, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
-        answered_on_loan(self, answered, rows, efforts)
+    def count_offloaded(self, answered: OffloadedCounts, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
+        count_offloaded(self, answered, rows, efforts)
 
     def packet_write(self, statement_id: int, types: bytes, codes: bytes) -> KeyedWrite | None:
         """What `write` takes, for a statement that has just run; None: it cannot be run so."""

@@ -8,7 +8,7 @@ from typing import Protocol
 
 from fauna import native
 from fauna.metrics.engine_counters import Paging
-from fauna.result.offload import Answered, LentRead, LentSocket, ReadLoan
+from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
 from fauna.shard.shard import Homes, Shard
@@ -30,13 +30,13 @@ class ChainedShard(Shard, Protocol):
     queue: WriteQueue
     starts: StartGate
 
-    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> ReadLoan | None:
+    def offload_socket(self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], grounds: Sequence[native.Ground]) -> ReadOffload | None:
         """Have a thread answer these queries on a client's socket from the latest state, while all grounds hold.  None: no
         thread takes it.  From the loop's thread only."""
         ...
 
     @property
-    def answered_on_loan(self) -> Answered:
+    def count_offloaded(self) -> OffloadedCounts:
         """How many statements such threads have answered."""
         ...
 

@@ -15,7 +15,7 @@ Reading order: `backend` (what it needs from above), `server`, `connection` (one
     simple_commands       COM_PING, COM_INIT_DB and others
     command_reply         what all of them use: packet ids, waiting, errors, the end of a command
     client_charsets       the client's character sets
-    lending               a socket in the hands of a thread in C: for `lent_reads`, and on a query node for `lent_commands`
+    offloader               a socket in the hands of a thread in C: for `lent_reads`, and on a query node for `lent_commands`
 
 and the pure modules `framing`, `handshake`, `commands`, `values`, `replies`, `rows`, `bulk`, `session_track`, `auth`, `protocol`.
 

@@ -12,7 +12,7 @@ from fauna.errors import SqlError
 from fauna.execute.run import Counts
 from fauna.metrics.engine_counters import Effort
 from fauna.result import LocalInfile, Result
-from fauna.result.offload import Answered, LentRead, LentSocket, ReadLoan
+from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketForms, PacketQuery, Packets
 from fauna.session.arguments import BulkRow
 from fauna.session.charset import Charset
@@ -102,11 +102,11 @@ class Session(Protocol):
         """The same as `packet_read` for a text that was answered with these columns, and the `text_template` of those like it."""
         ...
 
-    def lend(self, reads: Sequence[tuple[Any, LentRead]], socket: LentSocket) -> ReadLoan | None:
+    def offload_socket(self, reads: Sequence[tuple[Any, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
         """Have a reader thread answer these on the client's socket, each with what `answer` takes.  None: it stays here."""
         ...
 
-    def answered_on_loan(self, answered: Answered, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
+    def count_offloaded(self, answered: OffloadedCounts, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
         """That thread has answered so many more, the last one with so many rows."""
         ...
 

@@ -25,7 +25,7 @@ from fauna.wire.cursors import Cursors
 from fauna.wire.execution import Execution
 from fauna.wire.framing import malformed
 from fauna.wire.incoming import Phase
-from fauna.wire.offload_reads import LentReads
+from fauna.wire.offload_reads import ReadOffloader
 from fauna.wire.prepared_statements import PreparedStatements
 from fauna.wire.protocol import (
     CLIENT_LOCAL_FILES,
@@ -59,10 +59,10 @@ class CommandPhase(Phase):
         session.answer_in(execution)
         self._infile = execution.infile
         multi_statements = bool(capabilities & CLIENT_MULTI_STATEMENTS)
-        lent = LentReads(reply, charsets)
-        self._texts = TextStatements(reply, charsets, execution, counters, lent, multi_statements=multi_statements)
+        offloaded = ReadOffloader(reply, charsets)
+        self._texts = TextStatements(reply, charsets, execution, counters, offloaded, multi_statements=multi_statements)
         self._prepared = PreparedStatements(
-            reply, charsets, execution, cursors, counters, lent,
+            reply, charsets, execution, cursors, counters, offloaded,
             bulk_operations=bool(capabilities & MARIADB_CLIENT_STMT_BULK_OPERATIONS),
         )  # fmt: skip
         self._simple = SimpleCommands(reply, charsets, self._texts)

@@ -16,7 +16,7 @@ from typing import Any, Final, Protocol, cast
 from fauna.access.passwords import new_nonce
 from fauna.access.server_keys import Keys
 from fauna.errors import SqlError, error
-from fauna.serving.offload import Loans
+from fauna.serving.offload import Offloads
 from fauna.serving.workers import Workers
 from fauna.serving.writer import Outlets
 from fauna.session.charset import UTF8MB4
@@ -28,7 +28,7 @@ from fauna.wire.backend import Backend
 from fauna.wire.framing import frame
 from fauna.wire.incoming import Incoming, Phase
 from fauna.wire.layers import Layers
-from fauna.wire.offload import Lending
+from fauna.wire.offload import SocketOffloader
 
 log = logging.getLogger("fauna")
 WRITE_BUFFER_HIGH: Final = 512 * 1024
@@ -49,7 +49,7 @@ class Server(Protocol):
     loop: asyncio.AbstractEventLoop
     workers: Workers
     outlets: Outlets
-    loans: Loans
+    offloads: Offloads
     keys: Keys
     authenticator: Authenticator
     counters: Counters
@@ -97,7 +97,7 @@ class Connection(asyncio.Protocol):
         self.write = self.layers.write
         self._unwrap = self.layers.unwrap
         self.incoming = Incoming(self.transport, self.server.loop, self.fail, self.broken)
-        self.lending = Lending(self.transport, self._outlet, self.layers, self.incoming, self.server.loans, self._left_by_thread)
+        self.offloader = SocketOffloader(self.transport, self._outlet, self.layers, self.incoming, self.server.offloads, self._left_by_thread)
         try:
             refusal = self.server.admit(self)
             if refusal is not None:
@@ -214,7 +214,7 @@ class Connection(asyncio.Protocol):
 
     def fail(self, problem: SqlError) -> None:
         """Tell the client what was wrong and end the connection."""
-        self.lending.end()
+        self.offloader.end()
         if not self.closing and not self.lost:
             charset = self.phase.error_charset() if self.phase is not None else UTF8MB4
             try:
@@ -250,19 +250,19 @@ class Connection(asyncio.Protocol):
 
     def _release(self) -> None:
         """No thread has the socket any more: it can be closed."""
-        self.lending.end()
+        self.offloader.end()
         self._outlet.release()
 
     def finish_and_close(self) -> None:
         """End the connection after the running command, or at once when there is none."""
-        self.lending.end()  # a relay thread may have one under way
+        self.offloader.end()  # a relay thread may have one under way
         self.close_when_done = True
         if (not self.incoming.busy or self.phase is None) and not self.closing:
             self.close()
 
     def kill(self) -> None:
         """KILL CONNECTION: stop what runs and end."""
-        self.lending.end()
+        self.offloader.end()
         if self.incoming.busy and self.phase is not None:
             self.phase.session.interrupt()
         self.finish_and_close()

@@ -36,7 +36,7 @@ class Layers:
         return self._compression is not None
 
     @property
-    def can_be_lent(self) -> bool:
+    def can_offload(self) -> bool:
         """Whether a thread in C can do what they do."""
         return self._compression is None and (self._tls is None or self._tls.records is not None)
 

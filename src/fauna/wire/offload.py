@@ -12,8 +12,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final, TypeVar
 
-from fauna.result.offload import LentSocket, Loan
-from fauna.serving.offload import Loans
+from fauna.result.offload import OffloadedSocket, Offload
+from fauna.serving.offload import Offloads
 from fauna.serving.writer import Outlet
 from fauna.wire.incoming import Incoming
 from fauna.wire.layers import Layers
@@ -22,7 +22,7 @@ STREAK_MIN: Final = 8
 STREAK_MAX: Final = 2048
 WORTH_IT: Final = 32
 """So many statements pay for a loan."""
-Lent = TypeVar("Lent", bound=Loan)
+Offloaded = TypeVar("Offloaded", bound=Offload)
 
 
 def next_streak(streak: int, answered: int) -> int:
@@ -34,11 +34,11 @@ def _none() -> int:
     return 0
 
 
-class Lending:
+class SocketOffloader:
     """Of one connection."""
 
     def __init__(
-        self, transport: asyncio.Transport, outlet: Outlet, layers: Layers, incoming: Incoming, loans: Loans,
+        self, transport: asyncio.Transport, outlet: Outlet, layers: Layers, incoming: Incoming, offloads: Offloads,
         received: Callable[[bytes], None],
     ) -> None:  # fmt: skip
         """received: takes bytes of packets."""
@@ -46,9 +46,9 @@ class Lending:
         self._outlet = outlet
         self._layers = layers
         self._incoming = incoming
-        self._loans = loans
+        self._offloads = offloads
         self._received = received
-        self._loan: Loan | None = None
+        self._offload: Offload | None = None
         self._take_count: Callable[[], int] = _none
         self._answered = 0  # of this loan
         self._streak_wanted = STREAK_MIN
@@ -60,51 +60,51 @@ class Lending:
         command = self._incoming.commands
         self._streak = self._streak + 1 if command == self._streak_end + 1 else 1
         self._streak_end = command
-        return self._streak >= self._streak_wanted and self._layers.can_be_lent
+        return self._streak >= self._streak_wanted and self._layers.can_offload
 
-    def lend(self, borrow: Callable[[LentSocket], Lent | None], take_count: Callable[[Lent], int]) -> None:
+    def offload_socket(self, accept_socket: Callable[[OffloadedSocket], Offloaded | None], take_count: Callable[[Offloaded], int]) -> None:
         """If nothing is on its way in either direction.
 
         take_count: tells the session what the thread has answered since the last call, and gives how many that are."""
-        incoming, transport, bell = self._incoming, self._transport, self._loans.bell
+        incoming, transport, bell = self._incoming, self._transport, self._offloads.bell
         self._streak = self._answered = 0
-        loan = None
+        offload = None
         if bell is not None and incoming.straight:
             self._outlet.flush()
             if not transport.is_closing() and not transport.get_write_buffer_size():
                 descriptor = transport.get_extra_info("socket").fileno()
-                loan = borrow(LentSocket(descriptor, self._layers.tls_records, bell, incoming.straight_bytes_max))
-        if loan is None:
+                offload = accept_socket(OffloadedSocket(descriptor, self._layers.tls_records, bell, incoming.straight_bytes_max))
+        if offload is None:
             self._streak_wanted = next_streak(self._streak_wanted, 0)
             return
         transport.pause_reading()
-        self._loan, self._take_count = loan, partial(take_count, loan)
-        self._loans.add(loan, self.recall)
+        self._offload, self._take_count = offload, partial(take_count, offload)
+        self._offloads.add(offload, self.recall)
 
     def sweep(self) -> None:
         """Once a second."""
-        if self._loan is not None and not self._count():
+        if self._offload is not None and not self._count():
             self.recall()
 
     def end(self) -> None:
         """Before the socket is written to or closed.  A command that has come meanwhile is not answered."""
-        if self._loan is not None:
-            self._take_back(self._loan)
+        if self._offload is not None:
+            self._take_back(self._offload)
 
     def recall(self) -> None:
         """The loop goes on with the client, who is lent."""
-        assert self._loan is not None
-        unanswered = self._take_back(self._loan)
+        assert self._offload is not None
+        unanswered = self._take_back(self._offload)
         self._streak_wanted = next_streak(self._streak_wanted, self._answered)
         if not self._transport.is_closing():
             self._transport.resume_reading()
             self._layers.flush()
             self._received(unanswered)
 
-    def _take_back(self, loan: Loan) -> bytes:
-        unsent, unanswered = loan.take_back()
-        self._loan = None
-        self._loans.remove(loan)
+    def _take_back(self, offload: Offload) -> bytes:
+        unsent, unanswered = offload.take_back()
+        self._offload = None
+        self._offloads.remove(offload)
         self._count()
         self._take_count = _none
         if unsent and not self._transport.is_closing():

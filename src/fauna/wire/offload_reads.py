@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final
 
 from fauna.metrics.engine_counters import Effort
-from fauna.result.offload import Answered, LentRead, ReadLoan
+from fauna.result.offload import OffloadedCounts, OffloadedRead, ReadOffload
 from fauna.result.packets import PacketForm, PacketQuery
 from fauna.sqltypes import ResultColumn
 from fauna.wire import replies
@@ -17,14 +17,14 @@ from fauna.wire.native_format import template_codes
 from fauna.wire.prepared_statement import PreparedStatement
 from fauna.wire.protocol import SERVER_STATUS_AUTOCOMMIT, SERVER_STATUS_IN_TRANS
 
-LENT_MAX: Final = 32
+OFFLOADED_MAX: Final = 32
 """Prepared statements, and as many shapes of texts."""
 TEXT_CHARACTERS_MAX: Final = 4096
 _OF_TRANSACTIONS: Final = SERVER_STATUS_AUTOCOMMIT | SERVER_STATUS_IN_TRANS
-_Found = tuple[object, LentRead]
+_Found = tuple[object, OffloadedRead]
 
 
-class LentReads:
+class ReadOffloader:
     """It is told of each such answer, and lends the socket when there have been enough in a row."""
 
     def __init__(self, reply: CommandReply, charsets: ClientCharsets) -> None:
@@ -36,17 +36,17 @@ class LentReads:
 
     def executed(self, statement: PreparedStatement, status: int) -> None:
         if self._counts(status):
-            if len(self._prepared) >= LENT_MAX and statement.statement_id not in self._prepared:
+            if len(self._prepared) >= OFFLOADED_MAX and statement.statement_id not in self._prepared:
                 self._prepared.clear()
             self._prepared[statement.statement_id] = statement
-            self._lend_if_earned()
+            self._offload_if_earned()
 
     def queried(self, text: str, columns: tuple[ResultColumn, ...], status: int) -> None:
         if self._counts(status) and len(text) <= TEXT_CHARACTERS_MAX:
-            if len(self._texts) >= LENT_MAX and id(columns) not in self._texts:
+            if len(self._texts) >= OFFLOADED_MAX and id(columns) not in self._texts:
                 self._texts.clear()
             self._texts[id(columns)] = text, columns
-            self._lend_if_earned()
+            self._offload_if_earned()
 
     def closed(self, statement_id: int) -> None:
         self._prepared.pop(statement_id, None)
@@ -54,25 +54,25 @@ class LentReads:
     def _counts(self, status: int) -> bool:
         return status & _OF_TRANSACTIONS == SERVER_STATUS_AUTOCOMMIT
 
-    def _lend_if_earned(self) -> None:
-        lending, session = self._reply.connection.lending, self._session
-        if lending.is_earned():
+    def _offload_if_earned(self) -> None:
+        offloader, session = self._reply.connection.offloader, self._session
+        if offloader.is_earned():
             found = [self._of_prepared(statement) for statement in self._prepared.values()]
             found += [self._of_text(text, columns) for text, columns in self._texts.values()]
-            lending.lend(partial(session.lend, [each for each in found if each is not None]), self._count)
+            offloader.offload_socket(partial(session.offload_socket, [each for each in found if each is not None]), self._count)
 
-    def _count(self, loan: ReadLoan) -> int:
-        statements, prepared, rows = loan.take_count()
+    def _count(self, offload: ReadOffload) -> int:
+        statements, prepared, rows = offload.take_count()
         if statements:
-            efforts = [(Effort(*effort), times) for times, *effort in loan.take_efforts() if times]
-            self._session.answered_on_loan(Answered(statements, prepared), rows, efforts)
+            efforts = [(Effort(*effort), times) for times, *effort in offload.take_efforts() if times]
+            self._session.count_offloaded(OffloadedCounts(statements, prepared), rows, efforts)
         return statements
 
     def _of_prepared(self, statement: PreparedStatement) -> _Found | None:
         kept, charsets = statement.kept, self._charsets
         if kept is None or kept.formats is not charsets.binary or not statement.is_plain(kept.client, charsets.client):
             return None
-        return kept.read, self._lent(statement.statement_id, b"", kept.query, kept.head)
+        return kept.read, self._offloaded(statement.statement_id, b"", kept.query, kept.head)
 
     def _of_text(self, text: str, columns: tuple[ResultColumn, ...]) -> _Found | None:
         formats = self._charsets.text.of(columns)
@@ -85,9 +85,9 @@ class LentReads:
         if found is None or codes is None:
             return None
         query.codes = codes
-        return found[0], self._lent(0, found[1].encode("utf-8", "surrogateescape"), query, formats.head(1))
+        return found[0], self._offloaded(0, found[1].encode("utf-8", "surrogateescape"), query, formats.head(1))
 
-    def _lent(self, statement_id: int, template: bytes, query: PacketQuery, head: bytes) -> LentRead:
+    def _offloaded(self, statement_id: int, template: bytes, query: PacketQuery, head: bytes) -> OffloadedRead:
         status, deprecate_eof = self._session.status, self._reply.deprecate_eof
         between = b"" if deprecate_eof else replies.eof(query.form.sequence - 1, status, 0, False)
-        return LentRead(statement_id, template, query, head + between, replies.eof(0, status, 0, deprecate_eof))
+        return OffloadedRead(statement_id, template, query, head + between, replies.eof(0, status, 0, deprecate_eof))

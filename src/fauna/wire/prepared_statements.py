@@ -19,7 +19,7 @@ from fauna.wire.command_reply import CommandReply
 from fauna.wire.cursors import Cursors
 from fauna.wire.execution import Execution
 from fauna.wire.native_format import argument_codes
-from fauna.wire.offload_reads import LentReads
+from fauna.wire.offload_reads import ReadOffloader
 from fauna.wire.prepared_statement import KeptAnswer, KeptWrite, PreparedStatement
 from fauna.wire.row_codec import Param
 
@@ -41,7 +41,7 @@ class PreparedStatements:
         execution: Execution,
         cursors: Cursors,
         counters: Counters,
-        lent: LentReads,
+        offloaded: ReadOffloader,
         *,
         bulk_operations: bool,
     ) -> None:
@@ -56,13 +56,13 @@ class PreparedStatements:
         self._bulk_operations = bulk_operations
         self._statements: dict[int, PreparedStatement] = {}
         self._last: PreparedStatement | None = None
-        self._lent = lent
+        self._offloaded = offloaded
 
     def forget(self) -> None:
         """The session has none any more."""
         for statement in self._statements.values():
             statement.reset()
-            self._lent.closed(statement.statement_id)
+            self._offloaded.closed(statement.statement_id)
         self._statements.clear()
         self._last = None
 
@@ -173,7 +173,7 @@ class PreparedStatements:
         if not reply.incoming.idle:
             reply.end()
         elif not warnings:
-            self._lent.executed(statement, status)
+            self._offloaded.executed(statement, status)
         return True
 
     def _has_written(self, statement: PreparedStatement, kept: KeptWrite, payload: bytes) -> bool:
@@ -282,5 +282,5 @@ class PreparedStatements:
             self._last = None
         statement.reset()
         del self._statements[statement.statement_id]
-        self._lent.closed(statement.statement_id)
+        self._offloaded.closed(statement.statement_id)
         self._session.close_prepared(statement.statement_id)

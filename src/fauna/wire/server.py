@@ -14,7 +14,7 @@ from typing import Any, Final
 from fauna.access.password_cache import KnownPasswords
 from fauna.access.server_keys import Keys, load_keys
 from fauna.errors import SqlError, error
-from fauna.serving.offload import Loans
+from fauna.serving.offload import Offloads
 from fauna.serving.ports import Port
 from fauna.serving.workers import Workers, submit
 from fauna.serving.writer import Outlets
@@ -60,7 +60,7 @@ class WireServer:
         self.loop: asyncio.AbstractEventLoop
         self.workers: Workers
         self.outlets: Outlets
-        self.loans: Loans
+        self.offloads: Offloads
         self.keys: Keys
         self.authenticator: Authenticator
         self._clients_max = sys.maxsize  # by the limit on open files
@@ -101,7 +101,7 @@ class WireServer:
             getattr(self.backend, "login_delays", None),
         )  # fmt: skip
         self.outlets = Outlets(self.loop)
-        self.loans = Loans(self.loop)
+        self.offloads = Offloads(self.loop)
         self._bound_clients()
         self._listening = port or Port(settings.host, settings.port)
         await self._listening.listen(self._accept, BACKLOG)
@@ -134,7 +134,7 @@ class WireServer:
         if self._sweep_timer is not None:
             self._sweep_timer.cancel()
         self.outlets.close()
-        self.loans.close()
+        self.offloads.close()
         for close in (self.workers.close, self._verifies.shutdown, self._infiles.shutdown):
             await self.loop.run_in_executor(None, close)
 
@@ -194,7 +194,7 @@ class WireServer:
         connect_timeout_s = self._variables()["connect_timeout"]
         for connection, timeouts in list(self._connections.items()):
             try:
-                connection.lending.sweep()
+                connection.offloader.sweep()
                 timeouts.check(now, connect_timeout_s)
             except Exception:  # noqa: BLE001 (logged or handed on)
                 log.exception("connection %d could not be swept", connection.connection_id)

@@ -12,14 +12,14 @@ from fauna.sqltypes import MustMove, MustWait
 from fauna.wire.client_charsets import NEVER_SET, ClientCharsets, may_set
 from fauna.wire.command_reply import CommandReply
 from fauna.wire.execution import Execution
-from fauna.wire.offload_reads import LentReads
+from fauna.wire.offload_reads import ReadOffloader
 
 
 class TextStatements:
     """multi_statements  a text may have several"""
 
     def __init__(
-        self, reply: CommandReply, charsets: ClientCharsets, execution: Execution, counters: Counters, lent: LentReads, *,
+        self, reply: CommandReply, charsets: ClientCharsets, execution: Execution, counters: Counters, offloaded: ReadOffloader, *,
         multi_statements: bool,
     ) -> None:  # fmt: skip
         self.multi_statements = multi_statements
@@ -28,7 +28,7 @@ class TextStatements:
         self._charsets = charsets
         self._execution = execution
         self._counters = counters
-        self._lent = lent
+        self._offloaded = offloaded
 
     def com_query(self, payload: bytes) -> None:
         """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_query.html"""
@@ -69,7 +69,7 @@ class TextStatements:
         else:
             execution.tell(result)
             if type(result) is Result and result.packets is not None and result.columns and not result.warnings:
-                self._lent.queried(whole, result.columns, result.status)
+                self._offloaded.queried(whole, result.columns, result.status)
 
     def _read_long(self, payload: bytes) -> list[str]:
         """In a worker: the statements of a long text."""

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 from fauna import native
 from fauna.cluster.failover.fence import NOT_DONE
 from fauna.errors import error
-from fauna.result.offload import LentSocket
+from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.connection import BackendConnection
 from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST
 from fauna.router.backend.session_state import Prepared, Remembered
@@ -18,7 +18,7 @@ from fauna.router.rewrite.key_errors import OF_KEYS, with_last
 from fauna.wire.protocol import MARIADB_CLIENT_EXTENDED_METADATA
 
 if TYPE_CHECKING:
-    from fauna.native.library import RelayLoan
+    from fauna.native.library import RelayOffload
 
 IN_TRANSACTION: Final = 1
 AUTOCOMMIT: Final = 2
@@ -249,21 +249,21 @@ class ServerSession:
     # --- in the hands of a relay thread ----------------------------------------------------------------------------------
 
     @property
-    def can_be_lent(self) -> bool:
+    def can_offload(self) -> bool:
         backends, backend = self._backends, self.backend
         is_idle = backend is not None and backend.open and self._is_at_rest and not self.killed and not self._state_lost
         return is_idle and backends.current and not backends.alone and backends.has_spare(self)
 
-    def lend(
-        self, socket: LentSocket, grounds: Sequence[native.Ground], statements: Sequence[Relayed], recall: Callable[[], None]
-    ) -> RelayLoan | None:
+    def offload_socket(
+        self, socket: OffloadedSocket, grounds: Sequence[native.Ground], statements: Sequence[Relayed], recall: Callable[[], None]
+    ) -> RelayOffload | None:
         """Its door, with the client's socket.  recall: has the loan taken back."""
         assert self.backend is not None
-        loan = self._backends.threads.lend(socket, grounds, self.backend, statements)
-        if loan is not None:
+        offload = self._backends.threads.offload_socket(socket, grounds, self.backend, statements)
+        if offload is not None:
             self.backend.transport.pause_reading()
             self._recall = recall
-        return loan
+        return offload
 
     def recall(self) -> None:
         """Before anything is asked of it or done to its door from outside: what stands here is true again."""

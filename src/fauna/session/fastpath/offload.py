@@ -10,7 +10,7 @@ from fauna.catalog.placement import SINGLE_SHARD
 from fauna.metrics.engine_counters import Effort
 from fauna.parser.normalize import lift
 from fauna.parser.text_template import text_template
-from fauna.result.offload import Answered, LentRead, LentSocket, ReadLoan
+from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketQuery
 from fauna.session.fastpath.guard import may_run, plain_query
 from fauna.session.fastpath.select import PacketRead, run_by
@@ -37,7 +37,7 @@ def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], quer
     return (PacketRead(text, plan, scope.key, query), template) if template is not None else None
 
 
-def lend(session: State, reads: Sequence[tuple[PacketRead, LentRead]], socket: LentSocket) -> ReadLoan | None:
+def offload_socket(session: State, reads: Sequence[tuple[PacketRead, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
     """Right after C has answered a query without a warning, which is how each of the thread's statements leaves the session.
 
     Until the loan is taken back the session changes only from outside: by another catalog, or by its rights."""
@@ -45,14 +45,14 @@ def lend(session: State, reads: Sequence[tuple[PacketRead, LentRead]], socket: L
     grounds = [(each, each.number()) for each in (storage.catalogs, session.asked)]  # before what they stand for is looked at
     if transactions.explicit or not transactions.autocommit or storage.gate is not None:
         return None
-    lent = [as_lent for read, as_lent in reads if may_run(session, read.scope_key, read.plan.needs)]
-    return storage.shards[SINGLE_SHARD].lend(socket, lent, grounds) if lent else None
+    offloaded = [as_offloaded for read, as_offloaded in reads if may_run(session, read.scope_key, read.plan.needs)]
+    return storage.shards[SINGLE_SHARD].offload_socket(socket, offloaded, grounds) if offloaded else None
 
 
-def answered_on_loan(session: State, answered: Answered, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
+def count_offloaded(session: State, answered: OffloadedCounts, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
     """A reader thread has answered so many more, the last one with so many rows.  efforts: each of so many statements."""
     for effort, statements in efforts:
         session.tally.worked(effort, statements)
-    session.tally.add_on_loan(answered)
+    session.tally.add_offloaded(answered)
     session.diagnostics.found_rows = rows
     session.statement.started_s = time()

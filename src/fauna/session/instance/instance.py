@@ -124,7 +124,7 @@ class Node:
         )
         self.table_locks = TableLocks(SystemClock())
         self.sessions = Sessions()
-        self.sessions.counters.on_loan = lambda: storage.shards[0].answered_on_loan
+        self.sessions.counters.offloaded_count = lambda: storage.shards[0].count_offloaded
         self.event_runs = EventRuns()
         self.functions = ProgramFunctions()
         self.audit: Trail = Trail(storage, settings.audit_retention, self.sessions.ask_rights)

@@ -143,7 +143,7 @@ class Sessions:
     def statistics(self) -> str:
         """What COM_STATISTICS answers."""
         uptime = int(time.monotonic() - self.started)
-        questions = self.counters.questions + self.counters.on_loan().selects
+        questions = self.counters.questions + self.counters.offloaded_count().selects
         return (
             f"Uptime: {uptime}  Threads: {len(self._by_id)}  Questions: {questions}  "
             f"Slow queries: {sum(each.get('Slow_queries', 0) for each in self.tallies())}  Opens: 0  Open tables: 0  "

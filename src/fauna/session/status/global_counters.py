@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from fauna.errors import error
-from fauna.result.offload import Answered
+from fauna.result.offload import OffloadedCounts
 
 NEVER: Final = tuple(
     """Key_blocks_not_flushed Key_blocks_unused Key_blocks_used Key_read_requests Key_reads Key_write_requests Key_writes
@@ -34,7 +34,7 @@ class Counters:
     """Written by the event loop alone, so without locks.
 
     questions         statements that clients sent: queries and executions of prepared ones; and besides
-    on_loan           those that reader threads have answered
+    offloaded_count           those that reader threads have answered
     connections       attempts to connect, refused ones too
     connections_max   the most that were open at once
     aborted_connects  attempts that did not come to a session
@@ -44,7 +44,7 @@ class Counters:
     """
 
     questions: int = 0
-    on_loan: Callable[[], Answered] = Answered
+    offloaded_count: Callable[[], OffloadedCounts] = OffloadedCounts
     connections: int = 0
     connections_max: int = 0
     aborted_connects: int = 0

@@ -23,14 +23,14 @@ from fauna.parser.ast import routines as routine_ast
 from fauna.parser.ast import triggers as trigger_ast
 from fauna.plan.plan import Plan
 from fauna.plan.writing import InsertPlan, RowwiseDeletePlan, RowwiseUpdatePlan, UpdatePlan
-from fauna.result.offload import Answered
+from fauna.result.offload import OffloadedCounts
 
-ON_LOAN: Final = "Fauna_reader_thread_selects"
+OFFLOADED: Final = "Fauna_reader_thread_selects"
 """SELECTs that reader threads have answered.  They are part of the counters of such statements only when shown."""
 RELAYED: Final = "Fauna_relay_thread_statements"
 """What relay threads of a query node have handed on and back, up to a second ago."""
 ASKED: Final = "texts that were sent"
-_PREPARED_ON_LOAN: Final = "of these prepared"
+_PREPARED_OFFLOADED: Final = "of these prepared"
 
 
 class Tally(defaultdict[str, int]):
@@ -49,17 +49,17 @@ class Tally(defaultdict[str, int]):
         self[com] += 1
         self[changed] += rows
 
-    def add_on_loan(self, answered: Answered) -> None:
-        self[ON_LOAN] += answered.selects
-        self[_PREPARED_ON_LOAN] += answered.prepared
+    def add_offloaded(self, answered: OffloadedCounts) -> None:
+        self[OFFLOADED] += answered.selects
+        self[_PREPARED_OFFLOADED] += answered.prepared
 
     @property
-    def on_loan(self) -> Answered:
-        return Answered(self.get(ON_LOAN, 0), self.get(_PREPARED_ON_LOAN, 0))
+    def offloaded_count(self) -> OffloadedCounts:
+        return OffloadedCounts(self.get(OFFLOADED, 0), self.get(_PREPARED_OFFLOADED, 0))
 
     @property
     def questions(self) -> int:
-        return self.get(ASKED, 0) + self.get("Com_stmt_execute", 0) + self.get(ON_LOAN, 0)
+        return self.get(ASKED, 0) + self.get("Com_stmt_execute", 0) + self.get(OFFLOADED, 0)
 
     def waited_for_row(self, waited_s: float) -> None:
         self["Innodb_row_lock_waits"] += 1
@@ -190,13 +190,13 @@ _NAMES: Final = frozenset(
 )
 
 
-def shown(tallies: Iterable[Mapping[str, int]], on_loan: Answered) -> list[tuple[str, str]]:
-    """Each counter there is, summed up.  on_loan: the statements of these sessions that reader threads have answered."""
+def shown(tallies: Iterable[Mapping[str, int]], offloaded_count: OffloadedCounts) -> list[tuple[str, str]]:
+    """Each counter there is, summed up.  offloaded_count: the statements of these sessions that reader threads have answered."""
     total = Tally()
     for each in tallies:
         total.add(each)
-    total.add({"Com_select": on_loan.selects, "Com_stmt_execute": on_loan.prepared})
+    total.add({"Com_select": offloaded_count.selects, "Com_stmt_execute": offloaded_count.prepared})
     rows = [(name, str(total.get(name, 0))) for name in _NAMES]
-    rows.append((ON_LOAN, str(on_loan.selects)))
+    rows.append((OFFLOADED, str(offloaded_count.selects)))
     rows.append(("Innodb_row_lock_time_avg", str(total["Innodb_row_lock_time"] // (total["Innodb_row_lock_waits"] or 1))))
     return rows + [(handler, str(total.get(name, 0))) for name, handler in _OF_ROWS.items()]

@@ -30,13 +30,13 @@ def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
     """Ssl_… is the session's own, whatever the scope."""
     node, sessions = session.node, session.node.sessions
     counters = sessions.counters
-    on_loan = counters.on_loan()
-    queries = counters.questions + on_loan.selects
+    offloaded_count = counters.offloaded_count()
+    queries = counters.questions + offloaded_count.selects
     if scope == "SESSION":
         own = session.tally
-        counted, questions, (received, sent) = shown([own], own.on_loan), own.questions, session.client.traffic()
+        counted, questions, (received, sent) = shown([own], own.offloaded_count), own.questions, session.client.traffic()
     else:
-        counted, questions = shown(sessions.tallies(), on_loan), queries
+        counted, questions = shown(sessions.tallies(), offloaded_count), queries
         received, sent = counters.traffic()
     return [
         *counted,

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import apsw
 
 from fauna import native
-from fauna.result.offload import Answered, LentRead, LentSocket, ReadLoan, least_busy, threads_max
+from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload, least_busy, threads_max
 from fauna.shard.sqlite.fastpath_reader import PACKETS_BYTES_MAX
 from fauna.shard.sqlite.settings import EngineSettings
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class ReaderThreads:
-    """`lend` is called in the event loop's thread, the others in any."""
+    """`offload_socket` is called in the event loop's thread, the others in any."""
 
     def __init__(self, connect: Callable[[], apsw.Connection], commits: native.Generation, settings: EngineSettings) -> None:
         """connect: opens a connection that knows no function of Python's."""
@@ -33,7 +33,7 @@ class ReaderThreads:
         self._threads_max = threads_max() if self._library is not None else 0
         self._may_last = True
 
-    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> ReadLoan | None:
+    def offload_socket(self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], grounds: Sequence[native.Ground]) -> ReadOffload | None:
         """To the thread that has the fewest.  None: none takes it."""
         thread = least_busy(self._threads, self._threads_max, self._start)
         if thread is None:
@@ -42,7 +42,7 @@ class ReaderThreads:
             (number, text, each.sql, each.codes, each.types, each.form.format, each.form.sequence, each.form.sort, head, end)
             for number, text, each, head, end in reads
         )
-        return thread.lend(socket, tuple(grounds), terms, self._settings.inline_rows, PACKETS_BYTES_MAX)
+        return thread.offload_socket(socket, tuple(grounds), terms, self._settings.inline_rows, PACKETS_BYTES_MAX)
 
     def _start(self) -> None:
         """Where files or memory have run out those that there are go on, and the loop."""
@@ -61,9 +61,9 @@ class ReaderThreads:
         thread.let_last(self._may_last)  # once it is listed: `let_last` may be called at any time
 
     @property
-    def answered(self) -> Answered:
+    def answered(self) -> OffloadedCounts:
         """By all of them, ever."""
-        return Answered(*map(sum, zip(*[thread.answered() for thread in self._threads], strict=True)))
+        return OffloadedCounts(*map(sum, zip(*[thread.answered() for thread in self._threads], strict=True)))
 
     def let_last(self, may: bool) -> None:
         """Whether their read transactions may stay open from one statement to the next."""

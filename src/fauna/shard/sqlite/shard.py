@@ -18,7 +18,7 @@ from fauna.directories import sync_directory
 from fauna.errors import FaunaError, StartError, error
 from fauna.metrics.engine_counters import Paging
 from fauna.operating_system import sync_data
-from fauna.result.offload import Answered, LentRead, LentSocket, ReadLoan
+from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketForm, PacketQuery, Packets
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.deadlocks import Owner, WaitGraph
@@ -200,11 +200,11 @@ class SqliteShard(ShardParts):
         finally:
             self.lasting_reads.done(handle)
 
-    def lend(self, socket: LentSocket, reads: Sequence[LentRead], grounds: Sequence[native.Ground]) -> ReadLoan | None:
-        return self._reader_threads.lend(socket, reads, grounds)
+    def offload_socket(self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], grounds: Sequence[native.Ground]) -> ReadOffload | None:
+        return self._reader_threads.offload_socket(socket, reads, grounds)
 
     @property
-    def answered_on_loan(self) -> Answered:
+    def count_offloaded(self) -> OffloadedCounts:
         return self._reader_threads.answered
 
     def packet_source(self, sql: str, params: Params, form: PacketForm, watch: Watch | None) -> PacketStream | None:
