@@ -253,8 +253,8 @@ class Ticket(Protocol):
         ...
 
     def on_done(self, callback: Callable[[], None]) -> None: ...
-    def rings(self, bell: Any) -> bool:
-        """Have `bell` (see `fauna.native`) rung when it is done, without Python.  False: only `on_done` can tell."""
+    def rings(self, notifier: Any) -> bool:
+        """Have `notifier` (see `fauna.native`) rung when it is done, without Python.  False: only `on_done` can tell."""
         ...
     def check(self) -> None:
         """Raise the error the ticket failed with (lock wait timeout, disk full), if it did."""

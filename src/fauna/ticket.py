@@ -38,7 +38,7 @@ class OneShot:
         if self._done:
             self._call_back()
 
-    def rings(self, bell: Any) -> bool:
+    def rings(self, notifier: Any) -> bool:
         return False
 
     def wait(self, timeout_s: float | None = None) -> bool:

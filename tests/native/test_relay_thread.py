@@ -53,10 +53,10 @@ class Line:
         library = native.compiled()
         self.client, self.offloaded_client = socket.socketpair()
         self.server, self.offloaded_server = socket.socketpair()
-        self.bell, self.ground, self.thread = library.Bell(), library.Generation(), library.RelayThread()
+        self.notifier, self.ground, self.thread = library.Notifier(), library.Generation(), library.RelayThread()
         self.thread.allow_until(time.monotonic() + allowed_s)
         self.offload = self.thread.offload_socket(
-            OffloadedSocket(self.offloaded_client.fileno(), None, self.bell, 1 << 20), ((self.ground, 0),), self.offloaded_server.fileno(),
+            OffloadedSocket(self.offloaded_client.fileno(), None, self.notifier, 1 << 20), ((self.ground, 0),), self.offloaded_server.fileno(),
             tls and tls.records, deprecate_eof, 2, 0, STATEMENTS,
         )  # fmt: skip
 
@@ -70,12 +70,12 @@ class Line:
 
     def next_of(self, end):
         """What comes there; b"": the loan is over instead."""
-        ready = select.select([end, self.bell], [], [], WAIT_S)[0]
+        ready = select.select([end, self.notifier], [], [], WAIT_S)[0]
         assert ready
         return end.recv(1 << 20) if end in ready else b""
 
     def over(self):
-        assert select.select([self.bell], [], [], WAIT_S)[0] and self.offload.is_over()
+        assert select.select([self.notifier], [], [], WAIT_S)[0] and self.offload.is_over()
         return Left(*self.offload.take_back())
 
 

@@ -18,12 +18,12 @@ static int read_ground(Ground *self, PyObject *given) {
 }
 
 static int read_terms(Offload *self, PyObject *socket, PyObject *grounds) {
-  PyObject *bell, *tls;
+  PyObject *notifier, *tls;
   Py_ssize_t payload_bytes_max;
   if (!PyTuple_Check(socket) || !PyTuple_Check(grounds)) return is_wrong("the socket and the grounds are tuples");
-  if (!PyArg_ParseTuple(socket, "iOOn", &self->client.socket, &tls, &bell, &payload_bytes_max) || !read_tls(&self->client.tls, tls))
+  if (!PyArg_ParseTuple(socket, "iOOn", &self->client.socket, &tls, &notifier, &payload_bytes_max) || !read_tls(&self->client.tls, tls))
     return 0;
-  if ((self->bell = PyObject_AsFileDescriptor(bell)) < 0) return 0; /* it is open as long as `terms` has the bell */
+  if ((self->notifier = PyObject_AsFileDescriptor(notifier)) < 0) return 0; /* it is open as long as `terms` has the bell */
   if (PyTuple_Size(grounds) > GROUNDS_MAX) return is_wrong("too many grounds");
   self->payload_bytes_max = (size_t)payload_bytes_max;
   for (; self->ground_count < PyTuple_Size(grounds); self->ground_count++)

@@ -39,7 +39,7 @@ typedef struct {
   PyObject *worker; /* NULL once it is taken back */
   int slot;           /* among that one's loans */
   Line client, server; /* server: a second one that is lent with it; its socket is -1 where there is none */
-  int bell;
+  int notifier;
   size_t payload_bytes_max;
   Ground grounds[GROUNDS_MAX];
   Py_ssize_t ground_count;

@@ -32,7 +32,7 @@ static void serve_polled(OffloadWorker *self, uint32_t known_by) {
   if (self->watchers) pthread_cond_broadcast(&self->served);
   if (goes_on) return;
   end_offload(self, offload);
-  eventfd_write(offload->bell, 1);
+  eventfd_write(offload->notifier, 1);
 }
 
 static void *run(void *given) {
@@ -109,7 +109,7 @@ static void stop(OffloadWorker *self) {
     if (offload == NULL || offload->is_over) continue; /* who has ended it leaves it */
     self->leave(offload);
     end_offload(self, offload);
-    eventfd_write(offload->bell, 1);
+    eventfd_write(offload->notifier, 1);
   }
   pthread_mutex_unlock(&self->lock);
 }

@@ -32,7 +32,7 @@ typedef struct Outlet Outlet;
 typedef struct {
   PyObject_HEAD
   PyObject *call_soon; /* the loop's */
-  int bell;            /* rung when a socket is full */
+  int notifier;            /* rung when a socket is full */
   pid_t process;
   pthread_mutex_t lock; /* never held while something is sent */
   pthread_cond_t sent;
@@ -89,7 +89,7 @@ static void send_noted(Sender *self, Outlet *outlet) {
   if (sent > 0) memmove(noted->data, noted->data + sent, noted->size -= (size_t)sent);
   outlet->is_sending = 0;
   outlet->is_full = sent != (ssize_t)size; /* or broken, which the transport meets too */
-  if (outlet->is_full) eventfd_write(self->bell, 1);
+  if (outlet->is_full) eventfd_write(self->notifier, 1);
   if (self->watched) pthread_cond_broadcast(&self->sent);
 }
 
@@ -191,7 +191,7 @@ static PyObject *Sender_turn(PyObject *object, PyObject *nothing) {
 static PyObject *Sender_rung(PyObject *object, PyObject *nothing) {
   (void)nothing;
   eventfd_t times;
-  eventfd_read(((Sender *)object)->bell, &times);
+  eventfd_read(((Sender *)object)->notifier, &times);
   return tidy((Sender *)object) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
@@ -304,14 +304,14 @@ static PyObject *Sender_new(PyTypeObject *type, PyObject *arguments, PyObject *n
   (void)named;
   PyObject *call_soon;
   if (!PyArg_ParseTuple(arguments, "O", &call_soon)) return NULL;
-  int bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (bell < 0) return PyErr_SetFromErrno(PyExc_OSError);
+  int notifier = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (notifier < 0) return PyErr_SetFromErrno(PyExc_OSError);
   Sender *self = (Sender *)PyType_GenericAlloc(type, 0);
   if (self == NULL) {
-    close(bell);
+    close(notifier);
     return NULL;
   }
-  self->bell = bell;
+  self->notifier = notifier;
   self->process = getpid();
   self->call_soon = Py_NewRef(call_soon);
   pthread_mutex_init(&self->lock, NULL); /* on Linux neither fails */
@@ -344,7 +344,7 @@ static void Sender_dealloc(PyObject *object) {
     pthread_cond_destroy(&self->sent);
     pthread_mutex_destroy(&self->lock);
   }
-  close(self->bell);
+  close(self->notifier);
   Py_DECREF(self->call_soon);
   PyObject_Free(object);
   Py_DECREF(type);
@@ -352,7 +352,7 @@ static void Sender_dealloc(PyObject *object) {
 
 static PyObject *Sender_fileno(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  return PyLong_FromLong(((Sender *)object)->bell);
+  return PyLong_FromLong(((Sender *)object)->notifier);
 }
 
 static PyMethodDef Sender_methods[] = {

@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { BELLS_MAX = 4 };
+enum { NOTIFIERS_MAX = 4 };
 static const double LOOKED_AT_SIGNALS_S = 0.1;
 
 /* --- Bell ---------------------------------------------------------------------------------------------------------- */
@@ -22,53 +22,53 @@ static const double LOOKED_AT_SIGNALS_S = 0.1;
 typedef struct {
   PyObject_HEAD
   int descriptor;
-} Bell;
+} Notifier;
 
-static PyTypeObject *BellType = NULL;
+static PyTypeObject *NotifierType = NULL;
 static PyTypeObject *SyncsType = NULL;
 
-static PyObject *Bell_new(PyTypeObject *type, PyObject *arguments, PyObject *named) {
+static PyObject *Notifier_new(PyTypeObject *type, PyObject *arguments, PyObject *named) {
   (void)arguments;
   (void)named;
   int descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (descriptor < 0) return PyErr_SetFromErrno(PyExc_OSError);
-  Bell *self = (Bell *)PyType_GenericAlloc(type, 0);
+  Notifier *self = (Notifier *)PyType_GenericAlloc(type, 0);
   if (self == NULL) close(descriptor);
   else self->descriptor = descriptor;
   return (PyObject *)self;
 }
 
-static void Bell_dealloc(PyObject *object) {
+static void Notifier_dealloc(PyObject *object) {
   PyTypeObject *type = Py_TYPE(object);
-  close(((Bell *)object)->descriptor);
+  close(((Notifier *)object)->descriptor);
   PyObject_Free(object);
   Py_DECREF(type);
 }
 
-static PyObject *Bell_fileno(PyObject *object, PyObject *nothing) {
+static PyObject *Notifier_fileno(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  return PyLong_FromLong(((Bell *)object)->descriptor);
+  return PyLong_FromLong(((Notifier *)object)->descriptor);
 }
 
-static PyObject *Bell_hush(PyObject *object, PyObject *nothing) {
+static PyObject *Notifier_acknowledge(PyObject *object, PyObject *nothing) {
   (void)nothing;
   eventfd_t times;
-  return PyBool_FromLong(eventfd_read(((Bell *)object)->descriptor, &times) == 0);
+  return PyBool_FromLong(eventfd_read(((Notifier *)object)->descriptor, &times) == 0);
 }
 
-static PyMethodDef Bell_methods[] = {
-    {"fileno", Bell_fileno, METH_NOARGS, "The descriptor that can be read once it has rung."},
-    {"hush", Bell_hush, METH_NOARGS, "Whether it has rung since it was hushed."},
+static PyMethodDef Notifier_methods[] = {
+    {"fileno", Notifier_fileno, METH_NOARGS, "The descriptor that can be read once it has rung."},
+    {"acknowledge", Notifier_acknowledge, METH_NOARGS, "Whether it has rung since it was hushed."},
     {NULL, NULL, 0, NULL},
 };
-static PyType_Slot Bell_slots[] = {
-    {Py_tp_new, Bell_new}, {Py_tp_dealloc, Bell_dealloc}, {Py_tp_methods, Bell_methods}, {0, NULL}};
-static PyType_Spec Bell_spec = {"fauna.native.library.Bell", sizeof(Bell), 0, Py_TPFLAGS_DEFAULT, Bell_slots};
+static PyType_Slot Notifier_slots[] = {
+    {Py_tp_new, Notifier_new}, {Py_tp_dealloc, Notifier_dealloc}, {Py_tp_methods, Notifier_methods}, {0, NULL}};
+static PyType_Spec Notifier_spec = {"fauna.native.library.Notifier", sizeof(Notifier), 0, Py_TPFLAGS_DEFAULT, Notifier_slots};
 
 /* --- Syncs --------------------------------------------------------------------------------------------------------- */
 
 typedef struct {
-  Bell *bell; /* kept until the end: nobody else may get its descriptor while it can be rung */
+  Notifier *notifier; /* kept until the end: nobody else may get its descriptor while it can be rung */
   uint64_t asked, told;
 } Listener;
 
@@ -83,7 +83,7 @@ typedef struct {
   uint64_t named, asked; /* the latest commit that anybody has named; that the thread is to sync */
   _Atomic uint64_t synced, times;
   _Atomic int problem; /* errno of the sync that failed: nobody knows what is on disk after it, and nothing is synced any more */
-  Listener listeners[BELLS_MAX];
+  Listener listeners[NOTIFIERS_MAX];
 } Syncs;
 
 static int forks; /* that made this process */
@@ -104,11 +104,11 @@ static void ring(const int *descriptors, int count) {
 static int due(Syncs *self, int *descriptors) {
   int count = 0, failed = atomic_load(&self->problem) != 0;
   uint64_t synced = atomic_load(&self->synced);
-  for (int i = 0; i < BELLS_MAX && self->listeners[i].bell != NULL; i++) {
+  for (int i = 0; i < NOTIFIERS_MAX && self->listeners[i].notifier != NULL; i++) {
     Listener *listener = &self->listeners[i];
     if (listener->asked <= listener->told || (synced <= listener->told && !failed)) continue;
     listener->told = failed ? listener->asked : synced;
-    descriptors[count++] = listener->bell->descriptor;
+    descriptors[count++] = listener->notifier->descriptor;
   }
   return count;
 }
@@ -125,7 +125,7 @@ void begin_to_write(PyObject *syncs) {
 /* By the holder of the lock, which is free meanwhile, when nobody else is at it. */
 static void sync_log(Syncs *self) {
   uint64_t number = self->named;
-  int descriptor = self->descriptor, problem, ringing[BELLS_MAX];
+  int descriptor = self->descriptor, problem, ringing[NOTIFIERS_MAX];
   self->busy = 1;
   pthread_mutex_unlock(&self->lock);
   do problem = fdatasync(descriptor) == 0 ? 0 : errno;
@@ -153,7 +153,7 @@ static void *run(void *given) {
       sync_log(self);
       continue;
     }
-    int ringing[BELLS_MAX], count = due(self, ringing); /* some are when a checkpoint has failed meanwhile */
+    int ringing[NOTIFIERS_MAX], count = due(self, ringing); /* some are when a checkpoint has failed meanwhile */
     if (count == 0) {
       thread_sleep(&self->thread, &self->lock);
       continue;
@@ -240,7 +240,7 @@ static void Syncs_dealloc(PyObject *object) {
     pthread_cond_destroy(&self->ended);
     pthread_mutex_destroy(&self->lock);
   }
-  for (int i = 0; i < BELLS_MAX; i++) Py_XDECREF((PyObject *)self->listeners[i].bell);
+  for (int i = 0; i < NOTIFIERS_MAX; i++) Py_XDECREF((PyObject *)self->listeners[i].notifier);
   PyObject_Free(object);
   Py_DECREF(type);
 }
@@ -303,7 +303,7 @@ static PyObject *Syncs_wait(PyObject *object, PyObject *const *given, Py_ssize_t
 static PyObject *Syncs_ask(PyObject *object, PyObject *const *given, Py_ssize_t count) {
   Syncs *self = (Syncs *)object;
   uint64_t number, latest;
-  if (count != 3 || Py_TYPE(given[2]) != BellType) {
+  if (count != 3 || Py_TYPE(given[2]) != NotifierType) {
     PyErr_SetString(PyExc_TypeError, "ask(number, latest, bell)");
     return NULL;
   }
@@ -312,10 +312,10 @@ static PyObject *Syncs_ask(PyObject *object, PyObject *const *given, Py_ssize_t 
   if (!is_usable(self)) return NULL;
   pthread_mutex_lock(&self->lock);
   int place = 0, asked = 0;
-  while (place < BELLS_MAX && self->listeners[place].bell != NULL && (PyObject *)self->listeners[place].bell != given[2]) place++;
-  if (place < BELLS_MAX && !self->closed && !is_over(self, number) && thread_runs(&self->thread, run, self)) {
+  while (place < NOTIFIERS_MAX && self->listeners[place].notifier != NULL && (PyObject *)self->listeners[place].notifier != given[2]) place++;
+  if (place < NOTIFIERS_MAX && !self->closed && !is_over(self, number) && thread_runs(&self->thread, run, self)) {
     Listener *listener = &self->listeners[place];
-    if (listener->bell == NULL) listener->bell = (Bell *)Py_NewRef(given[2]);
+    if (listener->notifier == NULL) listener->notifier = (Notifier *)Py_NewRef(given[2]);
     if (listener->asked < number) listener->asked = number;
     if (self->named < latest) self->named = latest;
     if (self->asked < number) self->asked = number;
@@ -380,8 +380,8 @@ int add_syncs(PyObject *module) {
     PyErr_NoMemory();
     return -1;
   }
-  BellType = (PyTypeObject *)PyType_FromSpec(&Bell_spec);
-  if (BellType == NULL || PyModule_AddObjectRef(module, "Bell", (PyObject *)BellType) < 0) return -1;
+  NotifierType = (PyTypeObject *)PyType_FromSpec(&Notifier_spec);
+  if (NotifierType == NULL || PyModule_AddObjectRef(module, "Notifier", (PyObject *)NotifierType) < 0) return -1;
   SyncsType = (PyTypeObject *)PyType_FromSpec(&Syncs_spec);
   return SyncsType == NULL ? -1 : PyModule_AddObjectRef(module, "Syncs", (PyObject *)SyncsType);
 }

@@ -15,13 +15,13 @@ THREADS_MAX: Final = 16
 class OffloadedSocket(NamedTuple):
     """descriptor         nobody else reads, writes or closes it until the loan is taken back
     tls                its `TlsRecords`, of which the same holds; None: its bytes are its packets
-    bell               a `Bell` of `fauna.native`'s, which is rung when the loan is over
+    notifier               a `Notifier` of `fauna.native`'s, which is rung when the loan is over
     payload_bytes_max  of a command
     """
 
     descriptor: int
     tls: Any
-    bell: Any
+    notifier: Any
     payload_bytes_max: int
 
 

@@ -13,15 +13,15 @@ from fauna.result.offload import Offload
 class Offloads:
     """Of one loop, and used in its thread alone.
 
-    bell  what threads ring; None: nothing can be lent"""
+    notifier  what threads ring; None: nothing can be lent"""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self._open: dict[Offload, Callable[[], None]] = {}
         library = native.compiled()
-        self.bell: Any = library.Bell() if library is not None else None
-        if self.bell is not None:
-            loop.add_reader(self.bell.fileno(), self._rung)
+        self.notifier: Any = library.Notifier() if library is not None else None
+        if self.notifier is not None:
+            loop.add_reader(self.notifier.fileno(), self._rung)
 
     def add(self, offload: Offload, is_over: Callable[[], None]) -> None:
         """is_over: called when it is, unless it is removed before."""
@@ -31,13 +31,13 @@ class Offloads:
         del self._open[offload]
 
     def _rung(self) -> None:
-        self.bell.hush()  # first: what ends from here on rings again
+        self.notifier.acknowledge()  # first: what ends from here on rings again
         for offload in [each for each in self._open if each.is_over()]:
             if offload in self._open:  # the command of one before it may have ended this connection
                 self._open[offload]()
 
     def close(self) -> None:
         """All have been taken back."""
-        if self.bell is not None:
-            self._loop.remove_reader(self.bell.fileno())
-            self.bell = None
+        if self.notifier is not None:
+            self._loop.remove_reader(self.notifier.fileno())
+            self.notifier = None

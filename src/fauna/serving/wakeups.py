@@ -30,9 +30,9 @@ class Wakeups:
         self._scheduled = False
         self._syncing: list[tuple[Ticket, Callable[[], None]]] = []
         library = native.compiled()
-        self._bell: Any = library.Bell() if library is not None else None
-        if self._bell is not None:
-            loop.add_reader(self._bell.fileno(), self._rung)
+        self._notifier: Any = library.Notifier() if library is not None else None
+        if self._notifier is not None:
+            loop.add_reader(self._notifier.fileno(), self._rung)
 
     def post(self, callback: Callable[[], None]) -> None:
         self._posted.append(callback)
@@ -49,13 +49,13 @@ class Wakeups:
 
     def when_done(self, ticket: Ticket, callback: Callable[[], None]) -> None:
         """From the loop."""
-        if self._bell is not None and ticket.rings(self._bell):
+        if self._notifier is not None and ticket.rings(self._notifier):
             self._syncing.append((ticket, callback))
         else:
             ticket.on_done(partial(self.post, callback))
 
     def _rung(self) -> None:
-        self._bell.hush()  # first: what is synced from here on rings again
+        self._notifier.acknowledge()  # first: what is synced from here on rings again
         tickets, self._syncing = self._syncing, []
         for ticket, callback in tickets:
             if ticket.done():

@@ -66,14 +66,14 @@ class SocketOffloader:
         """If nothing is on its way in either direction.
 
         take_count: tells the session what the thread has answered since the last call, and gives how many that are."""
-        incoming, transport, bell = self._incoming, self._transport, self._offloads.bell
+        incoming, transport, notifier = self._incoming, self._transport, self._offloads.notifier
         self._streak = self._answered = 0
         offload = None
-        if bell is not None and incoming.straight:
+        if notifier is not None and incoming.straight:
             self._outlet.flush()
             if not transport.is_closing() and not transport.get_write_buffer_size():
                 descriptor = transport.get_extra_info("socket").fileno()
-                offload = accept_socket(OffloadedSocket(descriptor, self._layers.tls_records, bell, incoming.straight_bytes_max))
+                offload = accept_socket(OffloadedSocket(descriptor, self._layers.tls_records, notifier, incoming.straight_bytes_max))
         if offload is None:
             self._streak_wanted = next_streak(self._streak_wanted, 0)
             return

@@ -57,8 +57,8 @@ class CommitTicket(OneShot):
         self._callbacks.append(callback)
         self._group.call_back(self)
 
-    def rings(self, bell: Any) -> bool:
-        return self._group.ask(self._number, bell)
+    def rings(self, notifier: Any) -> bool:
+        return self._group.ask(self._number, notifier)
 
     def complete(self, error: FaunaError | None = None) -> None:
         """Call everybody back, now that it is done."""
@@ -122,12 +122,12 @@ class GroupCommit:
             self._call_back()
         return True
 
-    def ask(self, number: int, bell: Any) -> bool:
+    def ask(self, number: int, notifier: Any) -> bool:
         """Have an event loop's bell rung when it `is_over`, without Python.  False: that cannot be."""
         latest = self._latest  # before what it rests on is looked at
         if not self._has_threads or (self._foundation is not None and not self._foundation.is_synced()):
             return False
-        asked: bool = self.syncs.ask(number, latest, bell)
+        asked: bool = self.syncs.ask(number, latest, notifier)
         return asked
 
     def call_back(self, ticket: CommitTicket) -> None:

@@ -50,7 +50,7 @@ class SyncsInPython:
             self._syncing.release()
         return True
 
-    def ask(self, number: int, latest: int, bell: object) -> bool:
+    def ask(self, number: int, latest: int, notifier: object) -> bool:
         """Have a bell rung when a commit `is_over`.  False: nobody rings it, because it is over, or without C."""
         return False
 
