@@ -12,7 +12,7 @@ import pytest
 import uvloop
 
 from fauna import native
-from fauna.serving.writer import Outlets
+from fauna.serving.writer import SocketWriters
 from tests.harness import faunadb
 
 pytestmark = pytest.mark.skipif(
@@ -38,22 +38,22 @@ class Counted:
 class Line(asyncio.Protocol):
     """Our side of a pair of sockets; `peer` is the other."""
 
-    def __init__(self, outlets, peer):
-        self.outlets, self.peer, self.written = outlets, peer, bytearray()
+    def __init__(self, socket_writers, peer):
+        self.socket_writers, self.peer, self.written = socket_writers, peer, bytearray()
 
     def connection_made(self, transport):
         self.transport = Counted(transport)
-        self.outlet = self.outlets.of(self.transport)
+        self.socket_writer = self.socket_writers.of(self.transport)
 
     def connection_lost(self, exc):
-        self.outlet.release()
+        self.socket_writer.release()
 
     def write(self, data):
         self.written += data
-        self.outlet.write(data)
+        self.socket_writer.write(data)
 
     def close(self):
-        self.outlet.release()
+        self.socket_writer.release()
         self.transport.close()
 
     async def all_read(self):
@@ -64,32 +64,32 @@ class Line(asyncio.Protocol):
         return read
 
 
-async def line(outlets, room_bytes=1 << 18):
+async def line(socket_writers, room_bytes=1 << 18):
     ours, peer = socket.socketpair()
     ours.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, room_bytes)
     peer.setblocking(False)
-    _, made = await asyncio.get_running_loop().connect_accepted_socket(lambda: Line(outlets, peer), ours)
+    _, made = await asyncio.get_running_loop().connect_accepted_socket(lambda: Line(socket_writers, peer), ours)
     return made
 
 
 def run(story, loop="uvloop"):
-    async def with_outlets():
-        outlets = Outlets(asyncio.get_running_loop())
+    async def with_socket_writers():
+        socket_writers = SocketWriters(asyncio.get_running_loop())
         try:
-            await asyncio.wait_for(story(outlets), 60)
+            await asyncio.wait_for(story(socket_writers), 60)
         finally:
-            outlets.close()
+            socket_writers.close()
 
     with asyncio.Runner(loop_factory=LOOPS[loop]) as runner:
-        runner.run(with_outlets())
+        runner.run(with_socket_writers())
 
 
 def at_random(seed, loop):
     """Short and long bytes, sockets that are full, and new ones that get the descriptors of those that were closed."""
     dice = random.Random(seed)
 
-    async def story(outlets):
-        lines = [await line(outlets, dice.choice([1, 1 << 18])) for _ in range(dice.choice([3, 8, 50]))]
+    async def story(socket_writers):
+        lines = [await line(socket_writers, dice.choice([1, 1 << 18])) for _ in range(dice.choice([3, 8, 50]))]
         ended = []
         for _ in range(3000):
             at = dice.randrange(len(lines))
@@ -97,7 +97,7 @@ def at_random(seed, loop):
             if dice.random() < 0.01:
                 lines[at].close()
                 ended.append((lines[at], asyncio.create_task(lines[at].all_read())))
-                lines[at] = await line(outlets, dice.choice([1, 1 << 18]))
+                lines[at] = await line(socket_writers, dice.choice([1, 1 << 18]))
             elif dice.random() < 0.1:
                 await asyncio.sleep(0)
         for each in lines:
@@ -123,8 +123,8 @@ def test_the_same_with_many_seeds():
 
 @pytest.mark.parametrize("loop", LOOPS)
 def test_what_a_full_socket_has_not_taken_follows_without_another_write(loop):
-    async def story(outlets):
-        lines = [await line(outlets, 1) for _ in range(8)]
+    async def story(socket_writers):
+        lines = [await line(socket_writers, 1) for _ in range(8)]
         for each, data in [(each, os.urandom(30_000)) for each in lines]:
             each.write(data)
         for each in lines:
@@ -140,12 +140,12 @@ def test_what_a_full_socket_has_not_taken_follows_without_another_write(loop):
 
 @pytest.mark.parametrize(("count", "is_sent_for_it"), [(1, False), (3, False), (8, True)])
 def test_the_loop_sends_for_few_clients_itself(count, is_sent_for_it):
-    async def story(outlets):
-        lines = [await line(outlets) for _ in range(count)]
+    async def story(socket_writers):
+        lines = [await line(socket_writers) for _ in range(count)]
         for each in lines * 50:
             each.write(b"reply")
         assert (sum(each.transport.writes for each in lines) < count * 50) is is_sent_for_it
-        outlets.close()  # with bytes on their way
+        socket_writers.close()  # with bytes on their way
         for each in lines:
             each.write(b"last")
             each.close()
@@ -155,8 +155,8 @@ def test_the_loop_sends_for_few_clients_itself(count, is_sent_for_it):
 
 
 def test_a_peer_that_is_gone_harms_no_other():
-    async def story(outlets):
-        lines = [await line(outlets) for _ in range(8)]
+    async def story(socket_writers):
+        lines = [await line(socket_writers) for _ in range(8)]
         gone = lines[5]
         gone.peer.close()
         for _ in range(20):

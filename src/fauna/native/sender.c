@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 enum {
-  OUTLETS_MAX = 32,
+  SOCKET_WRITERS_MAX = 32,
   NOTED_BYTES_MAX = 32 * 1024, /* of one */
   CROWD = 4,                   /* so many sockets in a row, each another, */
   CROWD_GAP_US = 500,          /* with no longer pause between two of them: for fewer the loop has time itself */
@@ -27,7 +27,7 @@ enum {
   LINGER_US = 50               /* the thread looks out for more before it sleeps: to wake it costs the loop half of a send */
 };
 
-typedef struct Outlet Outlet;
+typedef struct SocketWriter SocketWriter;
 
 typedef struct {
   PyObject_HEAD
@@ -38,16 +38,16 @@ typedef struct {
   pthread_cond_t sent;
   Thread thread;
   int closed, watched;          /* watched: the loop waits for `sent` */
-  Outlet *outlets[OUTLETS_MAX]; /* those that have had bytes noted lately, the earliest first; referred to */
+  SocketWriter *socket_writers[SOCKET_WRITERS_MAX]; /* those that have had bytes noted lately, the earliest first; referred to */
   int count;
   _Atomic unsigned notes; /* how often bytes were noted */
   /* The loop's alone: */
   int has_turn;
-  const Outlet *latest[CROWD - 1];
+  const SocketWriter *latest[CROWD - 1];
   int64_t latest_us, crowded_us, turn_us;
 } Sender;
 
-struct Outlet {
+struct SocketWriter {
   PyObject_HEAD
   Sender *sender;
   PyObject *write, *buffered; /* the transport's `write` and `get_write_buffer_size` */
@@ -56,10 +56,10 @@ struct Outlet {
   int64_t noted_us; /* the first of them */
   _Atomic int is_sending;
   int is_full;
-  int is_listed, may_buffer; /* the loop's alone: among `outlets`; its transport may have bytes */
+  int is_listed, may_buffer; /* the loop's alone: among `socket_writers`; its transport may have bytes */
 };
 
-static PyTypeObject *OutletType;
+static PyTypeObject *SocketWriterType;
 static PyObject *TURN; /* the method's name */
 
 static int64_t now_us(void) {
@@ -70,26 +70,26 @@ static int64_t now_us(void) {
 
 /* --- sending, by the thread or the loop, with the lock ---------------------------------------------------------------- */
 
-static Outlet *next_due(Sender *self) {
+static SocketWriter *next_due(Sender *self) {
   for (int i = 0; i < self->count; i++) {
-    Outlet *outlet = self->outlets[i];
-    if (outlet->noted.size && !outlet->is_sending && !outlet->is_full) return outlet;
+    SocketWriter *socket_writer = self->socket_writers[i];
+    if (socket_writer->noted.size && !socket_writer->is_sending && !socket_writer->is_full) return socket_writer;
   }
   return NULL;
 }
 
 /* The lock is free meanwhile.  Bytes may be added then, where there is room for them already. */
-static void send_noted(Sender *self, Outlet *outlet) {
-  Buffer *noted = &outlet->noted;
+static void send_noted(Sender *self, SocketWriter *socket_writer) {
+  Buffer *noted = &socket_writer->noted;
   size_t size = noted->size;
-  outlet->is_sending = 1;
+  socket_writer->is_sending = 1;
   pthread_mutex_unlock(&self->lock);
-  ssize_t sent = send(outlet->descriptor, noted->data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+  ssize_t sent = send(socket_writer->descriptor, noted->data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
   pthread_mutex_lock(&self->lock);
   if (sent > 0) memmove(noted->data, noted->data + sent, noted->size -= (size_t)sent);
-  outlet->is_sending = 0;
-  outlet->is_full = sent != (ssize_t)size; /* or broken, which the transport meets too */
-  if (outlet->is_full) eventfd_write(self->notifier, 1);
+  socket_writer->is_sending = 0;
+  socket_writer->is_full = sent != (ssize_t)size; /* or broken, which the transport meets too */
+  if (socket_writer->is_full) eventfd_write(self->notifier, 1);
   if (self->watched) pthread_cond_broadcast(&self->sent);
 }
 
@@ -106,8 +106,8 @@ static void *run(void *given) {
   Sender *self = given;
   pthread_mutex_lock(&self->lock);
   while (!self->closed) {
-    Outlet *outlet = next_due(self);
-    if (outlet != NULL) send_noted(self, outlet);
+    SocketWriter *socket_writer = next_due(self);
+    if (socket_writer != NULL) send_noted(self, socket_writer);
     else if (!more_comes(self) && !self->closed) thread_sleep(&self->thread, &self->lock);
   }
   pthread_mutex_unlock(&self->lock);
@@ -116,7 +116,7 @@ static void *run(void *given) {
 
 /* --- the loop's side ------------------------------------------------------------------------------------------------ */
 
-static int to_transport(Outlet *self, PyObject *data) {
+static int to_transport(SocketWriter *self, PyObject *data) {
   self->may_buffer = 1;
   PyObject *done = data == NULL ? NULL : PyObject_CallFunctionObjArgs(self->write, data, NULL);
   Py_XDECREF(done);
@@ -124,7 +124,7 @@ static int to_transport(Outlet *self, PyObject *data) {
 }
 
 /* Nothing of it is here any more. */
-static int settle(Outlet *self) {
+static int settle(SocketWriter *self) {
   if (!self->is_listed) return 0;
   Sender *sender = self->sender;
   pthread_mutex_lock(&sender->lock);
@@ -142,14 +142,14 @@ static int settle(Outlet *self) {
 
 /* Strike those from the list that have nothing to send, and give the transports what their sockets have not taken. */
 static int tidy(Sender *self) {
-  Outlet *full[OUTLETS_MAX], *done[OUTLETS_MAX];
+  SocketWriter *full[SOCKET_WRITERS_MAX], *done[SOCKET_WRITERS_MAX];
   int kept = 0, fulls = 0, dones = 0, failed = 0;
   pthread_mutex_lock(&self->lock);
   for (int i = 0; i < self->count; i++) {
-    Outlet *outlet = self->outlets[i];
-    if (outlet->noted.size) self->outlets[kept++] = outlet;
-    else done[dones++] = outlet;
-    if (outlet->is_full) full[fulls++] = (Outlet *)Py_NewRef((PyObject *)outlet);
+    SocketWriter *socket_writer = self->socket_writers[i];
+    if (socket_writer->noted.size) self->socket_writers[kept++] = socket_writer;
+    else done[dones++] = socket_writer;
+    if (socket_writer->is_full) full[fulls++] = (SocketWriter *)Py_NewRef((PyObject *)socket_writer);
   }
   self->count = kept;
   pthread_mutex_unlock(&self->lock);
@@ -178,7 +178,7 @@ static PyObject *Sender_turn(PyObject *object, PyObject *nothing) {
   (void)nothing;
   Sender *self = (Sender *)object;
   pthread_mutex_lock(&self->lock);
-  Outlet *due = next_due(self);
+  SocketWriter *due = next_due(self);
   int64_t now = now_us();
   int is_idle = now - self->turn_us < IDLE_TURN_US && self->latest_us < self->turn_us;
   for (; due != NULL && (is_idle || now - due->noted_us > LATE_US); due = next_due(self), is_idle = 0) send_noted(self, due);
@@ -198,19 +198,19 @@ static PyObject *Sender_rung(PyObject *object, PyObject *nothing) {
 /* --- Outlet -------------------------------------------------------------------------------------------------------- */
 
 /* The outlet is written to: whether many have been in turns, just now. */
-static int is_crowded(Sender *self, const Outlet *outlet) {
+static int is_crowded(Sender *self, const SocketWriter *socket_writer) {
   int64_t now = now_us();
   if (now - self->latest_us > CROWD_GAP_US) memset(self->latest, 0, sizeof self->latest);
   int crowded = 1;
-  for (int i = 0; i < CROWD - 1; i++) crowded &= self->latest[i] != NULL && self->latest[i] != outlet;
+  for (int i = 0; i < CROWD - 1; i++) crowded &= self->latest[i] != NULL && self->latest[i] != socket_writer;
   memmove(self->latest + 1, self->latest, sizeof self->latest - sizeof *self->latest);
-  self->latest[0] = outlet;
+  self->latest[0] = socket_writer;
   self->latest_us = now;
   if (crowded) self->crowded_us = now;
   return now - self->crowded_us < CROWD_LASTS_US;
 }
 
-static int transport_is_empty(Outlet *self) {
+static int transport_is_empty(SocketWriter *self) {
   if (!self->may_buffer) return 1;
   PyObject *size = PyObject_CallNoArgs(self->buffered);
   int buffers = size == NULL ? -1 : PyObject_IsTrue(size);
@@ -221,9 +221,9 @@ static int transport_is_empty(Outlet *self) {
 }
 
 /* 0: they have no place here. */
-static int note(Outlet *self, const char *bytes, size_t size) {
+static int note(SocketWriter *self, const char *bytes, size_t size) {
   Sender *sender = self->sender;
-  if (size == 0 || (!self->is_listed && sender->count == OUTLETS_MAX) || !transport_is_empty(self)) return 0;
+  if (size == 0 || (!self->is_listed && sender->count == SOCKET_WRITERS_MAX) || !transport_is_empty(self)) return 0;
   pthread_mutex_lock(&sender->lock);
   Buffer *noted = &self->noted;
   size_t room = self->is_full ? 0 : self->is_sending && noted->capacity < NOTED_BYTES_MAX ? noted->capacity : NOTED_BYTES_MAX;
@@ -233,7 +233,7 @@ static int note(Outlet *self, const char *bytes, size_t size) {
   }
   if (noted->size == 0) self->noted_us = sender->latest_us;
   buffer_put(noted, bytes, size);
-  if (!self->is_listed) sender->outlets[sender->count++] = (Outlet *)Py_NewRef((PyObject *)self);
+  if (!self->is_listed) sender->socket_writers[sender->count++] = (SocketWriter *)Py_NewRef((PyObject *)self);
   self->is_listed = 1;
   sender->notes++;
   thread_wake(&sender->thread, &sender->lock);
@@ -241,8 +241,8 @@ static int note(Outlet *self, const char *bytes, size_t size) {
   return 1;
 }
 
-static PyObject *Outlet_write(PyObject *object, PyObject *data) {
-  Outlet *self = (Outlet *)object;
+static PyObject *SocketWriter_write(PyObject *object, PyObject *data) {
+  SocketWriter *self = (SocketWriter *)object;
   Sender *sender = self->sender;
   int may_note = self->descriptor >= 0 && !sender->closed && PyBytes_Check(data) && (is_crowded(sender, self) || self->is_sending);
   if (may_note && note(self, PyBytes_AsString(data), (size_t)PyBytes_Size(data))) {
@@ -251,19 +251,19 @@ static PyObject *Outlet_write(PyObject *object, PyObject *data) {
   return settle(self) < 0 || to_transport(self, data) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
-static PyObject *Outlet_flush(PyObject *object, PyObject *nothing) {
+static PyObject *SocketWriter_flush(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  return settle((Outlet *)object) ? NULL : Py_NewRef(Py_None);
+  return settle((SocketWriter *)object) ? NULL : Py_NewRef(Py_None);
 }
 
-static PyObject *Outlet_release(PyObject *object, PyObject *nothing) {
-  PyObject *flushed = Outlet_flush(object, nothing);
-  ((Outlet *)object)->descriptor = -1;
+static PyObject *SocketWriter_release(PyObject *object, PyObject *nothing) {
+  PyObject *flushed = SocketWriter_flush(object, nothing);
+  ((SocketWriter *)object)->descriptor = -1;
   return flushed;
 }
 
-static void Outlet_dealloc(PyObject *object) {
-  Outlet *self = (Outlet *)object;
+static void SocketWriter_dealloc(PyObject *object) {
+  SocketWriter *self = (SocketWriter *)object;
   PyTypeObject *type = Py_TYPE(object);
   buffer_free(&self->noted);
   Py_XDECREF((PyObject *)self->sender);
@@ -273,31 +273,31 @@ static void Outlet_dealloc(PyObject *object) {
   Py_DECREF(type);
 }
 
-static PyMethodDef Outlet_methods[] = {
-    {"write", Outlet_write, METH_O, "As its transport's."},
-    {"flush", Outlet_flush, METH_NOARGS, "What has been written is sent, or with the transport."},
-    {"release", Outlet_release, METH_NOARGS, "All goes to the transport, now and from here on: its socket may be closed."},
+static PyMethodDef SocketWriter_methods[] = {
+    {"write", SocketWriter_write, METH_O, "As its transport's."},
+    {"flush", SocketWriter_flush, METH_NOARGS, "What has been written is sent, or with the transport."},
+    {"release", SocketWriter_release, METH_NOARGS, "All goes to the transport, now and from here on: its socket may be closed."},
     {NULL, NULL, 0, NULL},
 };
-static PyType_Slot Outlet_slots[] = {{Py_tp_dealloc, Outlet_dealloc}, {Py_tp_methods, Outlet_methods}, {0, NULL}};
-static PyType_Spec Outlet_spec = {"fauna.native.library.Outlet", sizeof(Outlet), 0,
-                                  Py_TPFLAGS_DEFAULT | Py_TPFLAGS_DISALLOW_INSTANTIATION, Outlet_slots};
+static PyType_Slot SocketWriter_slots[] = {{Py_tp_dealloc, SocketWriter_dealloc}, {Py_tp_methods, SocketWriter_methods}, {0, NULL}};
+static PyType_Spec SocketWriter_spec = {"fauna.native.library.SocketWriter", sizeof(SocketWriter), 0,
+                                  Py_TPFLAGS_DEFAULT | Py_TPFLAGS_DISALLOW_INSTANTIATION, SocketWriter_slots};
 
 /* --- Sender -------------------------------------------------------------------------------------------------------- */
 
-static PyObject *Sender_outlet(PyObject *object, PyObject *arguments) {
+static PyObject *Sender_socket_writer(PyObject *object, PyObject *arguments) {
   PyObject *transport;
   int descriptor;
   if (!PyArg_ParseTuple(arguments, "Oi", &transport, &descriptor)) return NULL;
-  Outlet *outlet = (Outlet *)PyType_GenericAlloc(OutletType, 0);
-  if (outlet == NULL) return NULL;
-  outlet->sender = (Sender *)Py_NewRef(object);
-  outlet->descriptor = descriptor;
-  outlet->may_buffer = 1;
-  outlet->write = PyObject_GetAttrString(transport, "write");
-  if (outlet->write != NULL) outlet->buffered = PyObject_GetAttrString(transport, "get_write_buffer_size");
-  if (outlet->buffered == NULL) Py_CLEAR(outlet);
-  return (PyObject *)outlet;
+  SocketWriter *socket_writer = (SocketWriter *)PyType_GenericAlloc(SocketWriterType, 0);
+  if (socket_writer == NULL) return NULL;
+  socket_writer->sender = (Sender *)Py_NewRef(object);
+  socket_writer->descriptor = descriptor;
+  socket_writer->may_buffer = 1;
+  socket_writer->write = PyObject_GetAttrString(transport, "write");
+  if (socket_writer->write != NULL) socket_writer->buffered = PyObject_GetAttrString(transport, "get_write_buffer_size");
+  if (socket_writer->buffered == NULL) Py_CLEAR(socket_writer);
+  return (PyObject *)socket_writer;
 }
 
 static PyObject *Sender_new(PyTypeObject *type, PyObject *arguments, PyObject *named) {
@@ -331,7 +331,7 @@ static PyObject *Sender_close(PyObject *object, PyObject *nothing) {
   (void)nothing;
   Sender *self = (Sender *)object;
   end(self);
-  for (int i = 0; i < self->count; i++) self->outlets[i]->is_full = self->outlets[i]->noted.size != 0;
+  for (int i = 0; i < self->count; i++) self->socket_writers[i]->is_full = self->socket_writers[i]->noted.size != 0;
   return tidy(self) < 0 || tidy(self) < 0 ? NULL : Py_NewRef(Py_None); /* to their transports, then off the list */
 }
 
@@ -356,7 +356,7 @@ static PyObject *Sender_fileno(PyObject *object, PyObject *nothing) {
 }
 
 static PyMethodDef Sender_methods[] = {
-    {"outlet", Sender_outlet, METH_VARARGS, "outlet(transport, descriptor): what is written to in the transport's place."},
+    {"socket_writer", Sender_socket_writer, METH_VARARGS, "socket_writer(transport, descriptor): what is written to in the transport's place."},
     {"turn", Sender_turn, METH_NOARGS, "The loop calls it."},
     {"fileno", Sender_fileno, METH_NOARGS, "The descriptor that can be read when `rung` is to be called."},
     {"rung", Sender_rung, METH_NOARGS, "A socket has not taken all."},
@@ -367,7 +367,7 @@ static PyType_Slot Sender_slots[] = {{Py_tp_new, Sender_new}, {Py_tp_dealloc, Se
 static PyType_Spec Sender_spec = {"fauna.native.library.Sender", sizeof(Sender), 0, Py_TPFLAGS_DEFAULT, Sender_slots};
 
 int add_senders(PyObject *module) {
-  OutletType = (PyTypeObject *)PyType_FromSpec(&Outlet_spec);
+  SocketWriterType = (PyTypeObject *)PyType_FromSpec(&SocketWriter_spec);
   TURN = PyUnicode_InternFromString("turn");
-  return OutletType == NULL || TURN == NULL ? -1 : add_type(module, "Sender", &Sender_spec);
+  return SocketWriterType == NULL || TURN == NULL ? -1 : add_type(module, "Sender", &Sender_spec);
 }

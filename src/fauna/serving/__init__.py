@@ -2,7 +2,7 @@
 
 For      running a session's calls (`driver`): on an event loop that many clients share (`loop_driver`, `awaited_calls`,
          `workers`, `wakeups`), or in the thread of a program that embeds the database (`blocking_calls`); the ports that servers
-         listen on (`ports`), writing to sockets (`outlets`), TLS over memory (`tls`), the process's memory (`memory`).
+         listen on (`ports`), writing to sockets (`socket_writers`), TLS over memory (`tls`), the process's memory (`memory`).
 Not for  protocols (`wire`, `web`).
 
 Invariants

@@ -10,7 +10,7 @@ from fauna import native
 from fauna.operating_system import processors
 
 
-class Outlet(Protocol):
+class SocketWriter(Protocol):
     """Stands in the place of a transport, to which nobody else writes."""
 
     @property
@@ -31,7 +31,7 @@ class _Direct:
     def release(self) -> None: ...
 
 
-class Outlets:
+class SocketWriters:
     """Of one loop, and used in its thread alone."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
@@ -42,11 +42,11 @@ class Outlets:
             self._sender = library.Sender(loop.call_soon)
             loop.add_reader(self._sender.fileno(), self._sender.rung)
 
-    def of(self, transport: asyncio.Transport) -> Outlet:
+    def of(self, transport: asyncio.Transport) -> SocketWriter:
         """For a transport whose bytes are those of its socket."""
         socket = transport.get_extra_info("socket") if self._sender is not None else None
-        outlet: Outlet = self._sender.outlet(transport, socket.fileno()) if socket is not None else _Direct(transport)
-        return outlet
+        socket_writer: SocketWriter = self._sender.socket_writer(transport, socket.fileno()) if socket is not None else _Direct(transport)
+        return socket_writer
 
     def close(self) -> None:
         """The thread ends; outlets go on without it."""

@@ -18,7 +18,7 @@ from fauna.access.server_keys import Keys
 from fauna.errors import SqlError, error
 from fauna.serving.offload import Offloads
 from fauna.serving.workers import Workers
-from fauna.serving.writer import Outlets
+from fauna.serving.writer import SocketWriters
 from fauna.session.charset import UTF8MB4
 from fauna.session.status.global_counters import Counters
 from fauna.settings import Settings
@@ -48,7 +48,7 @@ class Server(Protocol):
     backend: Backend
     loop: asyncio.AbstractEventLoop
     workers: Workers
-    outlets: Outlets
+    socket_writers: SocketWriters
     offloads: Offloads
     keys: Keys
     authenticator: Authenticator
@@ -92,12 +92,12 @@ class Connection(asyncio.Protocol):
         self.transport = cast(asyncio.Transport, transport)
         self.transport.set_write_buffer_limits(high=WRITE_BUFFER_HIGH)
         self.peer_host = host_of(self.transport)
-        self._outlet = self.server.outlets.of(self.transport)
-        self.layers = Layers(self._outlet.write, self.close)
+        self._socket_writer = self.server.socket_writers.of(self.transport)
+        self.layers = Layers(self._socket_writer.write, self.close)
         self.write = self.layers.write
         self._unwrap = self.layers.unwrap
         self.incoming = Incoming(self.transport, self.server.loop, self.fail, self.broken)
-        self.offloader = SocketOffloader(self.transport, self._outlet, self.layers, self.incoming, self.server.offloads, self._left_by_thread)
+        self.offloader = SocketOffloader(self.transport, self._socket_writer, self.layers, self.incoming, self.server.offloads, self._left_by_thread)
         try:
             refusal = self.server.admit(self)
             if refusal is not None:
@@ -133,7 +133,7 @@ class Connection(asyncio.Protocol):
             self.broken(problem)
 
     def eof_received(self) -> None:
-        self._outlet.release()  # the transport closes, once it has sent what it has
+        self._socket_writer.release()  # the transport closes, once it has sent what it has
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._release()
@@ -251,7 +251,7 @@ class Connection(asyncio.Protocol):
     def _release(self) -> None:
         """No thread has the socket any more: it can be closed."""
         self.offloader.end()
-        self._outlet.release()
+        self._socket_writer.release()
 
     def finish_and_close(self) -> None:
         """End the connection after the running command, or at once when there is none."""

@@ -14,7 +14,7 @@ from typing import Final, TypeVar
 
 from fauna.result.offload import OffloadedSocket, Offload
 from fauna.serving.offload import Offloads
-from fauna.serving.writer import Outlet
+from fauna.serving.writer import SocketWriter
 from fauna.wire.incoming import Incoming
 from fauna.wire.layers import Layers
 
@@ -38,12 +38,12 @@ class SocketOffloader:
     """Of one connection."""
 
     def __init__(
-        self, transport: asyncio.Transport, outlet: Outlet, layers: Layers, incoming: Incoming, offloads: Offloads,
+        self, transport: asyncio.Transport, socket_writer: SocketWriter, layers: Layers, incoming: Incoming, offloads: Offloads,
         received: Callable[[bytes], None],
     ) -> None:  # fmt: skip
         """received: takes bytes of packets."""
         self._transport = transport
-        self._outlet = outlet
+        self._socket_writer = socket_writer
         self._layers = layers
         self._incoming = incoming
         self._offloads = offloads
@@ -70,7 +70,7 @@ class SocketOffloader:
         self._streak = self._answered = 0
         offload = None
         if notifier is not None and incoming.straight:
-            self._outlet.flush()
+            self._socket_writer.flush()
             if not transport.is_closing() and not transport.get_write_buffer_size():
                 descriptor = transport.get_extra_info("socket").fileno()
                 offload = accept_socket(OffloadedSocket(descriptor, self._layers.tls_records, notifier, incoming.straight_bytes_max))
@@ -108,7 +108,7 @@ class SocketOffloader:
         self._count()
         self._take_count = _none
         if unsent and not self._transport.is_closing():
-            self._outlet.write(unsent)
+            self._socket_writer.write(unsent)
         return unanswered
 
     def _count(self) -> int:

@@ -17,7 +17,7 @@ from fauna.errors import SqlError, error
 from fauna.serving.offload import Offloads
 from fauna.serving.ports import Port
 from fauna.serving.workers import Workers, submit
-from fauna.serving.writer import Outlets
+from fauna.serving.writer import SocketWriters
 from fauna.session.status.global_counters import Counters
 from fauna.settings import Settings, variables
 from fauna.wire import open_files
@@ -59,7 +59,7 @@ class WireServer:
         self.port = settings.port
         self.loop: asyncio.AbstractEventLoop
         self.workers: Workers
-        self.outlets: Outlets
+        self.socket_writers: SocketWriters
         self.offloads: Offloads
         self.keys: Keys
         self.authenticator: Authenticator
@@ -100,7 +100,7 @@ class WireServer:
             self.backend.account, self.keys.rsa_key, settings.default_authentication_plugin, known,
             getattr(self.backend, "login_delays", None),
         )  # fmt: skip
-        self.outlets = Outlets(self.loop)
+        self.socket_writers = SocketWriters(self.loop)
         self.offloads = Offloads(self.loop)
         self._bound_clients()
         self._listening = port or Port(settings.host, settings.port)
@@ -133,7 +133,7 @@ class WireServer:
         await self._until_empty(2.0)
         if self._sweep_timer is not None:
             self._sweep_timer.cancel()
-        self.outlets.close()
+        self.socket_writers.close()
         self.offloads.close()
         for close in (self.workers.close, self._verifies.shutdown, self._infiles.shutdown):
             await self.loop.run_in_executor(None, close)
