@@ -53,10 +53,10 @@ class Line:
         library = native.compiled()
         self.client, self.offloaded_client = socket.socketpair()
         self.server, self.offloaded_server = socket.socketpair()
-        self.notifier, self.ground, self.thread = library.Notifier(), library.Generation(), library.RelayThread()
+        self.notifier, self.generation_check, self.thread = library.Notifier(), library.Generation(), library.RelayThread()
         self.thread.allow_until(time.monotonic() + allowed_s)
         self.offload = self.thread.offload_socket(
-            OffloadedSocket(self.offloaded_client.fileno(), None, self.notifier, 1 << 20), ((self.ground, 0),), self.offloaded_server.fileno(),
+            OffloadedSocket(self.offloaded_client.fileno(), None, self.notifier, 1 << 20), ((self.generation_check, 0),), self.offloaded_server.fileno(),
             tls and tls.records, deprecate_eof, 2, 0, STATEMENTS,
         )  # fmt: skip
 
@@ -108,7 +108,7 @@ def test_a_prepared_statement_gets_the_servers_number():
 def test_nothing_is_handed_on_that_may_be_refused_by_now(reason):
     with Line(allowed_s=-1 if reason == "the time is up" else WAIT_S) as line:
         if reason == "a ground has changed":
-            line.ground.rise()
+            line.generation_check.rise()
         line.client.sendall(QUERY)
         assert line.over().unanswered == QUERY and waiting_at(line.server) == b""
 

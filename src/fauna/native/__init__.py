@@ -84,7 +84,7 @@ class Generation(Protocol):
     def number(self) -> int: ...
 
 
-Ground = tuple[Generation, int]
+GenerationCheck = tuple[Generation, int]
 """Something holds as long as the generation has this number."""
 
 

@@ -93,7 +93,7 @@ class ReaderThread:
 
     def __init__(self, connection: apsw.Connection, commits: Any, steps: int, /) -> None: ...
     def offload_socket(
-        self, socket: tuple[int, TlsRecords | None, Notifier, int], grounds: tuple[tuple[Any, int], ...],
+        self, socket: tuple[int, TlsRecords | None, Notifier, int], generations: tuple[tuple[Any, int], ...],
         reads: tuple[tuple[int, bytes, str, bytes, bytes, Format, int, Sort | None, bytes, bytes], ...],
         rows_max: int, bytes_max: int, /
     ) -> ReadOffload | None: ...
@@ -117,7 +117,7 @@ class RelayOffload:
 
 class RelayThread:
     def offload_socket(
-        self, socket: tuple[int, TlsRecords | None, Notifier, int], grounds: tuple[tuple[Any, int], ...], server: int,
+        self, socket: tuple[int, TlsRecords | None, Notifier, int], generations: tuple[tuple[Any, int], ...], server: int,
         tls: TlsRecords | None, deprecate_eof: bool, status: int, warnings: int,
         statements: tuple[tuple[int, int, bytes, bytes, bool], ...], /
     ) -> RelayOffload | None: ...

@@ -12,32 +12,32 @@ int is_wrong(const char *what) {
   return 0;
 }
 
-static int read_ground(Ground *self, PyObject *given) {
+static int read_generation_check(GenerationCheck *self, PyObject *given) {
   if (!PyTuple_Check(given)) return is_wrong("a ground is a tuple");
   return PyArg_ParseTuple(given, "O!K", GenerationType, &self->generation, &self->number);
 }
 
-static int read_terms(Offload *self, PyObject *socket, PyObject *grounds) {
+static int read_terms(Offload *self, PyObject *socket, PyObject *generations) {
   PyObject *notifier, *tls;
   Py_ssize_t payload_bytes_max;
-  if (!PyTuple_Check(socket) || !PyTuple_Check(grounds)) return is_wrong("the socket and the grounds are tuples");
+  if (!PyTuple_Check(socket) || !PyTuple_Check(generations)) return is_wrong("the socket and the grounds are tuples");
   if (!PyArg_ParseTuple(socket, "iOOn", &self->client.socket, &tls, &notifier, &payload_bytes_max) || !read_tls(&self->client.tls, tls))
     return 0;
   if ((self->notifier = PyObject_AsFileDescriptor(notifier)) < 0) return 0; /* it is open as long as `terms` has the bell */
-  if (PyTuple_Size(grounds) > GROUNDS_MAX) return is_wrong("too many grounds");
+  if (PyTuple_Size(generations) > GENERATIONS_MAX) return is_wrong("too many grounds");
   self->payload_bytes_max = (size_t)payload_bytes_max;
-  for (; self->ground_count < PyTuple_Size(grounds); self->ground_count++)
-    if (!read_ground(&self->grounds[self->ground_count], PyTuple_GetItem(grounds, self->ground_count))) return 0;
+  for (; self->generation_check_count < PyTuple_Size(generations); self->generation_check_count++)
+    if (!read_generation_check(&self->generations[self->generation_check_count], PyTuple_GetItem(generations, self->generation_check_count))) return 0;
   return 1;
 }
 
 Offload *new_offload(PyTypeObject *type, PyObject *terms) {
-  PyObject *grounds = PyTuple_GetItem(terms, 1);
-  Offload *self = grounds == NULL ? NULL : (Offload *)PyType_GenericAlloc(type, 0);
+  PyObject *generations = PyTuple_GetItem(terms, 1);
+  Offload *self = generations == NULL ? NULL : (Offload *)PyType_GenericAlloc(type, 0);
   if (self == NULL) return NULL;
   self->terms = Py_NewRef(terms);
   self->server.socket = -1;
-  if (!read_terms(self, PyTuple_GetItem(terms, 0), grounds)) Py_CLEAR(self);
+  if (!read_terms(self, PyTuple_GetItem(terms, 0), generations)) Py_CLEAR(self);
   return self;
 }
 
@@ -84,8 +84,8 @@ int is_sent(Line *self, Room *room, const unsigned char *bytes, size_t size) {
 static int is_free_command(const Offload *self, const unsigned char *bytes, size_t size) {
   if (size <= HEADER_BYTES || size - HEADER_BYTES > self->payload_bytes_max) return 0;
   if (four_bytes(bytes) != size - HEADER_BYTES) return 0; /* with the length goes the packet's id, which is 0 */
-  for (Py_ssize_t i = 0; i < self->ground_count; i++)
-    if (self->grounds[i].generation->number != self->grounds[i].number) return 0;
+  for (Py_ssize_t i = 0; i < self->generation_check_count; i++)
+    if (self->generations[i].generation->number != self->generations[i].number) return 0;
   return 1;
 }
 

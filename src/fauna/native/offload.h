@@ -8,7 +8,7 @@
 #include "tls_records.h"
 
 enum {
-  GROUNDS_MAX = 4,
+  GENERATIONS_MAX = 4,
   COMMAND_BYTES_MAX = 16 * 1024, /* a longer one is the loop's */
   RECEIVED_BYTES_MAX = 64 * 1024,
   COM_QUERY = 3,
@@ -19,7 +19,7 @@ enum {
 typedef struct {
   const Generation *generation;
   unsigned long long number;
-} Ground;
+} GenerationCheck;
 
 typedef struct {
   int socket;
@@ -41,8 +41,8 @@ typedef struct {
   Line client, server; /* server: a second one that is lent with it; its socket is -1 where there is none */
   int notifier;
   size_t payload_bytes_max;
-  Ground grounds[GROUNDS_MAX];
-  Py_ssize_t ground_count;
+  GenerationCheck generations[GENERATIONS_MAX];
+  Py_ssize_t generation_check_count;
   Buffer unanswered; /* plain bytes of the client's, which the loop has to go on with */
   _Atomic int is_over;
 } Offload;

@@ -107,10 +107,10 @@ static void leave(Offload *offload) {
 /* --- ReadOffload ------------------------------------------------------------------------------------------------------------ */
 
 static int read_own_terms(ReadOffload *self) {
-  PyObject *socket, *grounds, *reads;
+  PyObject *socket, *generations, *reads;
   Py_ssize_t bytes_max;
   long long rows_max;
-  if (!PyArg_ParseTuple(self->offload.terms, "OOO!Ln", &socket, &grounds, &PyTuple_Type, &reads, &rows_max, &bytes_max)) return 0;
+  if (!PyArg_ParseTuple(self->offload.terms, "OOO!Ln", &socket, &generations, &PyTuple_Type, &reads, &rows_max, &bytes_max)) return 0;
   self->reads = calloc((size_t)PyTuple_Size(reads) + 1, sizeof *self->reads);
   if (self->reads == NULL) return PyErr_NoMemory() != NULL;
   for (; self->read_count < PyTuple_Size(reads); self->read_count++)

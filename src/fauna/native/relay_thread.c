@@ -134,8 +134,8 @@ static int read_statement(Relayed *self, PyObject *given) {
 }
 
 static int read_own_terms(RelayOffload *self) {
-  PyObject *socket, *grounds, *tls, *statements;
-  if (!PyArg_ParseTuple(self->offload.terms, "OOiOpIIO!", &socket, &grounds, &self->offload.server.socket, &tls, &self->deprecate_eof,
+  PyObject *socket, *generations, *tls, *statements;
+  if (!PyArg_ParseTuple(self->offload.terms, "OOiOpIIO!", &socket, &generations, &self->offload.server.socket, &tls, &self->deprecate_eof,
                         &self->status, &self->warnings, &PyTuple_Type, &statements))
     return 0;
   if (self->offload.server.socket < 0) return is_wrong("the server has no socket");

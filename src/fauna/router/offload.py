@@ -65,14 +65,14 @@ class CommandOffloader:
     def _start_offload(self, socket: OffloadedSocket) -> _Offload | None:
         statements, server = self._statements, self._statements.server
         session = statements.session
-        grounds = [(each, each.number()) for each in (session.storage.catalogs, session.asked)]  # before it is looked at
+        generations = [(each, each.number()) for each in (session.storage.catalogs, session.asked)]  # before it is looked at
         if session.security.held_back or statements.reads_replicas or not server.can_offload:
             return None
         self._learn()
         found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]
         offloaded = [each for each in found if each is not None]
         relayed = [statement for statement, _ in offloaded]
-        offload = server.offload_socket(socket, grounds, relayed, self._connection.offloader.recall) if offloaded else None
+        offload = server.offload_socket(socket, generations, relayed, self._connection.offloader.recall) if offloaded else None
         return _Offload(offload, statements, offloaded, self._adopt) if offload is not None else None
 
     def _learn(self) -> None:

@@ -69,7 +69,7 @@ class RelayThreads:
             thread.allow_until(self._until_s)
 
     def offload_socket(
-        self, socket: OffloadedSocket, grounds: Sequence[native.Ground], backend: BackendConnection, statements: Sequence[Relayed]
+        self, socket: OffloadedSocket, generations: Sequence[native.GenerationCheck], backend: BackendConnection, statements: Sequence[Relayed]
     ) -> RelayOffload | None:
         """To the thread that has the fewest.  None: none takes it."""
         line = backend.quiet_line()
@@ -79,7 +79,7 @@ class RelayThreads:
         if thread is None:
             return None
         return thread.offload_socket(
-            socket, tuple(grounds), *line, backend.deprecate_eof, backend.end.status, backend.end.warnings, tuple(statements)
+            socket, tuple(generations), *line, backend.deprecate_eof, backend.end.status, backend.end.warnings, tuple(statements)
         )
 
     def _start(self) -> None:

@@ -42,11 +42,11 @@ def offload_socket(session: State, reads: Sequence[tuple[PacketRead, OffloadedRe
 
     Until the loan is taken back the session changes only from outside: by another catalog, or by its rights."""
     storage, transactions = session.storage, session.transactions
-    grounds = [(each, each.number()) for each in (storage.catalogs, session.asked)]  # before what they stand for is looked at
+    generations = [(each, each.number()) for each in (storage.catalogs, session.asked)]  # before what they stand for is looked at
     if transactions.explicit or not transactions.autocommit or storage.gate is not None:
         return None
     offloaded = [as_offloaded for read, as_offloaded in reads if may_run(session, read.scope_key, read.plan.needs)]
-    return storage.shards[SINGLE_SHARD].offload_socket(socket, offloaded, grounds) if offloaded else None
+    return storage.shards[SINGLE_SHARD].offload_socket(socket, offloaded, generations) if offloaded else None
 
 
 def count_offloaded(session: State, answered: OffloadedCounts, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:

@@ -33,7 +33,7 @@ class ReaderThreads:
         self._threads_max = threads_max() if self._library is not None else 0
         self._may_last = True
 
-    def offload_socket(self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], grounds: Sequence[native.Ground]) -> ReadOffload | None:
+    def offload_socket(self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]) -> ReadOffload | None:
         """To the thread that has the fewest.  None: none takes it."""
         thread = least_busy(self._threads, self._threads_max, self._start)
         if thread is None:
@@ -42,7 +42,7 @@ class ReaderThreads:
             (number, text, each.sql, each.codes, each.types, each.form.format, each.form.sequence, each.form.sort, head, end)
             for number, text, each, head, end in reads
         )
-        return thread.offload_socket(socket, tuple(grounds), terms, self._settings.inline_rows, PACKETS_BYTES_MAX)
+        return thread.offload_socket(socket, tuple(generations), terms, self._settings.inline_rows, PACKETS_BYTES_MAX)
 
     def _start(self) -> None:
         """Where files or memory have run out those that there are go on, and the loop."""

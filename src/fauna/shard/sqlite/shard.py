@@ -200,8 +200,8 @@ class SqliteShard(ShardParts):
         finally:
             self.lasting_reads.done(handle)
 
-    def offload_socket(self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], grounds: Sequence[native.Ground]) -> ReadOffload | None:
-        return self._reader_threads.offload_socket(socket, reads, grounds)
+    def offload_socket(self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]) -> ReadOffload | None:
+        return self._reader_threads.offload_socket(socket, reads, generations)
 
     @property
     def count_offloaded(self) -> OffloadedCounts:
