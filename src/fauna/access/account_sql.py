@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
-from fauna.access.acl import PUBLIC, Document, Name, Option, Roster, StoredAccount
+from fauna.access.acl import PUBLIC, Document, Name, Option, AclSnapshot, StoredAccount
 from fauna.access.blocked_accounts import UNBOUNDED
 from fauna.access.granting import SERVER, Level, held
 from fauna.access.passwords import MYSQL_NATIVE_PASSWORD, NOBODY_S
@@ -22,15 +22,15 @@ Quick = Callable[[StoredAccount], str]
 """The stored form of mysql_native_password of an account that has another, or "" """
 
 
-def grants_of(roster: Roster, name: Name, quick: Quick) -> list[str]:
+def grants_of(acl: AclSnapshot, name: Name, quick: Quick) -> list[str]:
     """What has been granted to an account, or to a role and those that it has."""
-    document = roster.document(name)
+    document = acl.document(name)
     assert document is not None
     lines = _roles(document, name)
-    lines += _granted(document.grants, name, _proof(roster, name, quick))
+    lines += _granted(document.grants, name, _proof(acl, name, quick))
     if not name.host:
-        for each in roster.reached(document):
-            lines += [*_roles(roster.roles[each], Name(each)), *_granted(roster.roles[each].grants, Name(each))]
+        for each in acl.reached(document):
+            lines += [*_roles(acl.roles[each], Name(each)), *_granted(acl.roles[each].grants, Name(each))]
     for proxied, may_grant in document.proxies.items():
         lines.append(f"GRANT PROXY ON {_to(proxied)} TO {_to(name)}" + (" WITH GRANT OPTION" if may_grant else ""))
     if document.default_role:
@@ -107,8 +107,8 @@ def create_user(account: StoredAccount, quick: Quick) -> str:
     return text + _lifetime(options) + _comment(_mysql_s_rules(options))
 
 
-def _proof(roster: Roster, name: Name, quick: Quick) -> tuple[str, str]:
-    account = roster.accounts.get(name) if name.host else None
+def _proof(acl: AclSnapshot, name: Name, quick: Quick) -> tuple[str, str]:
+    account = acl.accounts.get(name) if name.host else None
     if account is None:
         return "", ""
     options = account.document.options

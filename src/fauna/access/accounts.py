@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.access import stored_documents
-from fauna.access.acl import ROOT_S, Document, Name, Roster, StoredAccount
+from fauna.access.acl import ROOT_S, Document, Name, AclSnapshot, StoredAccount
 from fauna.access.blocked_accounts import BlockedAccounts
 from fauna.access.host_names import HostNames
 from fauna.access.login_delays import LoginDelays
@@ -41,7 +41,7 @@ _DELETE: Final = "DELETE FROM accounts WHERE user = ?1 AND host = ?2"
 class Accounts:
     """All accounts and roles, in memory, loaded when the node opens.
 
-    roster          as they are now: another one after each change
+    acl          as they are now: another one after each change
     known           what clients prove their passwords by without TLS
     default_plugin  of an account that is made without one
     published       called when they have changed
@@ -59,11 +59,11 @@ class Accounts:
         self.delays = LoginDelays(ended=self._login_ended)
         self.host_names = HostNames()
         self.published: Callable[[], None] = lambda: None
-        self.agree: Callable[[Callable[[Roster], Roster]], Callable[[Roster], Roster]] | None = None
-        self.roster: Roster = Roster({}, {})
+        self.agree: Callable[[Callable[[AclSnapshot], AclSnapshot]], Callable[[AclSnapshot], AclSnapshot]] | None = None
+        self.acl: AclSnapshot = AclSnapshot({}, {})
         self.reload()
-        self.roster = self.roster.flushed()
-        self.readers: Readers = Readers(lambda: self.roster)
+        self.acl = self.acl.flushed()
+        self.readers: Readers = Readers(lambda: self.acl)
 
     def reload(self) -> None:
         """Read them as they are stored now."""
@@ -74,30 +74,30 @@ class Accounts:
             name = Name(str(user), str(host))
             document = documents.get(name, ROOT_S if user == "root" else Document())
             accounts[name] = StoredAccount(*name, str(plugin), str(stored), document)
-        self.roster = Roster(accounts, roles)
+        self.acl = AclSnapshot(accounts, roles)
         self.published()
 
-    def change(self, changed: Callable[[Roster], Roster], *, by: str = "", besides: Sequence[ScriptLine] = ()) -> None:
+    def change(self, changed: Callable[[AclSnapshot], AclSnapshot], *, by: str = "", besides: Sequence[ScriptLine] = ()) -> None:
         """Make of the accounts what `changed` says: all of it, durable on return, or nothing when it raises.
 
         by: in whose name it is sealed; besides: what is written with it."""
         self.keep(changed if self.agree is None else self.agree(changed), by, besides)
 
-    def keep(self, changed: Callable[[Roster], Roster], by: str = "", besides: Sequence[ScriptLine] = ()) -> None:
+    def keep(self, changed: Callable[[AclSnapshot], AclSnapshot], by: str = "", besides: Sequence[ScriptLine] = ()) -> None:
         """The same here alone."""
         with self._changing:
             branch = self._shard.begin(Terms(Isolation.READ_COMMITTED, alone=True, user=by))
             try:
                 lock_now(branch)
-                after = changed(self.roster)
-                old, new = self.roster.differing(after)
+                after = changed(self.acl)
+                old, new = self.acl.differing(after)
                 for sql, params in [*_differences(old, new), *stored_documents.differences(old, new), *besides]:
                     branch.statements.write(sql, params)
             except BaseException:
                 branch.rollback()
                 raise
             branch.commit().wait()
-            self.roster = after
+            self.acl = after
             self.published()
 
     def _login_ended(self, user: str, host: str, accepted: bool) -> None:
@@ -107,7 +107,7 @@ class Accounts:
 
     def find(self, user: str, host: str) -> StoredAccount | None:
         """The account for a user connecting from `host`."""
-        return self.roster.find(user, host, self.host_names.of(host))
+        return self.acl.find(user, host, self.host_names.of(host))
 
     def owner(self, user: str, host: str) -> Name:
         """Whose name a program has that opened the files itself."""
@@ -116,23 +116,23 @@ class Accounts:
 
     @property
     def names(self) -> list[Name]:
-        return sorted(self.roster.accounts)
+        return sorted(self.acl.accounts)
 
     def set_password(self, user: str, host: str, password: str, plugin: str = "") -> None:
         """Make the account or change its password; only the verifier is stored.  A new root may do everything, others nothing."""
         name, plugin = Name(user, host), plugin or self.default_plugin
         stored = stored_password(plugin, password)
 
-        def changed(roster: Roster) -> Roster:
-            account = roster.accounts.get(name) or StoredAccount(*name, "", "", ROOT_S if user == "root" else Document())
-            return roster.with_account(replace(account, plugin=plugin, authentication_string=stored))
+        def changed(acl: AclSnapshot) -> AclSnapshot:
+            account = acl.accounts.get(name) or StoredAccount(*name, "", "", ROOT_S if user == "root" else Document())
+            return acl.with_account(replace(account, plugin=plugin, authentication_string=stored))
 
         self.change(changed)
-        self.known.remember(self.roster.accounts[name], password)
+        self.known.remember(self.acl.accounts[name], password)
 
     def let_root_in(self, password: str) -> None:
         """root has this password and holds everything, whatever has become of it."""
-        self.change(lambda roster: roster.without_accounts([Name("root", "%")]))
+        self.change(lambda acl: acl.without_accounts([Name("root", "%")]))
         self.set_password("root", "%", password)
 
     def recall_password(self, user: str, host: str, password: str) -> None:
@@ -157,7 +157,7 @@ def stored_form(plugin: str, password: str, *, only: bool) -> tuple[str, str] | 
     return None
 
 
-def _differences(before: Roster, after: Roster) -> list[tuple[str, tuple[str, ...]]]:
+def _differences(before: AclSnapshot, after: AclSnapshot) -> list[tuple[str, tuple[str, ...]]]:
     """What to run so that the stored passwords become those of `after`."""
     old, new = before.accounts, after.accounts
     gone = [(_DELETE, tuple(name)) for name in old if name not in new]

@@ -93,7 +93,7 @@ class StoredAccount:
 
 
 @dataclass(frozen=True, slots=True)
-class Roster:
+class AclSnapshot:
     """accounts by user and host; roles by name, PUBLIC among them once it has been granted something."""
 
     accounts: Mapping[Name, StoredAccount]
@@ -146,11 +146,11 @@ class Roster:
         for role, document in sorted(self.roles.items()):
             yield Name(role), document
 
-    def differing(self, other: Roster) -> tuple[Roster, Roster]:
+    def differing(self, other: AclSnapshot) -> tuple[AclSnapshot, AclSnapshot]:
         """Return both rosters without the accounts and roles that they share.  What a change leaves alone is the same object."""
         mine, theirs = _unshared(self.accounts, other.accounts)
         my_roles, their_roles = _unshared(self.roles, other.roles)
-        return Roster(mine, my_roles), Roster(theirs, their_roles)
+        return AclSnapshot(mine, my_roles), AclSnapshot(theirs, their_roles)
 
     # ── what they may do ──
 
@@ -215,34 +215,34 @@ class Roster:
 
     # ── others in its place ──
 
-    def with_document(self, name: Name, document: Document) -> Roster:
+    def with_document(self, name: Name, document: Document) -> AclSnapshot:
         if not name.host:
             return replace(self, roles={**self.roles, name.user: document})
         return self.with_account(replace(self.accounts[name], document=document))
 
-    def with_account(self, account: StoredAccount) -> Roster:
+    def with_account(self, account: StoredAccount) -> AclSnapshot:
         return self.with_accounts([account])
 
-    def with_accounts(self, accounts: Iterable[StoredAccount]) -> Roster:
+    def with_accounts(self, accounts: Iterable[StoredAccount]) -> AclSnapshot:
         return replace(self, accounts={**self.accounts, **{each.name: each for each in accounts}})
 
-    def without_accounts(self, names: Iterable[Name]) -> Roster:
+    def without_accounts(self, names: Iterable[Name]) -> AclSnapshot:
         gone = set(names)
         return replace(self, accounts={name: each for name, each in self.accounts.items() if name not in gone})
 
-    def flushed(self) -> Roster:
+    def flushed(self) -> AclSnapshot:
         """The same where passwords that were replaced in `mysql` no longer let in."""
         held = [each for each in self.accounts.values() if each.document.until_flush]
         return self.with_accounts([each.with_retained("") for each in held]) if held else self
 
-    def without_roles(self, roles: Iterable[str]) -> Roster:
+    def without_roles(self, roles: Iterable[str]) -> AclSnapshot:
         """Nobody has them any more."""
         gone = set(roles)
         left = {name: _without(document, gone) for name, document in self.roles.items() if name not in gone}
         accounts = {name: replace(each, document=_without(each.document, gone)) for name, each in self.accounts.items()}
-        return Roster(accounts, left)
+        return AclSnapshot(accounts, left)
 
-    def with_role_granted(self, role: str, to: Name, *, admin: bool) -> Roster:
+    def with_role_granted(self, role: str, to: Name, *, admin: bool) -> AclSnapshot:
         """Error 1961 when that would close a circle."""
         document = self.document(to)
         assert document is not None
@@ -267,4 +267,4 @@ def _without(document: Document, gone: set[str]) -> Document:
     return replace(document, roles=roles, default_role="" if document.default_role in gone else document.default_role)
 
 
-NOBODY: Final = Roster({}, {})
+NOBODY: Final = AclSnapshot({}, {})

@@ -5,23 +5,23 @@ from __future__ import annotations
 import json
 from typing import Final
 
-from fauna.access.acl import Name, Roster, StoredAccount
+from fauna.access.acl import Name, AclSnapshot, StoredAccount
 from fauna.access.stored_documents import document_of, dump
 from fauna.errors import StartError
 
 _FORMAT: Final = 1
 
 
-def roster_json(roster: Roster) -> str:
+def acl_to_json(acl: AclSnapshot) -> str:
     accounts = [
         [*name, account.plugin, account.authentication_string, json.loads(dump(account.document))]
-        for name, account in sorted(roster.accounts.items())
+        for name, account in sorted(acl.accounts.items())
     ]
-    roles = {name: json.loads(dump(document)) for name, document in sorted(roster.roles.items())}
+    roles = {name: json.loads(dump(document)) for name, document in sorted(acl.roles.items())}
     return json.dumps({"format": _FORMAT, "accounts": accounts, "roles": roles}, ensure_ascii=False, separators=(",", ":"))
 
 
-def roster_of(text: str) -> Roster:
+def acl_from_json(text: str) -> AclSnapshot:
     """StartError for what a newer version has written."""
     saved = json.loads(text)
     if saved["format"] > _FORMAT:
@@ -30,4 +30,4 @@ def roster_of(text: str) -> Roster:
         Name(user, host): StoredAccount(user, host, plugin, stored, document_of(document))
         for user, host, plugin, stored, document in saved["accounts"]
     }
-    return Roster(accounts, {name: document_of(document) for name, document in saved["roles"].items()})
+    return AclSnapshot(accounts, {name: document_of(document) for name, document in saved["roles"].items()})

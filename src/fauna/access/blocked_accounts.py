@@ -10,7 +10,7 @@ from __future__ import annotations
 from time import monotonic
 from typing import Final
 
-from fauna.access.acl import Name, Roster, StoredAccount
+from fauna.access.acl import Name, AclSnapshot, StoredAccount
 from fauna.access.hosts import LOCALHOST
 from fauna.access.privileges import Need
 from fauna.errors import SqlError, error
@@ -35,7 +35,7 @@ class BlockedAccounts:
         else:
             self._failures[account.name] = self._failures.get(account.name, (0, 0.0))[0] + 1, monotonic()
 
-    def refusal(self, roster: Roster, account: StoredAccount, host: str, errors_max: int) -> SqlError | None:
+    def refusal(self, acl: AclSnapshot, account: StoredAccount, host: str, errors_max: int) -> SqlError | None:
         """host: of the client.  On the server's machine who administers connections is never blocked by `errors_max`."""
         if account.name not in self._failures:
             return None
@@ -52,7 +52,7 @@ class BlockedAccounts:
             return None
         if count < errors_max:
             return None
-        rights = roster.rights(account.name)
+        rights = acl.rights(account.name)
         return None if host == LOCALHOST and (rights is None or not rights.lacks(_NEVER_BLOCKED)) else error("USER_IS_BLOCKED")
 
     def forget(self, name: Name | None = None) -> None:

@@ -11,7 +11,7 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from fauna.access.acl import ROOT_S, Document, Name, Roster
+from fauna.access.acl import ROOT_S, Document, Name, AclSnapshot
 from fauna.access.privilege_names import EVERYTHING
 from fauna.access.privileges import GRANT_OPTION, Grants, Privileges
 from fauna.catalog.schema import ScriptLine
@@ -28,19 +28,19 @@ _SAVE: Final = "INSERT OR REPLACE INTO catalog_entries(kind, schema, name, defin
 _DELETE: Final = "DELETE FROM catalog_entries WHERE kind = ?1 AND schema = ?2 AND name = ?3"
 
 
-def differences(before: Roster, after: Roster) -> list[ScriptLine]:
+def differences(before: AclSnapshot, after: AclSnapshot) -> list[ScriptLine]:
     """What to run so that the stored documents become those of `after`."""
     old, new = _kept(before), _kept(after)
     gone = [(_DELETE, key) for key in old if key not in new]
     return gone + [(_SAVE, (*key, dump(document))) for key, document in new.items() if old.get(key) != document]
 
 
-def _kept(roster: Roster) -> dict[tuple[str, str, str], Document]:
+def _kept(acl: AclSnapshot) -> dict[tuple[str, str, str], Document]:
     accounts = {
-        (ACCOUNT, *name): each.document for name, each in roster.accounts.items()
+        (ACCOUNT, *name): each.document for name, each in acl.accounts.items()
         if name.user != "root" or each.document != ROOT_S
     }
-    return accounts | {(ROLE, name, ""): document for name, document in roster.roles.items()}
+    return accounts | {(ROLE, name, ""): document for name, document in acl.roles.items()}
 
 
 def load(rows: Iterable[tuple[str, str, str, str]]) -> tuple[dict[Name, Document], dict[str, Document]]:

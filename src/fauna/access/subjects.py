@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from fauna.access.acl import PUBLIC, Name, Roster
+from fauna.access.acl import PUBLIC, Name, AclSnapshot
 from fauna.access.privileges import Need, Rights
 
 GOVERNING: Final = ("ALTER", "GRANT OPTION")
@@ -16,18 +16,18 @@ class Reader:
     """An account with the role that it has taken.  While no account changes it is the same object each time, which is part of
     what plans are kept by."""
 
-    def __init__(self, readers: Readers, roster: Roster, name: Name, role: str, rights: Rights | None) -> None:
+    def __init__(self, readers: Readers, acl: AclSnapshot, name: Name, role: str, rights: Rights | None) -> None:
         self.name = name
         self.role = role
         self.definer = readers.definer
         self._rights = rights
-        document = roster.document(name)
-        granted = roster.reached(document) if document is not None else []
-        taken = [role, *roster.reached(roster.roles[role])] if role in granted else []
+        document = acl.document(name)
+        granted = acl.reached(document) if document is not None else []
+        taken = [role, *acl.reached(acl.roles[role])] if role in granted else []
         if not name.host:  # a role as a definer has the roles that are granted to it
             taken = granted
-        if PUBLIC in roster.roles:  # every account has the privileges of these roles without taking them
-            taken = [*taken, *roster.reached(roster.roles[PUBLIC])]
+        if PUBLIC in acl.roles:  # every account has the privileges of these roles without taking them
+            taken = [*taken, *acl.reached(acl.roles[PUBLIC])]
         self._taken = {name, *[Name(each) for each in taken]}
         self._granted = {*self._taken, *[Name(each) for each in granted]}
 
@@ -53,9 +53,9 @@ class Reader:
 class Readers:
     """Of the accounts that there are now."""
 
-    def __init__(self, roster: Callable[[], Roster]) -> None:
-        self._roster = roster
-        self._known: tuple[Roster, dict[tuple[str, ...], Reader]] = (roster(), {})
+    def __init__(self, acl: Callable[[], AclSnapshot]) -> None:
+        self._acl = acl
+        self._known: tuple[AclSnapshot, dict[tuple[str, ...], Reader]] = (acl(), {})
 
     def of(self, name: Name, role: str) -> Reader:
         """A session's."""
@@ -70,20 +70,20 @@ class Readers:
         return self._find("program", *name)
 
     def _find(self, *key: str) -> Reader:
-        roster, (of, known) = self._roster(), self._known
-        if of is not roster:
+        acl, (of, known) = self._acl(), self._known
+        if of is not acl:
             known = {}
-            self._known = (roster, known)
+            self._known = (acl, known)
         found = known.get(key)
-        return found if found is not None else known.setdefault(key, self._made(roster, key))
+        return found if found is not None else known.setdefault(key, self._made(acl, key))
 
-    def _made(self, roster: Roster, key: tuple[str, ...]) -> Reader:
+    def _made(self, acl: AclSnapshot, key: tuple[str, ...]) -> Reader:
         if key[0] == "definer":
             user, _, host = key[1].rpartition("@")
-            account = roster.definer(key[1])
+            account = acl.definer(key[1])
             name = account.name if account is not None else Name(user, host)
-            return Reader(self, roster, name, "", roster.rights_of_definer(key[1]))
+            return Reader(self, acl, name, "", acl.rights_of_definer(key[1]))
         name = Name(key[1], key[2])
         if key[0] == "program":
-            return Reader(self, roster, name, "", None)
-        return Reader(self, roster, name, key[3], roster.rights(name, key[3]))
+            return Reader(self, acl, name, "", None)
+        return Reader(self, acl, name, key[3], acl.rights(name, key[3]))

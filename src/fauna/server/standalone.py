@@ -74,7 +74,7 @@ class Backend:
     def look_up(self, user: str, host: str) -> Coroutine[Any, Any, None] | None:
         """To be awaited before `account` is asked, where any account's host is a name: whose, its time does not tell."""
         accounts = self._node.accounts
-        if host == LOCALHOST or not accounts.roster.names_hosts or accounts.host_names.is_known(host):
+        if host == LOCALHOST or not accounts.acl.names_hosts or accounts.host_names.is_known(host):
             return None
         return accounts.host_names.learn(host)
 
@@ -84,7 +84,7 @@ class Backend:
         found = accounts.find(user, host)
         if found is None or not found.authentication_string:
             return None
-        refused = accounts.blocked.refusal(accounts.roster, found, host, int(self._node.variables.values["max_password_errors"]))
+        refused = accounts.blocked.refusal(accounts.acl, found, host, int(self._node.variables.values["max_password_errors"]))
         if refused is not None:
             self.refused(user, host, refused)
             raise refused
@@ -110,19 +110,19 @@ class Backend:
 
     def must_read_changes(self, user: str, host: str, tables: Sequence[str]) -> None:
         """Asked again and again while they are streamed."""
-        roster = self._node.accounts.roster
+        acl = self._node.accounts.acl
         account = self._node.accounts.find(user, host)
         if account is None:
             raise error("ACCESS_DENIED", user, host, "YES")
         if is_expired(account.document.options):
             raise error("MUST_CHANGE_PASSWORD")
-        rights = roster.rights(account.name, account.document.default_role)
+        rights = acl.rights(account.name, account.document.default_role)
         must_hold(rights, needs_of_stream(tables), Who(account.name, host))
 
     def _proved(self, client: ClientInfo) -> StoredAccount:
         """Error 1045 when the account has gone since the client proved that it is his."""
         accounts = self._node.accounts
-        found = accounts.roster.accounts.get(client.account) if client.account else accounts.find(client.user, client.host)
+        found = accounts.acl.accounts.get(client.account) if client.account else accounts.find(client.user, client.host)
         if found is None:
             raise error("ACCESS_DENIED", client.user, client.host, "YES")
         return found

@@ -99,9 +99,9 @@ def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linke
 
 def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Body) -> None:
     """Who has made it may still have triggers on the table, and use the columns that this one does."""
-    roster = session.node.accounts.roster
-    must_exist(roster, trigger.definer)
-    rights = roster.rights_of_definer(trigger.definer)
+    acl = session.node.accounts.acl
+    must_exist(acl, trigger.definer)
+    rights = acl.rights_of_definer(trigger.definer)
     if rights is None:
         return
     set_ = tuple([name for name, _ in body.sets])

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.access.acl import Document, Name, Roster, StoredAccount
+from fauna.access.acl import Document, Name, AclSnapshot, StoredAccount
 from fauna.access.privileges import Need
 from fauna.access.stored_documents import load
 from fauna.errors import SqlError, StartError
@@ -62,10 +62,10 @@ def test_all_are_there_after_a_restart(node: Node, directory: Path) -> None:
         "GRANT EXECUTE ON PROCEDURE shop.p TO ann", "CREATE ROLE readers", "GRANT readers TO ann", "SET DEFAULT ROLE readers FOR ann",
         "GRANT RELOAD ON *.* TO readers",
     )  # fmt: skip
-    before = node.accounts.roster
+    before = node.accounts.acl
     node.close()
     again = Node.open(directory)
-    assert again.accounts.roster == before
+    assert again.accounts.acl == before
     again.close()
 
 
@@ -133,12 +133,12 @@ def test_a_session_has_its_default_role_from_the_start(node: Node) -> None:
 def test_a_statement_that_fails_for_one_account_changes_none(node: Node, text: str) -> None:
     root = session_of(node)
     run(root, "CREATE USER ann IDENTIFIED BY 'x'", "GRANT SELECT ON shop.* TO ann", "CREATE ROLE readers")
-    before = node.accounts.roster
+    before = node.accounts.acl
     with pytest.raises(SqlError):
         run(root, text)
-    assert node.accounts.roster == before
+    assert node.accounts.acl == before
     node.accounts.reload()
-    assert node.accounts.roster == before
+    assert node.accounts.acl == before
 
 
 def test_nobody_grants_what_he_does_not_hold_with_grant_option(node: Node) -> None:
@@ -174,8 +174,8 @@ def test_nobody_grants_what_he_does_not_hold_with_grant_option(node: Node) -> No
 def test_only_changed_accounts_and_roles_are_compared() -> None:
     a, b, c, d = [StoredAccount(user, "%", "", "") for user in "abcd"]
     shared, new_c = Document(), StoredAccount("c", "%", "", "secret")
-    before = Roster({}, {"r": shared}).with_accounts([a, b, c])
-    after = Roster(before.accounts, {"s": shared}).without_accounts([a.name]).with_accounts([new_c, d])
+    before = AclSnapshot({}, {"r": shared}).with_accounts([a, b, c])
+    after = AclSnapshot(before.accounts, {"s": shared}).without_accounts([a.name]).with_accounts([new_c, d])
     old, new = before.differing(after)
-    assert old == Roster({a.name: a, c.name: c}, {"r": shared})
-    assert new == Roster({c.name: new_c, d.name: d}, {"s": shared})
+    assert old == AclSnapshot({a.name: a, c.name: c}, {"r": shared})
+    assert new == AclSnapshot({c.name: new_c, d.name: d}, {"s": shared})

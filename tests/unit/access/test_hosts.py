@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.acl import Name, Roster, StoredAccount
+from fauna.access.acl import Name, AclSnapshot, StoredAccount
 from fauna.access.hosts import fits, names_somebody
 
 
@@ -38,15 +38,15 @@ def test_which_clients_an_accounts_host_lets_in(host: str, client: str, name: st
 
 def test_the_account_whose_host_says_most_is_taken() -> None:
     hosts = ["%", "192.%", "192.168.%", "192.168.1.0/24", "192.168.1.7", "localhost"]
-    roster = Roster({Name("ann", host): StoredAccount("ann", host, "", "x") for host in hosts} | {
+    acl = AclSnapshot({Name("ann", host): StoredAccount("ann", host, "", "x") for host in hosts} | {
         Name("bea", "%"): StoredAccount("bea", "%", "", "x")
     }, {})  # fmt: skip
     clients = ["192.168.1.7", "192.168.1.8", "192.168.2.1", "192.1.1.1", "10.0.0.1", "localhost"]
-    found = [roster.find("ann", client) for client in clients]
+    found = [acl.find("ann", client) for client in clients]
     assert [each.host if each else None for each in found] == [
         "192.168.1.7", "192.168.1.0/24", "192.168.%", "192.%", "%", "localhost",
     ]  # fmt: skip
-    assert roster.find("nobody", "localhost") is None and roster.find("", "localhost") is None
+    assert acl.find("nobody", "localhost") is None and acl.find("", "localhost") is None
 
 
 def test_names_are_asked_for_only_where_an_account_has_one() -> None:

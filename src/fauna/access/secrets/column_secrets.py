@@ -16,7 +16,7 @@ from typing import Any, Final
 import apsw
 from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap, aes_key_wrap
 
-from fauna.access.acl import NO_RIGHTS, Roster
+from fauna.access.acl import NO_RIGHTS, AclSnapshot
 from fauna.access.privileges import Need
 from fauna.access.secrets import key_lines
 from fauna.access.secrets.master_key import MasterKey
@@ -335,7 +335,7 @@ class ColumnSecrets:
 
     def register(
         self, connection: apsw.Connection, may_decrypt: Callable[[str, str, str], bool], may_mask: Callable[[], bool],
-        roster: Callable[[], Roster],
+        acl: Callable[[], AclSnapshot],
     ) -> None:  # fmt: skip
         """Make the functions known to a connection; may_decrypt: whether who runs the statement may see a column,
         given its database, table and name."""
@@ -355,7 +355,7 @@ class ColumnSecrets:
 
         def grant(value: Stored, authority: str, database: str, table: str, name: str) -> Stored:
             if not may_decrypt(database, table, name):
-                rights = roster().rights_of_definer(authority) if "@" in authority else NO_RIGHTS
+                rights = acl().rights_of_definer(authority) if "@" in authority else NO_RIGHTS
                 if rights is not None and rights.lacks(Need("DECRYPT", database, table, (name,))):
                     raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
             return value

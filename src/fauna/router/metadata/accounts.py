@@ -8,8 +8,8 @@ from collections.abc import Callable
 from typing import Final
 
 from fauna.access.accounts import Accounts
-from fauna.access.acl import Roster
-from fauna.access.acl_json import roster_json, roster_of
+from fauna.access.acl import AclSnapshot
+from fauna.access.acl_json import acl_to_json, acl_from_json
 from fauna.parser.deparse import quote_string
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.metadata.connection import Control
@@ -27,7 +27,7 @@ class GroupAccounts:
 
     def __init__(self, control: Control, accounts: Accounts) -> None:
         self.number = -1
-        self._newest: tuple[int, Roster] = (-1, Roster({}, {}))
+        self._newest: tuple[int, AclSnapshot] = (-1, AclSnapshot({}, {}))
         self._learning = threading.Lock()
         self._control = control
         self._accounts = accounts
@@ -36,7 +36,7 @@ class GroupAccounts:
         """Returns when the accounts are there, if there are any.  Waits for a primary."""
         if not await self._control.ask(f"SHOW TABLES IN {SHARED} LIKE 'accounts'"):
             await self._control.ask(_MADE)
-            await self._control.ask(f"INSERT IGNORE INTO {ACCOUNTS} VALUES (1, 0, {_written(Roster({}, {}))})")
+            await self._control.ask(f"INSERT IGNORE INTO {ACCOUNTS} VALUES (1, 0, {_written(AclSnapshot({}, {}))})")
         await self.take(0)
         self._accounts.agree = self.change
 
@@ -46,26 +46,26 @@ class GroupAccounts:
             self._learn(*self._read(*(await self._control.ask(f"SELECT number, roster FROM {ACCOUNTS} WHERE id = 1"))[0]))
             await asyncio.to_thread(self._accounts.keep, self._known)
 
-    def _learn(self, number: int, roster: Roster) -> None:
+    def _learn(self, number: int, acl: AclSnapshot) -> None:
         with self._learning:
             if number > self._newest[0]:
-                self._newest = number, roster
+                self._newest = number, acl
 
-    def _known(self, _: Roster) -> Roster:
+    def _known(self, _: AclSnapshot) -> AclSnapshot:
         """For `Accounts.keep`, which calls one at a time: an older document never comes after a newer one."""
-        self.number, roster = self._newest
-        return roster
+        self.number, acl = self._newest
+        return acl
 
     @staticmethod
-    def _read(number: str | None, roster: str | None) -> tuple[int, Roster]:
-        return int(number or 0), roster_of(roster or "")
+    def _read(number: str | None, acl: str | None) -> tuple[int, AclSnapshot]:
+        return int(number or 0), acl_from_json(acl or "")
 
-    def change(self, changed: Callable[[Roster], Roster]) -> Callable[[Roster], Roster]:
+    def change(self, changed: Callable[[AclSnapshot], AclSnapshot]) -> Callable[[AclSnapshot], AclSnapshot]:
         """Called in a thread: the accounts of all, changed; what others have done meanwhile stays.  Gives what is to be kept."""
         ask = self._control.ask_from_thread
         while True:
-            number, roster = self._read(*ask(f"SELECT number, roster FROM {ACCOUNTS} WHERE id = 1")[0])
-            after = changed(roster)
+            number, acl = self._read(*ask(f"SELECT number, roster FROM {ACCOUNTS} WHERE id = 1")[0])
+            after = changed(acl)
             written = _written(after)
             try:
                 ask(f"UPDATE {ACCOUNTS} SET number = {number + 1}, roster = {written} WHERE id = 1 AND number = {number}")
@@ -76,5 +76,5 @@ class GroupAccounts:
                 return self._known
 
 
-def _written(roster: Roster) -> str:
-    return quote_string(roster_json(roster))
+def _written(acl: AclSnapshot) -> str:
+    return quote_string(acl_to_json(acl))

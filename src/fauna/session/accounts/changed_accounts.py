@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
-from fauna.access.acl import Name, Roster
+from fauna.access.acl import Name, AclSnapshot
 from fauna.access.privileges import Need
 from fauna.errors import SqlError, error
 from fauna.result import Result
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-def change(session: State, changed: Callable[[Roster], Roster]) -> None:
+def change(session: State, changed: Callable[[AclSnapshot], AclSnapshot]) -> None:
     """Commit the open transaction, as MariaDB does, and make of the accounts what `changed` says: all of it, durable on return,
     or nothing.  Never on an event loop: a cluster's accounts are the group's, which is asked on that loop."""
     if session.statement.inline:
@@ -27,7 +27,7 @@ def change(session: State, changed: Callable[[Roster], Roster]) -> None:
     if ticket is not None:
         ticket.wait()
     accounts = session.node.accounts
-    changed(accounts.roster)  # fails here, and hashes passwords here, while nobody waits for the shard
+    changed(accounts.acl)  # fails here, and hashes passwords here, while nobody waits for the shard
     record = hooks.line(session)
     by = f"{session.client.user}@{session.client.host}"
     accounts.change(changed, by=by, besides=() if record is None else (record,))

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.access.acl import Roster
+from fauna.access.acl import AclSnapshot
 from fauna.errors import error, unsupported
 from fauna.parser import ast, parse
 from fauna.result import Result
@@ -108,10 +108,10 @@ def _insert(session: State, table: str, statement: ast.Insert) -> Result:
         return session.done(affected=len(rows))
     unnamed = [row for row in rows if not row["user"]]
 
-    def changed(roster: Roster) -> Roster:
+    def changed(acl: AclSnapshot) -> AclSnapshot:
         for row in rows:
-            roster = TAKERS[table](roster, row) if row["user"] else roster
-        return roster
+            acl = TAKERS[table](acl, row) if row["user"] else acl
+        return acl
 
     change(session, changed)
     for _ in unnamed:

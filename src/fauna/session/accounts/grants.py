@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 from typing import Literal as OneOf
 
 from fauna.access import granting
-from fauna.access.acl import PUBLIC, Document, Name, Roster, StoredAccount
+from fauna.access.acl import PUBLIC, Document, Name, AclSnapshot, StoredAccount
 from fauna.access.granting import SERVER, Granted, Level
 from fauna.access.privilege_names import ON_DATABASE
 from fauna.access.privileges import GRANT_OPTION, Grants, Need, Rights
@@ -40,16 +40,16 @@ def grant(session: State, statement: Grant) -> Result:
     _may_grant(session, level, privileges)
     passwords = NewPasswords(session)
 
-    def changed(roster: Roster) -> Roster:
+    def changed(acl: AclSnapshot) -> AclSnapshot:
         for spec in statement.to:
-            roster, name = _receiver(session, roster, spec, passwords)
-            document = roster.document(name) or Document()
+            acl, name = _receiver(session, acl, spec, passwords)
+            document = acl.document(name) or Document()
             document = replace(document, grants=granting.granted(document.grants, level, privileges))
-            roster = roster.with_document(name, document)
+            acl = acl.with_document(name, document)
             if statement.options:
                 _may_set_options(session, name)
-                roster = roster.with_account(with_options(roster.accounts[name], statement.options))
-        return roster
+                acl = acl.with_account(with_options(acl.accounts[name], statement.options))
+        return acl
 
     change(session, changed)
     passwords.remember()
@@ -60,28 +60,28 @@ def _may_set_options(session: State, name: Name) -> None:
     """Check a GRANT with REQUIRE or limits.  As in MariaDB, changing another existing account takes UPDATE on `mysql`."""
     if not name.host:
         raise error("PASSWORD_NO_MATCH")
-    is_own_or_new = name == current_account(session) or name not in session.node.accounts.roster.accounts
+    is_own_or_new = name == current_account(session) or name not in session.node.accounts.acl.accounts
     if lacks(session, Need("UPDATE", "mysql")) and (not is_own_or_new or lacks(session, Need("CREATE USER"))):
         raise error("DBACCESS_DENIED", *current_account(session), "mysql")
 
 
-def _receiver(session: State, roster: Roster, spec: AccountSpec, passwords: NewPasswords) -> tuple[Roster, Name]:
+def _receiver(session: State, acl: AclSnapshot, spec: AccountSpec, passwords: NewPasswords) -> tuple[AclSnapshot, Name]:
     """An account that does not exist is made when the statement says how it proves who it is."""
-    name = account_or_role(session, roster, spec.name)
+    name = account_or_role(session, acl, spec.name)
     if spec.authentication is None:
         name = existing(session, name)
-    if not name.user and roster.document(name) is None:
+    if not name.user and acl.document(name) is None:
         raise error("PASSWORD_NO_MATCH")
     if spec.authentication is not None and name.host:
-        if lacks(session, Need("CREATE USER")) and name not in roster.accounts:
+        if lacks(session, Need("CREATE USER")) and name not in acl.accounts:
             raise error("CANT_CREATE_USER_WITH_GRANT")
         if lacks(session, Need("CREATE USER")):
             raise error("DBACCESS_DENIED", *session.security.effective, "mysql")
-        account = roster.accounts.get(name) or StoredAccount(*name, "", "")
-        return roster.with_account(passwords.given(account, spec.authentication)), name
-    if roster.document(name) is None and name != Name(PUBLIC):
+        account = acl.accounts.get(name) or StoredAccount(*name, "", "")
+        return acl.with_account(passwords.given(account, spec.authentication)), name
+    if acl.document(name) is None and name != Name(PUBLIC):
         raise error("PASSWORD_NO_MATCH")
-    return roster, name
+    return acl, name
 
 
 def grant_proxy(session: State, statement: GrantProxy) -> Result:
@@ -89,15 +89,15 @@ def grant_proxy(session: State, statement: GrantProxy) -> Result:
     on = account_of(session, statement.on)
     _may_grant_proxy(session, on)
 
-    def changed(roster: Roster) -> Roster:
+    def changed(acl: AclSnapshot) -> AclSnapshot:
         for spec in statement.to:
             name = account_of(session, spec.name)
-            if name not in roster.accounts:
+            if name not in acl.accounts:
                 raise error("PASSWORD_NO_MATCH")
-            document = roster.accounts[name].document
+            document = acl.accounts[name].document
             proxies = {**document.proxies, on: statement.grant_option}
-            roster = roster.with_document(name, replace(document, proxies=proxies))
-        return roster
+            acl = acl.with_document(name, replace(document, proxies=proxies))
+        return acl
 
     change(session, changed)
     return session.done()
@@ -107,15 +107,15 @@ def revoke_proxy(session: State, statement: RevokeProxy) -> Result:
     on = account_of(session, statement.on)
     _may_grant_proxy(session, on)
 
-    def changed(roster: Roster) -> Roster:
+    def changed(acl: AclSnapshot) -> AclSnapshot:
         for each in statement.of:
             name = account_of(session, each)
-            document = roster.document(name) or Document()
+            document = acl.document(name) or Document()
             if on not in document.proxies:
                 raise error("NONEXISTING_GRANT", *name)
             proxies = {proxied: may_grant for proxied, may_grant in document.proxies.items() if proxied != on}
-            roster = roster.with_document(name, replace(document, proxies=proxies))
-        return roster
+            acl = acl.with_document(name, replace(document, proxies=proxies))
+        return acl
 
     change(session, changed)
     return session.done()
@@ -124,7 +124,7 @@ def revoke_proxy(session: State, statement: RevokeProxy) -> Result:
 def _may_grant_proxy(session: State, on: Name) -> None:
     """Who may do everything, who is it himself, and who has it WITH GRANT OPTION: for the account, or for all."""
     own = current_account(session)
-    proxies = (session.node.accounts.roster.document(own) or Document()).proxies
+    proxies = (session.node.accounts.acl.document(own) or Document()).proxies
     if not (session.security.rights is None or on == own or proxies.get(on) or proxies.get(_ANYBODY)):
         raise error("ACCESS_DENIED_HERE", own.user, session.client.host)
 
@@ -138,17 +138,17 @@ def revoke(session: State, statement: Revoke) -> Result:
     privileges = _privileges(level, statement.privileges)
     _may_grant(session, level, _grantable(session, level, statement.privileges), revokes=True)
 
-    def changed(roster: Roster) -> Roster:
+    def changed(acl: AclSnapshot) -> AclSnapshot:
         for each in statement.of:
-            name = account_or_role(session, roster, each)
-            document = roster.document(name)
+            name = account_or_role(session, acl, each)
+            document = acl.document(name)
             if document is None:
                 raise error("NONEXISTING_GRANT", name.user, name.host)
             if not granting.holds_any(document.grants, level) or not _holds_columns(document.grants, level, privileges):
                 raise _no_such_grant(name, level)
             document = replace(document, grants=granting.revoked(document.grants, level, privileges))
-            roster = roster.with_document(name, document)
-        return roster
+            acl = acl.with_document(name, document)
+        return acl
 
     change(session, changed)
     return session.done()
@@ -163,14 +163,14 @@ def _holds_columns(grants: Grants, level: Level, privileges: Granted) -> bool:
 def revoke_all(session: State, statement: RevokeAll) -> Result:
     """Roles too."""
 
-    def changed(roster: Roster) -> Roster:
+    def changed(acl: AclSnapshot) -> AclSnapshot:
         for each in statement.of:
-            name = account_or_role(session, roster, each)
-            document = roster.document(name)
+            name = account_or_role(session, acl, each)
+            document = acl.document(name)
             if document is None:
                 raise error("REVOKE_GRANTS")
-            roster = roster.with_document(name, replace(document, grants=Grants(), roles={}, default_role=""))
-        return roster
+            acl = acl.with_document(name, replace(document, grants=Grants(), roles={}, default_role=""))
+        return acl
 
     change(session, changed)
     return session.done()

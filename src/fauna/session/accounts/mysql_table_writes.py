@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.access.acl import ROOT, Name, Roster
+from fauna.access.acl import ROOT, Name, AclSnapshot
 from fauna.access.passwords import NOBODY_S, PLUGINS
 from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
@@ -53,18 +53,18 @@ def _delete(session: State, table: str, statement: ast.Delete) -> Result:
     found = [before for before, _ in _rows(session, table, statement, ())]
     notes: list[SqlError] = []
 
-    def changed(roster: Roster) -> Roster:
-        left = roster
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        left = acl
         for row in found:
             left = DELETED[table](left, row)
-        if ROOT_EVERYWHERE in roster.accounts and not left.of_user(ROOT):
-            root = replace(roster.accounts[ROOT_EVERYWHERE], host=ROOT_HERE.host)
+        if ROOT_EVERYWHERE in acl.accounts and not left.of_user(ROOT):
+            root = replace(acl.accounts[ROOT_EVERYWHERE], host=ROOT_HERE.host)
             left = left.with_account(root)
             notes[:] = [error("ROOT_STAYS", ROOT_EVERYWHERE, ROOT_HERE)]
         return left
 
     if found and table in DELETED:
-        before = session.node.accounts.roster
+        before = session.node.accounts.acl
         gone = [name for name in before.accounts if name not in changed(before).accounts]
         must_be_unnamed(session, "DELETE", gone)
         change(session, changed)
@@ -85,12 +85,12 @@ def _update(session: State, table: str, statement: ast.Update) -> Result:
         if table in _ACCOUNTS:
             _must_open(before, after)
 
-    def changed(roster: Roster) -> Roster:
+    def changed(acl: AclSnapshot) -> AclSnapshot:
         for before, after in pairs:
             same = table in _ACCOUNTS and (before["host"], before["user"]) == (after["host"], after["user"])
-            taken = TAKERS[table](roster if same else REPLACED[table](roster, before), after)
-            roster = _until_flush(roster, taken, Name(after["user"], after["host"])) if same else taken
-        return roster
+            taken = TAKERS[table](acl if same else REPLACED[table](acl, before), after)
+            acl = _until_flush(acl, taken, Name(after["user"], after["host"])) if same else taken
+        return acl
 
     if pairs:
         change(session, changed)
@@ -99,7 +99,7 @@ def _update(session: State, table: str, statement: ast.Update) -> Result:
     return session.done(affected=len(pairs), info=info)
 
 
-def _until_flush(before: Roster, after: Roster, name: Name) -> Roster:
+def _until_flush(before: AclSnapshot, after: AclSnapshot, name: Name) -> AclSnapshot:
     """The account's old password lets in, too, unless it has a second one anyway."""
     if name not in before.accounts:
         return after

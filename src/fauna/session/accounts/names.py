@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.acl import PUBLIC, ROOT, Name, Roster
+from fauna.access.acl import PUBLIC, ROOT, Name, AclSnapshot
 from fauna.access.privileges import Need
 from fauna.errors import error
 from fauna.parser.ast.accounts import CURRENT_ROLE, CURRENT_USER, UNSAID, AccountName
@@ -31,24 +31,24 @@ def account_of(session: State, name: AccountName) -> Name:
 def existing(session: State, account: Name) -> Name:
     """Whom a statement means that makes nobody: `root`@`localhost`, which tutorials name, is the root for everywhere while there
     is no other."""
-    accounts = session.node.accounts.roster.accounts
+    accounts = session.node.accounts.acl.accounts
     return ROOT_EVERYWHERE if account == ROOT_HERE and ROOT_HERE not in accounts and ROOT_EVERYWHERE in accounts else account
 
 
-def account_or_role(session: State, roster: Roster, name: AccountName) -> Name:
+def account_or_role(session: State, acl: AclSnapshot, name: AccountName) -> Name:
     """A name without a host is a role's, if there is such a role."""
     if name == CURRENT_ROLE:
         if not session.security.role:
             raise error("NONEXISTING_GRANT", *session.security.effective)
         return Name(session.security.role)
-    if name[1] == UNSAID and name[0] in roster.roles and name[0] != PUBLIC:
+    if name[1] == UNSAID and name[0] in acl.roles and name[0] != PUBLIC:
         return Name(name[0])
     return Name(*name) if name == (PUBLIC, "") else account_of(session, name)
 
 
 def definer_named(session: State, name: AccountName) -> Name:
     """Return the account or role that DEFINER = names."""
-    return account_of(session, name) if name == CURRENT_ROLE else account_or_role(session, session.node.accounts.roster, name)
+    return account_of(session, name) if name == CURRENT_ROLE else account_or_role(session, session.node.accounts.acl, name)
 
 
 def lacks(session: State, need: Need) -> bool:

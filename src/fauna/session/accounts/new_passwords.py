@@ -80,10 +80,10 @@ class NewPasswords:
 
     def remember(self) -> None:
         """The change is made."""
-        roster = self._accounts.roster
+        acl = self._accounts.acl
         for name, password in self._plain.items():
-            if name in roster.accounts:
-                self._accounts.known.remember(roster.accounts[name], password)
+            if name in acl.accounts:
+                self._accounts.known.remember(acl.accounts[name], password)
 
 
 def _past(account: StoredAccount) -> tuple[tuple[int, str], ...]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from fauna.access.acl import PUBLIC, USER_CHARACTERS_MAX, Document, Name, Roster
+from fauna.access.acl import PUBLIC, USER_CHARACTERS_MAX, Document, Name, AclSnapshot
 from fauna.access.privileges import Need
 from fauna.errors import SqlError, error
 from fauna.parser.ast.accounts import (
@@ -37,21 +37,21 @@ def create_role(session: State, statement: CreateRole) -> Result:
             raise error("INVALID_ROLE", role.upper())
         must_be_short(role, "user name", USER_CHARACTERS_MAX)
 
-    def changed(roster: Roster) -> Roster:
-        there = [role for role in statement.roles if role in roster.roles]
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        there = [role for role in statement.roles if role in acl.roles]
         if there and not (statement.or_replace or statement.if_not_exists):
             raise cannot("CREATE ROLE", map(Name, there))
         notes[:] = [error("ROLE_CREATE_EXISTS", f"'{role}'") for role in there if not statement.or_replace]
-        admin = account_or_role(session, roster, statement.admin)
-        if statement.admin != CURRENT_USER and roster.document(admin) is None:
+        admin = account_or_role(session, acl, statement.admin)
+        if statement.admin != CURRENT_USER and acl.document(admin) is None:
             notes.append(error("NO_SUCH_USER", admin.user, admin.host or "%"))
         made = [role for role in statement.roles if role not in there or statement.or_replace]
-        roster = roster.without_roles([role for role in made if role in there])
+        acl = acl.without_roles([role for role in made if role in there])
         for role in made:
-            roster = roster.with_document(Name(role), Document())
-            if roster.document(admin) is not None:
-                roster = roster.with_role_granted(role, admin, admin=True)
-        return roster
+            acl = acl.with_document(Name(role), Document())
+            if acl.document(admin) is not None:
+                acl = acl.with_role_granted(role, admin, admin=True)
+        return acl
 
     change(session, changed)
     return told(session, notes)
@@ -67,43 +67,43 @@ def drop_role(session: State, statement: DropRole) -> Result:
     """Who had it has it no more, at once."""
     notes: list[SqlError] = []
 
-    def changed(roster: Roster) -> Roster:
-        missing = [role for role in statement.roles if role not in roster.roles or role == PUBLIC]
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        missing = [role for role in statement.roles if role not in acl.roles or role == PUBLIC]
         if missing and not statement.if_exists:
             raise cannot("DROP ROLE", map(Name, missing))
         must_be_unnamed(session, "DROP ROLE", [Name(role) for role in statement.roles if role not in missing])
         notes[:] = [error("ROLE_DROP_EXISTS", f"'{role}'") for role in missing]
-        return roster.without_roles([role for role in statement.roles if role not in missing])
+        return acl.without_roles([role for role in statement.roles if role not in missing])
 
     change(session, changed)
     return told(session, notes)
 
 
 def grant_role(session: State, statement: GrantRole) -> Result:
-    def changed(roster: Roster) -> Roster:
-        may_grant_roles(session, roster, statement.roles)
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        may_grant_roles(session, acl, statement.roles)
         for each in statement.to:
             if each == CURRENT_ROLE and not session.security.role:
                 raise error("INVALID_ROLE", "NONE")
-            name = account_or_role(session, roster, each)
-            if name == Name(PUBLIC) and PUBLIC not in roster.roles:
-                roster = roster.with_document(name, Document())
-            if roster.document(name) is None:
+            name = account_or_role(session, acl, each)
+            if name == Name(PUBLIC) and PUBLIC not in acl.roles:
+                acl = acl.with_document(name, Document())
+            if acl.document(name) is None:
                 raise error("PASSWORD_NO_MATCH")
             for role in statement.roles:
-                roster = roster.with_role_granted(role, name, admin=statement.admin_option)
-        return roster
+                acl = acl.with_role_granted(role, name, admin=statement.admin_option)
+        return acl
 
     change(session, changed)
     return session.done()
 
 
 def revoke_role(session: State, statement: RevokeRole) -> Result:
-    def changed(roster: Roster) -> Roster:
-        may_grant_roles(session, roster, statement.roles)
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        may_grant_roles(session, acl, statement.roles)
         for each in statement.of:
-            name = account_or_role(session, roster, each)
-            document = roster.document(name)
+            name = account_or_role(session, acl, each)
+            document = acl.document(name)
             for role in statement.roles:
                 if document is None or role not in document.roles:
                     raise error("CANNOT_REVOKE_ROLE", role, name)
@@ -111,19 +111,19 @@ def revoke_role(session: State, statement: RevokeRole) -> Result:
                 if not statement.admin_only:
                     del kept[role]
                 document = replace(document, roles=kept)
-                roster = roster.with_document(name, document)
-        return roster
+                acl = acl.with_document(name, document)
+        return acl
 
     change(session, changed)
     return session.done()
 
 
-def may_grant_roles(session: State, roster: Roster, roles: tuple[str, ...]) -> None:
+def may_grant_roles(session: State, acl: AclSnapshot, roles: tuple[str, ...]) -> None:
     """Who has them WITH ADMIN OPTION may, and who may do everything."""
-    document = roster.document(session.security.effective) or Document()
-    reached = [document, *(roster.roles[role] for role in roster.reached(document))]
+    document = acl.document(session.security.effective) or Document()
+    reached = [document, *(acl.roles[role] for role in acl.reached(document))]
     for role in roles:
-        if role not in roster.roles or role == PUBLIC:
+        if role not in acl.roles or role == PUBLIC:
             raise error("INVALID_ROLE", role)
         if not (session.security.rights is None or any(each.roles.get(role, False) for each in reached)):
             raise error("ACCESS_DENIED_HERE", *session.security.effective)
@@ -146,26 +146,26 @@ def set_default_role(session: State, statement: SetDefaultRole) -> Result:
     if name != session.security.effective and lacks(session, Need("UPDATE", "mysql")):
         raise error("DBACCESS_DENIED", *session.security.effective, "mysql")
 
-    def changed(roster: Roster) -> Roster:
-        document = roster.document(name)
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        document = acl.document(name)
         if document is None:
             raise error("PASSWORD_NO_MATCH")
         if statement.role is not None:
             _must_have(session, name, statement.role)
-        return roster.with_document(name, replace(document, default_role=statement.role or ""))
+        return acl.with_document(name, replace(document, default_role=statement.role or ""))
 
     change(session, changed)
     return session.done()
 
 
 def _must_have(session: State, name: Name, role: str) -> None:
-    roster = session.node.accounts.roster
-    document = roster.document(name)
-    if role not in roster.roles or role == PUBLIC:
+    acl = session.node.accounts.acl
+    document = acl.document(name)
+    if role not in acl.roles or role == PUBLIC:
         raise error("INVALID_ROLE", role)
     if document is None and session.client.account is None:
         return  # a program that has the files itself
     if document is None or role not in document.roles:
-        if lacks(session, Need("SELECT", "mysql")) and role not in roster.reached(document or Document()):
+        if lacks(session, Need("SELECT", "mysql")) and role not in acl.reached(document or Document()):
             raise error("INVALID_ROLE", role)
         raise error("ROLE_NOT_GRANTED", name.user, name.host, role)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.acl import Name, Roster
+from fauna.access.acl import Name, AclSnapshot
 from fauna.access.granting import Level, granted, held, revoked
 from fauna.access.privileges import Need
 from fauna.parser import ast
@@ -25,10 +25,10 @@ def routine_made(session: State, statement: ast.CreateProcedure) -> None:
     if rights is None or rights.first_lacking(needs) is None:
         return
 
-    def changed(roster: Roster) -> Roster:
-        account = roster.accounts[current_account(session)]
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        account = acl.accounts[current_account(session)]
         grants = granted(account.document.grants, level, dict.fromkeys(_GIVEN, ()))
-        return roster.with_document(account.name, replace(account.document, grants=grants))
+        return acl.with_document(account.name, replace(account.document, grants=grants))
 
     _change(session, changed)
 
@@ -36,21 +36,21 @@ def routine_made(session: State, statement: ast.CreateProcedure) -> None:
 def routine_dropped(session: State, statement: ast.DropProcedure) -> None:
     level = _level(session, statement)
 
-    def changed(roster: Roster) -> Roster:
-        for holder in _holders(roster, level):
-            document = roster.document(holder)
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        for holder in _holders(acl, level):
+            document = acl.document(holder)
             assert document is not None
             grants = revoked(document.grants, level, dict.fromkeys(held(document.grants, level), ()))
-            roster = roster.with_document(holder, replace(document, grants=grants))
-        return roster
+            acl = acl.with_document(holder, replace(document, grants=grants))
+        return acl
 
-    if _holders(session.node.accounts.roster, level):
+    if _holders(session.node.accounts.acl, level):
         _change(session, changed)
 
 
-def _holders(roster: Roster, level: Level) -> list[Name]:
-    names = [*roster.accounts, *[Name(role) for role in roster.roles]]
-    return [name for name in names if (document := roster.document(name)) is not None and held(document.grants, level)]
+def _holders(acl: AclSnapshot, level: Level) -> list[Name]:
+    names = [*acl.accounts, *[Name(role) for role in acl.roles]]
+    return [name for name in names if (document := acl.document(name)) is not None and held(document.grants, level)]
 
 
 def _level(session: State, statement: ast.CreateProcedure | ast.DropProcedure) -> Level:
@@ -58,5 +58,5 @@ def _level(session: State, statement: ast.CreateProcedure | ast.DropProcedure) -
     return Level(name.schema or session.database or "", name.name.lower(), statement.kind)
 
 
-def _change(session: State, changed: Callable[[Roster], Roster]) -> None:
+def _change(session: State, changed: Callable[[AclSnapshot], AclSnapshot]) -> None:
     session.node.accounts.change(changed, by=f"{session.client.user}@{session.client.host}")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from fauna.access.account_sql import Quick, create_user, grants_of
-from fauna.access.acl import PUBLIC, Document, Name, Roster, StoredAccount
+from fauna.access.acl import PUBLIC, Document, Name, AclSnapshot, StoredAccount
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.result import Result
@@ -17,41 +17,41 @@ if TYPE_CHECKING:
 
 
 def show(session: State, statement: ast.Show) -> Result:
-    roster = session.node.accounts.roster
-    name, lines = (_grants if statement.what == "GRANTS" else _create_user)(session, statement, roster)
+    acl = session.node.accounts.acl
+    name, lines = (_grants if statement.what == "GRANTS" else _create_user)(session, statement, acl)
     head = ("Grants" if statement.what == "GRANTS" else "CREATE USER") + f" for {'@'.join(name) if name.host else name.user}"
     column = ResultColumn(head, varchar(1024), False, org_name=head)
     return Result((column,), iter([(line,) for line in lines]), status=session.status, ready=True)
 
 
-def _grants(session: State, statement: ast.Show, roster: Roster) -> tuple[Name, list[str]]:
+def _grants(session: State, statement: ast.Show, acl: AclSnapshot) -> tuple[Name, list[str]]:
     own = current_account(session)
     if statement.user is None:
-        if own not in roster.accounts and session.client.account is None:
+        if own not in acl.accounts and session.client.account is None:
             return own, [f"GRANT ALL PRIVILEGES ON *.* TO `{own.user}`@`{own.host}` WITH GRANT OPTION"]
         name = own
     else:
-        name = existing(session, account_or_role(session, roster, statement.user))
+        name = existing(session, account_or_role(session, acl, statement.user))
         if name not in (own, Name(session.security.role), Name(PUBLIC)):
             must_see_accounts(session)
-    if name == Name(PUBLIC) and PUBLIC not in roster.roles:
-        roster = roster.with_document(name, Document())
-    if roster.document(name) is None:
+    if name == Name(PUBLIC) and PUBLIC not in acl.roles:
+        acl = acl.with_document(name, Document())
+    if acl.document(name) is None:
         raise error("NONEXISTING_GRANT", name.user, name.host or "%")
     quick = _quick(session)
-    lines = grants_of(roster, name, quick)
+    lines = grants_of(acl, name, quick)
     if statement.user is None:  # with what the session has besides
         for role in (session.security.role, PUBLIC):
-            lines += grants_of(roster, Name(role), quick) if role in roster.roles else []
+            lines += grants_of(acl, Name(role), quick) if role in acl.roles else []
     return name, lines
 
 
-def _create_user(session: State, statement: ast.Show, roster: Roster) -> tuple[Name, list[str]]:
+def _create_user(session: State, statement: ast.Show, acl: AclSnapshot) -> tuple[Name, list[str]]:
     own = current_account(session)
     name = own if statement.user is None else existing(session, account_of(session, statement.user))
     if name != own:
         must_see_accounts(session)
-    account = roster.accounts.get(name)
+    account = acl.accounts.get(name)
     if account is None:
         raise error("PASSWORD_NO_MATCH")
     return name, [create_user(account, _quick(session))]

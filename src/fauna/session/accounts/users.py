@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.accounts import stored_form
-from fauna.access.acl import USER_CHARACTERS_MAX, Name, Option, Roster, StoredAccount
+from fauna.access.acl import USER_CHARACTERS_MAX, Name, Option, AclSnapshot, StoredAccount
 from fauna.access.passwords import verify_password
 from fauna.access.privileges import Need
 from fauna.errors import SqlError, error
@@ -35,8 +35,8 @@ def create_user(session: State, statement: CreateUser) -> Result:
     for name in names:
         _check_name(name)
 
-    def changed(roster: Roster) -> Roster:
-        there = [name for name in names if name in roster.accounts]
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        there = [name for name in names if name in acl.accounts]
         twice = [name for at, name in enumerate(names) if name in names[:at]]
         if twice or (there and not (statement.or_replace or statement.if_not_exists)):
             raise cannot("CREATE USER", [*there, *twice])
@@ -44,10 +44,10 @@ def create_user(session: State, statement: CreateUser) -> Result:
         for name, spec in zip(names, statement.users, strict=True):
             if name not in there or statement.or_replace:
                 account = _made(passwords, name, spec, statement.options)
-                roster = _with_default_role(session, roster.with_account(account), name, statement.options, made=True)
+                acl = _with_default_role(session, acl.with_account(account), name, statement.options, made=True)
                 if not account.authentication_string:
                     notes.append(error("NO_PASSWORD_YET", name))
-        return roster
+        return acl
 
     change(session, changed)
     passwords.remember()
@@ -59,18 +59,18 @@ def _made(passwords: NewPasswords, name: Name, spec: AccountSpec, options: Mappi
     return with_options(made, options)
 
 
-def _with_default_role(session: State, roster: Roster, name: Name, options: Mapping[str, Option], *, made: bool) -> Roster:
+def _with_default_role(session: State, acl: AclSnapshot, name: Name, options: Mapping[str, Option], *, made: bool) -> AclSnapshot:
     """MySQL's DEFAULT ROLE: who is made with a role is granted it, others must have it."""
     if "default_role" not in options:
-        return roster
+        return acl
     role = str(options["default_role"])
     if role and made:
-        may_grant_roles(session, roster, (role,))
-        roster = roster.with_role_granted(role, name, admin=False)
-    document = roster.accounts[name].document
-    if role and role not in roster.reached(document):
-        raise error("ROLE_NOT_GRANTED", *name, role) if role in roster.roles else error("INVALID_ROLE", role)
-    return roster.with_document(name, replace(document, default_role=role))
+        may_grant_roles(session, acl, (role,))
+        acl = acl.with_role_granted(role, name, admin=False)
+    document = acl.accounts[name].document
+    if role and role not in acl.reached(document):
+        raise error("ROLE_NOT_GRANTED", *name, role) if role in acl.roles else error("INVALID_ROLE", role)
+    return acl.with_document(name, replace(document, default_role=role))
 
 
 def with_options(account: StoredAccount, options: Mapping[str, Option]) -> StoredAccount:
@@ -91,8 +91,8 @@ def alter_user(session: State, statement: AlterUser) -> Result:
         must_administer(session)
     passwords, notes = NewPasswords(session), list[SqlError]()
 
-    def changed(roster: Roster) -> Roster:
-        missing = [name for name in specs if name not in roster.accounts]
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        missing = [name for name in specs if name not in acl.accounts]
         if missing:
             # As MariaDB says it: with a host, if it had to look for one.
             bare = {name for name, spec in specs.items() if spec.name[1] == UNSAID and spec.authentication is None}
@@ -101,16 +101,16 @@ def alter_user(session: State, statement: AlterUser) -> Result:
                 raise refused
             notes[:] = [refused]
         for name, spec in specs.items():
-            if name in roster.accounts:
-                account = roster.accounts[name]
+            if name in acl.accounts:
+                account = acl.accounts[name]
                 if spec.authentication is not None:
                     _must_know(session, account, spec.authentication.current)
                     account = passwords.given(account, spec.authentication)
                 if spec.discards:
                     account = account.with_retained("")
-                roster = roster.with_account(with_options(account, statement.options))
-                roster = _with_default_role(session, roster, name, statement.options, made=False)
-        return roster
+                acl = acl.with_account(with_options(account, statement.options))
+                acl = _with_default_role(session, acl, name, statement.options, made=False)
+        return acl
 
     change(session, changed)
     passwords.remember()
@@ -146,13 +146,13 @@ def drop_user(session: State, statement: DropUser) -> Result:
     """Its open sessions go on, and may do nothing any more."""
     names, notes = [account_of(session, each) for each in statement.users], list[SqlError]()
 
-    def changed(roster: Roster) -> Roster:
-        missing = [name for at, name in enumerate(names) if name not in roster.accounts or name in names[:at]]
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        missing = [name for at, name in enumerate(names) if name not in acl.accounts or name in names[:at]]
         if missing and not statement.if_exists:
             raise cannot("DROP USER", missing)
         must_be_unnamed(session, "DROP USER", [name for name in names if name not in missing])
         notes[:] = [error("USER_DROP_EXISTS", name) for name in missing]
-        return roster.without_accounts(names)
+        return acl.without_accounts(names)
 
     change(session, changed)
     return told(session, notes)
@@ -164,16 +164,16 @@ def rename_user(session: State, statement: RenameUser) -> Result:
     for _, after in pairs:
         _check_name(after)
 
-    def changed(roster: Roster) -> Roster:
+    def changed(acl: AclSnapshot) -> AclSnapshot:
         for before, after in pairs:
-            account = roster.accounts.get(before)
-            if account is None or after in roster.accounts:
+            account = acl.accounts.get(before)
+            if account is None or after in acl.accounts:
                 raise cannot("RENAME USER", [before])
             renamed = replace(account, user=after.user, host=after.host)
-            roster = roster.without_accounts([before]).with_account(renamed)
-        return roster
+            acl = acl.without_accounts([before]).with_account(renamed)
+        return acl
 
-    changed(session.node.accounts.roster)  # an error comes before anything is done
+    changed(session.node.accounts.acl)  # an error comes before anything is done
     with following(session, pairs):
         change(session, changed)
     for before, after in pairs:
@@ -197,15 +197,15 @@ def change_password(session: State, statement: ast.SetPassword) -> Result:
         must_administer(session)
     passwords = NewPasswords(session)
 
-    def changed(roster: Roster) -> Roster:
-        account = roster.accounts.get(name)
+    def changed(acl: AclSnapshot) -> AclSnapshot:
+        account = acl.accounts.get(name)
         if account is None:
             raise error("PASSWORD_NO_MATCH")
         _must_know(session, account, statement.current)
         plugin = statement.plugin or account.plugin
         found = stored_form(plugin, statement.password, only=statement.hashed) if _may_be_stored(statement) else None
         how = Authentication(*found, stored=True) if found is not None else Authentication(plugin, statement.password)
-        return roster.with_account(passwords.given(account, replace(how, retains=statement.retains)))
+        return acl.with_account(passwords.given(account, replace(how, retains=statement.retains)))
 
     change(session, changed)
     passwords.remember()

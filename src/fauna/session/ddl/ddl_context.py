@@ -83,10 +83,10 @@ def _store_expression(session: State) -> Callable[[SqlType, SqlType, str, str], 
 
 def grantee(session: State, name: AccountName) -> Name:
     """Whom a policy is for, or an error that there is no such account or role."""
-    roster = session.node.accounts.roster
-    found = account_or_role(session, roster, name)
+    acl = session.node.accounts.acl
+    found = account_or_role(session, acl, name)
     embedded = found == session.security.account and session.client.account is None
-    if roster.document(found) is None and found != Name(PUBLIC) and not embedded:
+    if acl.document(found) is None and found != Name(PUBLIC) and not embedded:
         raise error("PASSWORD_NO_MATCH")
     return found
 

@@ -187,7 +187,7 @@ class Node:
             connection,
             lambda *column: current().session.may_decrypt(*column),
             lambda: current().session.may_mask(),
-            lambda: self.accounts.roster,
+            lambda: self.accounts.acl,
         )
         chain_rows.register(connection, lambda: self.chain.changes if self.chain is not None else None)
 

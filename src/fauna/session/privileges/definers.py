@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from fauna.access.acl import NO_RIGHTS, ROOT, Roster
+from fauna.access.acl import NO_RIGHTS, ROOT, AclSnapshot
 from fauna.catalog.schema import View
 from fauna.errors import SqlError, error
 from fauna.parser import ast
@@ -42,18 +42,18 @@ def with_kept_clauses(session: State, statement: ast.CreateView) -> ast.CreateVi
     )
 
 
-def must_exist(roster: Roster, definer: str) -> None:
+def must_exist(acl: AclSnapshot, definer: str) -> None:
     """Error 1449."""
-    if roster.rights_of_definer(definer) is NO_RIGHTS:
+    if acl.rights_of_definer(definer) is NO_RIGHTS:
         user, _, host = definer.rpartition("@")
-        if roster.find(user, host) is None:
+        if acl.find(user, host) is None:
             raise error("NO_SUCH_USER", user, host)
 
 
 def note_missing(session: State, definer: str) -> None:
     """A note that nobody can do yet what is made in that name."""
     try:
-        must_exist(session.node.accounts.roster, definer)
+        must_exist(session.node.accounts.acl, definer)
     except SqlError as problem:
         session.diagnostics.context.warn_error(problem, "Note")
 
@@ -62,7 +62,7 @@ def note_missing(session: State, definer: str) -> None:
 def in_the_name_of(session: State, definer: str) -> Iterator[None]:
     """Act with the definer's privileges inside; "" keeps the current ones."""
     if definer:
-        must_exist(session.node.accounts.roster, definer)
+        must_exist(session.node.accounts.acl, definer)
     security = session.security
     before = security.principal
     try:

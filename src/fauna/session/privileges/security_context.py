@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from fauna.access.accounts import Accounts
-from fauna.access.acl import NO_RIGHTS, Name, Roster
+from fauna.access.acl import NO_RIGHTS, Name, AclSnapshot
 from fauna.access.privileges import Rights
 from fauna.access.subjects import Reader
 from fauna.session.client_info import ClientInfo
@@ -39,7 +39,7 @@ class SecurityContext:
         self._is_audited = is_audited
         self._client = client
         self._lock = threading.Lock()  # another thread that calls `ask` must not store the rights of a former principal
-        self._dropped_in: Roster | None = None  # the first snapshot without the account
+        self._dropped_in: AclSnapshot | None = None  # the first snapshot without the account
         self.account: Name = client.account or accounts.owner(client.user, client.host)
         self.role: str = ""
         self.definer: str = ""
@@ -51,9 +51,9 @@ class SecurityContext:
 
     def begin(self) -> float:
         """The session is as at its start.  Returns how long its account's statements may run, in seconds; 0: as others'."""
-        roster = self._accounts.roster
-        account = roster.accounts.get(self.account) if self._client.account is not None else None
-        self.role = roster.default_role(account) if account is not None else ""
+        acl = self._accounts.acl
+        account = acl.accounts.get(self.account) if self._client.account is not None else None
+        self.role = acl.default_role(account) if account is not None else ""
         return float(account.document.options.get("max_statement_time", 0)) if account is not None else 0.0
 
     def may_mask(self) -> bool:
@@ -72,7 +72,7 @@ class SecurityContext:
         return self.account if self._dropped_in is None else Name(self.account.user, "(dropped)")
 
     def _account_of(self, definer: str) -> Name:
-        found = self._accounts.roster.definer(definer)
+        found = self._accounts.acl.definer(definer)
         user, _, host = definer.rpartition("@")
         return found.name if found is not None else Name(user, host)
 
@@ -82,11 +82,11 @@ class SecurityContext:
             return self.principal
         return Principal(definer, self.role if self.role and self._account_of(definer) == self.effective else "")
 
-    def switch(self, principal: Principal, rights: Rights | None, roster: Roster | None) -> None:
-        """Act as `principal`.  `rights`, its privileges in `roster`, are used only if that is still the current snapshot."""
+    def switch(self, principal: Principal, rights: Rights | None, acl: AclSnapshot | None) -> None:
+        """Act as `principal`.  `rights`, its privileges in `acl`, are used only if that is still the current snapshot."""
         with self._lock:
             self.definer, self.role = principal
-            self.rights = rights if roster is self._accounts.roster else self._rights()
+            self.rights = rights if acl is self._accounts.acl else self._rights()
 
     def renamed(self, name: Name) -> None:
         """Follow RENAME USER, after which the old name is missing as if it had been dropped."""
@@ -98,21 +98,21 @@ class SecurityContext:
         """Have the rights that the account and the role have now."""
         with self._lock:
             if self._client.account is not None:
-                roster = self._accounts.roster
-                account = roster.accounts.get(self.account)
+                acl = self._accounts.acl
+                account = acl.accounts.get(self.account)
                 self.held_back = killed or (account is not None and is_held_back(account.document.options))
                 if account is None and self._dropped_in is None:
-                    self._dropped_in = roster
+                    self._dropped_in = acl
             self.rights = self._rights()
         self.audited = self._is_audited()
 
     def _rights(self) -> Rights | None:
-        roster = self._accounts.roster
+        acl = self._accounts.acl
         if self.definer:
-            return roster.rights(self.effective, self.role) if self.role else roster.rights_of_definer(self.definer)
+            return acl.rights(self.effective, self.role) if self.role else acl.rights_of_definer(self.definer)
         if self._client.account is None:
             return None
-        return roster.rights(self.account, self.role) if self._dropped_in is None else NO_RIGHTS
+        return acl.rights(self.account, self.role) if self._dropped_in is None else NO_RIGHTS
 
     def reader(self) -> Reader:
         """Whose rows it may see now."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from fauna.access.acl import Name, Roster
+from fauna.access.acl import Name, AclSnapshot
 from fauna.changes.reader import ChangeReader, ChangeSource
 from fauna.changes.transaction_events import Told
 from fauna.session.client_info import ClientInfo
@@ -37,7 +37,7 @@ class _Sight:
         self._host = host
         self._session: Session | None = None
         self._rows: RowSight | None = None
-        self._roster: Roster | None = None
+        self._acl: AclSnapshot | None = None
 
     def told(self, event: Told) -> Told | None:
         if self._session is None or self._rows is None:
@@ -46,7 +46,7 @@ class _Sight:
             self._session = Session(self._node, ClientInfo(0, self._user, self._host, None, account=name))
             self._node.sessions.closed(self._session)  # it is no connection, to be counted or killed
             self._rows = RowSight(self._session)
-        if self._roster is not self._node.accounts.roster:  # nobody else tells it of changed accounts
-            self._roster = self._node.accounts.roster
+        if self._acl is not self._node.accounts.acl:  # nobody else tells it of changed accounts
+            self._acl = self._node.accounts.acl
             self._session.ask_rights()
         return self._rows.told(event)

@@ -39,7 +39,7 @@ class Hop(NamedTuple):
     """A way that has been gone: from a scope that is still the session's, as long as nobody has changed anything."""
 
     origin: PlanScope
-    roster: object
+    acl: object
     scope: PlanScope
     rights: Rights | None
     audited: bool
@@ -54,18 +54,18 @@ def exchange(session: State, other: Inside) -> Inside:
         other = other._replace(principal=present.principal)
     if present == other:
         return present
-    origin, hops, roster = session.scope, session.bodies.hops, session.node.accounts.roster
+    origin, hops, acl = session.scope, session.bodies.hops, session.node.accounts.acl
     is_current = not session.scope_is_old and origin.catalog is session.storage.catalog
     known = hops.get(other) if is_current else None
-    if isinstance(known, Hop) and known.origin is origin and known.roster is roster:
+    if isinstance(known, Hop) and known.origin is origin and known.acl is acl:
         session.database = other.database
         values.update(zip(OWN, other.settings, strict=True))
-        security.switch(other.principal, known.rights, roster)
+        security.switch(other.principal, known.rights, acl)
         security.audited = known.audited
         session.scope, session.diagnostics.reusable = known.scope, None
         return present
     if switches and other.principal.definer:
-        must_exist(roster, other.principal.definer)
+        must_exist(acl, other.principal.definer)
     session.database = other.database
     values.update(zip(OWN, other.settings, strict=True))
     rights, audited = security.rights, security.audited
@@ -75,6 +75,6 @@ def exchange(session: State, other: Inside) -> Inside:
         scope = session.current_scope()
         if len(hops) >= _HOPS_MAX:
             hops.clear()
-        hops[other] = Hop(origin, roster, scope, security.rights, security.audited)
-        hops[present] = Hop(scope, roster, origin, rights, audited)
+        hops[other] = Hop(origin, acl, scope, security.rights, security.audited)
+        hops[present] = Hop(scope, acl, origin, rights, audited)
     return present

@@ -95,7 +95,7 @@ def _stored_value(session: State, schema: str, name: str, label: str, call: _Sig
         value = _at_once(found, first)
         if value is not SLOWLY:
             if found.surroundings.definer:
-                must_exist(session.node.accounts.roster, found.surroundings.definer)
+                must_exist(session.node.accounts.acl, found.surroundings.definer)
             return value  # type: ignore[no-any-return]
     frame = Frame(found, first)
     frame.invoker = invoker

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from fauna.access.acl import Roster
+from fauna.access.acl import AclSnapshot
 from fauna.catalog.partitioning import Partitioning
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, error
@@ -34,8 +34,8 @@ def flush(session: State, statement: ast.Flush) -> Result:
         session.node.sessions.admission.forget()
     if "PRIVILEGES" in statement.what:
         session.node.accounts.blocked.forget()
-        if any(account.document.until_flush for account in session.node.accounts.roster.accounts.values()):
-            change(session, Roster.flushed)
+        if any(account.document.until_flush for account in session.node.accounts.acl.accounts.values()):
+            change(session, AclSnapshot.flushed)
     if "STATUS" in statement.what:
         session.node.sessions.begin_anew(session.tally)
     if "USER_VARIABLES" in statement.what:

@@ -54,7 +54,7 @@ def info_context(session: State) -> InfoContext:
         partial(status_rows, session),
         lambda: (),
         partial(_processes, session, only_of if lacks(session, Need("PROCESS")) else None),
-        node.accounts.roster,
+        node.accounts.acl,
         session.security.role,
         lambda: session.now()[:19],
         SERVER_VERSION,

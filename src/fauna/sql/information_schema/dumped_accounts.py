@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.access.acl import Document, Name, Option, Roster, StoredAccount
+from fauna.access.acl import Document, Name, Option, AclSnapshot, StoredAccount
 from fauna.access.granting import SERVER, Level, granted, held, revoked
 from fauna.access.passwords import NOBODY_S, PLUGINS, is_stored_password
 from fauna.access.privileges import GRANT_OPTION
@@ -39,25 +39,25 @@ def holder(row: Values) -> Name:
     return Name(str(row["user"]), str(row["host"] or "").lower())
 
 
-def _with(roster: Roster, name: Name) -> tuple[Roster, Document]:
+def _with(acl: AclSnapshot, name: Name) -> tuple[AclSnapshot, Document]:
     """Where its account or role is there."""
     if not name.host:
-        return roster, roster.roles.get(name.user) or Document()
-    if name not in roster.accounts:
-        roster = roster.with_account(StoredAccount(*name, PLUGINS[-1], NOBODY_S))
-    return roster, roster.accounts[name].document
+        return acl, acl.roles.get(name.user) or Document()
+    if name not in acl.accounts:
+        acl = acl.with_account(StoredAccount(*name, PLUGINS[-1], NOBODY_S))
+    return acl, acl.accounts[name].document
 
 
-def _granted(roster: Roster, name: Name, level: Level, privileges: Iterable[str], column: str = "") -> Roster:
+def _granted(acl: AclSnapshot, name: Name, level: Level, privileges: Iterable[str], column: str = "") -> AclSnapshot:
     """Of the server and of a whole database it has then what the row says, and nothing else."""
-    roster, document = _with(roster, name)
+    acl, document = _with(acl, name)
     grants, named = document.grants, set(privileges)
     if not column and named >= level.all & _MARIADB_S:
         named |= level.all  # DECRYPT, too, as GRANT ALL has it
     if not level.table:
         grants = revoked(grants, level, dict.fromkeys(held(grants, level), ()))
     grants = granted(grants, level, dict.fromkeys(named, (column,) if column else ()))
-    return roster.with_document(name, replace(document, grants=grants))
+    return acl.with_document(name, replace(document, grants=grants))
 
 
 _MARIADB_S: Final = frozenset(BITS)
@@ -66,19 +66,19 @@ _MARIADB_S: Final = frozenset(BITS)
 # ── accounts ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _global_priv(roster: Roster, row: Values) -> Roster:
+def _global_priv(acl: AclSnapshot, row: Values) -> AclSnapshot:
     """MariaDB's: a JSON document for each account and role."""
     saved = json.loads(row["priv"])
     name, access = holder(row), int(saved.get("access", 0))
     privileges = [each for at, each in enumerate(BITS) if access >> at & 1]
     if saved.get("is_role"):
-        return _granted(roster, Name(name.user), SERVER, privileges)
+        return _granted(acl, Name(name.user), SERVER, privileges)
     ways = [saved | way for way in saved.get("auth_or", ())] or [saved]
     options = {key: saved[key] for key in _OPTIONS if key in saved}
-    return _account(roster, name, privileges, ways, options, str(saved.get("default_role", "")))
+    return _account(acl, name, privileges, ways, options, str(saved.get("default_role", "")))
 
 
-def _user(roster: Roster, row: Values) -> Roster:
+def _user(acl: AclSnapshot, row: Values) -> AclSnapshot:
     """MySQL's, and that of a MariaDB before 10.4: a column for each privilege."""
     name = holder(row)
     flags = {each: row[flag_name(each).lower()] == "Y" for each in ON_SERVER if flag_name(each).lower() in row}
@@ -86,7 +86,7 @@ def _user(roster: Roster, row: Values) -> Roster:
     if all(is_held or each == GRANT_OPTION for each, is_held in flags.items()):
         privileges += SERVER.all
     if row.get("is_role") == "Y":
-        return _granted(roster, Name(name.user), SERVER, privileges)
+        return _granted(acl, Name(name.user), SERVER, privileges)
     way = {
         "plugin": _text(row.get("plugin")) or "mysql_native_password",
         "authentication_string": _text(row.get("authentication_string")) or _text(row.get("password")),
@@ -101,20 +101,20 @@ def _user(roster: Roster, row: Values) -> Roster:
         options["password_last_changed"] = 0
     if row.get("password_lifetime") is not None:
         options["password_lifetime"] = int(row["password_lifetime"])
-    return _account(roster, name, privileges, [way], options, _text(row.get("default_role")))
+    return _account(acl, name, privileges, [way], options, _text(row.get("default_role")))
 
 
 def _account(
-    roster: Roster, name: Name, privileges: list[str], ways: list[Any], options: Mapping[str, Option], default_role: str
-) -> Roster:
+    acl: AclSnapshot, name: Name, privileges: list[str], ways: list[Any], options: Mapping[str, Option], default_role: str
+) -> AclSnapshot:
     """ways: of proving who one is, with plugin and authentication_string; the last that is a password's counts."""
     found = [(way["plugin"], way.get("authentication_string", "")) for way in ways if way.get("plugin") in PLUGINS]
     plugin, stored = next((way for way in reversed(found) if is_stored_password(*way)), (PLUGINS[-1], NOBODY_S))
-    roster, document = _with(roster, name)
-    account = roster.accounts[name]
+    acl, document = _with(acl, name)
+    account = acl.accounts[name]
     document = replace(account.document, options=dict(options), default_role=default_role)
     account = replace(account, plugin=plugin, authentication_string=stored, document=document)
-    return _granted(roster.with_account(account), name, SERVER, privileges)
+    return _granted(acl.with_account(account), name, SERVER, privileges)
 
 
 def _text(value: Any) -> str:
@@ -124,9 +124,9 @@ def _text(value: Any) -> str:
 # ── what has been granted ────────────────────────────────────────────────────────────────────────────────────────
 
 
-def _db(roster: Roster, row: Values) -> Roster:
+def _db(acl: AclSnapshot, row: Values) -> AclSnapshot:
     privileges = [each for each in ON_DATABASE if row.get(flag_name(each).lower()) == "Y"]
-    return _granted(roster, holder(row), Level(str(row["db"])), privileges)
+    return _granted(acl, holder(row), Level(str(row["db"])), privileges)
 
 
 def _listed(text: Any, words: Mapping[str, str]) -> list[str]:
@@ -135,39 +135,39 @@ def _listed(text: Any, words: Mapping[str, str]) -> list[str]:
     return [privilege for privilege, word in words.items() if word.lower() in named]
 
 
-def _tables_priv(roster: Roster, row: Values) -> Roster:
+def _tables_priv(acl: AclSnapshot, row: Values) -> AclSnapshot:
     privileges = _listed(row["table_priv"], ON_TABLE)
-    return _granted(roster, holder(row), Level(str(row["db"]), str(row["table_name"])), privileges) if privileges else roster
+    return _granted(acl, holder(row), Level(str(row["db"]), str(row["table_name"])), privileges) if privileges else acl
 
 
-def _columns_priv(roster: Roster, row: Values) -> Roster:
+def _columns_priv(acl: AclSnapshot, row: Values) -> AclSnapshot:
     level, column = Level(str(row["db"]), str(row["table_name"])), str(row["column_name"])
-    return _granted(roster, holder(row), level, _listed(row["column_priv"], ON_COLUMN), column)
+    return _granted(acl, holder(row), level, _listed(row["column_priv"], ON_COLUMN), column)
 
 
-def _procs_priv(roster: Roster, row: Values) -> Roster:
+def _procs_priv(acl: AclSnapshot, row: Values) -> AclSnapshot:
     level = Level(str(row["db"]), str(row["routine_name"]).lower(), str(row["routine_type"]))
-    return _granted(roster, holder(row), level, _listed(row["proc_priv"], ON_ROUTINE))
+    return _granted(acl, holder(row), level, _listed(row["proc_priv"], ON_ROUTINE))
 
 
-def _roles_mapping(roster: Roster, row: Values) -> Roster:
+def _roles_mapping(acl: AclSnapshot, row: Values) -> AclSnapshot:
     role, name = str(row["role"]), holder(row)
-    roster, document = _with(roster, name)
-    if not name.host and name.user not in roster.roles:
-        roster = roster.with_document(name, document)
-    if role not in roster.roles:
-        roster = roster.with_document(Name(role), Document())
-    return roster.with_role_granted(role, name, admin=row["admin_option"] == "Y")
+    acl, document = _with(acl, name)
+    if not name.host and name.user not in acl.roles:
+        acl = acl.with_document(name, document)
+    if role not in acl.roles:
+        acl = acl.with_document(Name(role), Document())
+    return acl.with_role_granted(role, name, admin=row["admin_option"] == "Y")
 
 
-def _proxies_priv(roster: Roster, row: Values) -> Roster:
+def _proxies_priv(acl: AclSnapshot, row: Values) -> AclSnapshot:
     name = holder(row)
-    roster, document = _with(roster, name)
+    acl, document = _with(acl, name)
     proxied = Name(str(row["proxied_user"]), str(row["proxied_host"]).lower() or "%")
-    return roster.with_document(name, replace(document, proxies={**document.proxies, proxied: bool(row["with_grant"])}))
+    return acl.with_document(name, replace(document, proxies={**document.proxies, proxied: bool(row["with_grant"])}))
 
 
-TAKERS: Final[Mapping[str, Callable[[Roster, Values], Roster]]] = {
+TAKERS: Final[Mapping[str, Callable[[AclSnapshot, Values], AclSnapshot]]] = {
     "global_priv": _global_priv, "user": _user, "db": _db, "tables_priv": _tables_priv, "columns_priv": _columns_priv,
     "procs_priv": _procs_priv, "roles_mapping": _roles_mapping,
     "proxies_priv": _proxies_priv,

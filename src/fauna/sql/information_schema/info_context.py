@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final
 
-from fauna.access.acl import NOBODY, Roster
+from fauna.access.acl import NOBODY, AclSnapshot
 from fauna.access.privileges import Need, Rights
 from fauna.access.visibility import on_column, sees_all_tables, sees_column, sees_constraints
 from fauna.catalog.events import Event
@@ -87,7 +87,7 @@ class InfoContext:
     processes         the connections the user may see
     user_variables    those of the session: name, type, value
     user, role        the session's account, and the role that it has taken
-    roster            all accounts and roles
+    acl            all accounts and roles
     wanted            only rows of these are: a hint, rows of others may come too
     names_of          the names of a catalog, which may be kept
     rights            of who asks; None: everything
@@ -105,7 +105,7 @@ class InfoContext:
     status: Callable[[str], Iterable[tuple[str, str]]] = _nothing
     system_variables: Callable[[], Iterable[SystemVariable]] = lambda: ()
     processes: Callable[[], Iterable[Process]] = lambda: ()
-    roster: Roster = NOBODY
+    acl: AclSnapshot = NOBODY
     role: str = ""
     now: Callable[[], str] = lambda: "1970-01-01 00:00:00"
     server_version: str = "10.11.14-MariaDB-FaunaDB"
@@ -142,7 +142,7 @@ class InfoContext:
         """What it does is for its definer, and for who may know of everything of this kind."""
         if self.sees_accounts:
             return True
-        definer = self.roster.definer(procedure.definer)
+        definer = self.acl.definer(procedure.definer)
         return definer is not None and definer.name == self.user
 
     def sees_text(self, view: View) -> bool:

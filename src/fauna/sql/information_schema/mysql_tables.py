@@ -87,8 +87,8 @@ def _bits(privileges: Privileges, wanted: Iterable[str]) -> int:
 
 
 def _user(context: InfoContext) -> Iterator[Row]:
-    for name, document in context.roster.documents():
-        account, options = context.roster.accounts.get(name), document.options
+    for name, document in context.acl.documents():
+        account, options = context.acl.accounts.get(name), document.options
         stored = account.authentication_string if account is not None else ""
         plugin = account.plugin if account is not None else ""
         yield (
@@ -103,8 +103,8 @@ def _user(context: InfoContext) -> Iterator[Row]:
 
 
 def _global_priv(context: InfoContext) -> Iterator[Row]:
-    for name, document in context.roster.documents():
-        account = context.roster.accounts.get(name)
+    for name, document in context.acl.documents():
+        account = context.acl.accounts.get(name)
         saved: dict[str, object] = {"access": _bits(document.grants.server, BITS)}
         saved |= _proof(account) if account is not None else {"is_role": True}
         saved |= {"default_role": document.default_role} if document.default_role else {}
@@ -116,13 +116,13 @@ def _proof(account: StoredAccount) -> dict[str, object]:
 
 
 def _db(context: InfoContext) -> Iterator[Row]:
-    for name, document in context.roster.documents():
+    for name, document in context.acl.documents():
         for database, privileges in document.grants.databases.items():
             yield name.host, database, name.user, *_flags(privileges, ON_DATABASE)
 
 
 def _tables_priv(context: InfoContext) -> Iterator[Row]:
-    for name, document in context.roster.documents():
+    for name, document in context.acl.documents():
         columns = _of_columns(document.grants)
         for table in dict.fromkeys([*document.grants.tables, *columns]):
             whole = _bits(document.grants.tables.get(table, frozenset()), ON_TABLE)
@@ -139,26 +139,26 @@ def _of_columns(grants: Grants) -> dict[tuple[str, str], Privileges]:
 
 
 def _columns_priv(context: InfoContext) -> Iterator[Row]:
-    for name, document in context.roster.documents():
+    for name, document in context.acl.documents():
         for (database, table, column), privileges in document.grants.columns.items():
             yield name.host, database, name.user, table, column, NEVER, _bits(privileges, ON_COLUMN)
 
 
 def _procs_priv(context: InfoContext) -> Iterator[Row]:
-    for name, document in context.roster.documents():
+    for name, document in context.acl.documents():
         for (database, kind, routine), privileges in document.grants.routines.items():
             number = 1 if kind == "FUNCTION" else 2
             yield name.host, database, name.user, routine, number, _UNSAID, _bits(privileges, ON_ROUTINE), NEVER
 
 
 def _roles_mapping(context: InfoContext) -> Iterator[Row]:
-    for name, document in context.roster.documents():
+    for name, document in context.acl.documents():
         for role, admin in document.roles.items():
             yield name.host, name.user, role, 2 if admin else 1
 
 
 def _proxies_priv(context: InfoContext) -> Iterator[Row]:
-    for name, document in context.roster.documents():
+    for name, document in context.acl.documents():
         for proxied, may_grant in document.proxies.items():
             yield name.host, name.user, proxied.host, proxied.user, int(may_grant), _UNSAID, NEVER
 

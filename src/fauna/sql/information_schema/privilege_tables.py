@@ -15,7 +15,7 @@ _CATALOG = "def"
 
 def _seen(context: InfoContext) -> Iterator[tuple[str, Document]]:
     """By grantee, as 'user'@'host'."""
-    for name, account in context.roster.accounts.items():
+    for name, account in context.acl.accounts.items():
         if context.sees_accounts or name == context.user:
             yield str(name), account.document
 
@@ -36,7 +36,7 @@ def user_privileges(context: InfoContext) -> Iterator[Row]:
 
 def schema_privileges(context: InfoContext) -> Iterator[Row]:
     """Of roles, too: here alone, as in MariaDB."""
-    roles = [(f"'{role}'@''", document) for role, document in context.roster.roles.items() if context.sees_accounts]
+    roles = [(f"'{role}'@''", document) for role, document in context.acl.roles.items() if context.sees_accounts]
     for grantee, document in (*_seen(context), *roles):
         for database, privileges in document.grants.databases.items():
             for privilege, grantable in _each(privileges):
@@ -60,11 +60,11 @@ def column_privileges(context: InfoContext) -> Iterator[Row]:
 
 def applicable_roles(context: InfoContext) -> Iterator[Row]:
     """Those that one may take, and those that they bring."""
-    roster, name = context.roster, Name(*context.user)
-    document = roster.document(name)
+    acl, name = context.acl, Name(*context.user)
+    document = acl.document(name)
     if document is None:
         return
-    holders = [("@".join(name), document), *((role, roster.roles[role]) for role in roster.reached(document))]
+    holders = [("@".join(name), document), *((role, acl.roles[role]) for role in acl.reached(document))]
     for grantee, holder in holders:
         for role, admin in holder.roles.items():
             default = ("YES" if role == holder.default_role else "NO") if holder is document else None
@@ -73,10 +73,10 @@ def applicable_roles(context: InfoContext) -> Iterator[Row]:
 
 def enabled_roles(context: InfoContext) -> Iterator[Row]:
     """The one that the session has taken, and those that it brings; NULL without one."""
-    roster = context.roster
-    if context.role not in roster.roles:
+    acl = context.acl
+    if context.role not in acl.roles:
         yield (None,)
         return
     yield (context.role,)
-    for role in roster.reached(roster.roles[context.role]):
+    for role in acl.reached(acl.roles[context.role]):
         yield (role,)
