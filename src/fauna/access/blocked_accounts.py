@@ -12,12 +12,12 @@ from typing import Final
 
 from fauna.access.acl import Name, AclSnapshot, StoredAccount
 from fauna.access.hosts import LOCALHOST
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import SqlError, error
 
 DAY_S: Final = 86_400
 UNBOUNDED: Final = -1
-_NEVER_BLOCKED: Final = Need("CONNECTION ADMIN")
+_NEVER_BLOCKED: Final = RequiredPrivilege("CONNECTION ADMIN")
 
 
 class BlockedAccounts:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 
 
-def needs_of_stream(tables: Sequence[str]) -> tuple[Need, ...]:
+def required_for_stream(tables: Sequence[str]) -> tuple[RequiredPrivilege, ...]:
     """tables: as 'database.table'; none means all that there are and will be, which takes SELECT on the whole server."""
     if not tables:
-        return (Need("SELECT"),)
-    return tuple([Need("SELECT", *_parts(table)) for table in tables])
+        return (RequiredPrivilege("SELECT"),)
+    return tuple([RequiredPrivilege("SELECT", *_parts(table)) for table in tables])
 
 
 def _parts(table: str) -> tuple[str, str]:

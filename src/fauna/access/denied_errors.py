@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from fauna.access.acl import Name
-from fauna.access.privileges import Need, Rights
+from fauna.access.privileges import RequiredPrivilege, Rights
 from fauna.errors import SqlError, error
 
 
@@ -17,23 +17,23 @@ class Who(NamedTuple):
     host: str
 
 
-def must_hold(rights: Rights | None, needs: Sequence[Need], who: Who) -> None:
+def must_hold(rights: Rights | None, requirements: Sequence[RequiredPrivilege], who: Who) -> None:
     """The error for the first of them that is lacking."""
-    lacking = rights.first_lacking(needs) if rights is not None else None
+    lacking = rights.first_lacking(requirements) if rights is not None else None
     if rights is not None and lacking is not None:
-        raise _refusal(rights, lacking, needs, who)
+        raise _refusal(rights, lacking, requirements, who)
 
 
-def _refusal(rights: Rights, need: Need, needs: Sequence[Need], who: Who) -> SqlError:
-    user, database, name = who.account.user, need.database, need.table
+def _refusal(rights: Rights, requirement: RequiredPrivilege, requirements: Sequence[RequiredPrivilege], who: Who) -> SqlError:
+    user, database, name = who.account.user, requirement.database, requirement.table
     if not database:
-        return error("SPECIFIC_ACCESS_DENIED", ", ".join((need.privilege, *need.instead)))
-    if need.routine:
-        return error("PROCACCESS_DENIED", need.privilege.lower(), *who.account, f"{database}.{name}")
+        return error("SPECIFIC_ACCESS_DENIED", ", ".join((requirement.privilege, *requirement.instead)))
+    if requirement.routine:
+        return error("PROCACCESS_DENIED", requirement.privilege.lower(), *who.account, f"{database}.{name}")
     if not name:
         return error("DBACCESS_DENIED", *who.account, database)
     # Of all columns, as `*` names them, it is the table that is refused; but the first one, if that is not held.
-    if need.columns and (len(need.columns) == 1 or rights.lacks(need._replace(columns=need.columns[:1]))):
-        return error("COLUMNACCESS_DENIED", need.privilege, user, who.host, need.columns[0], name)
-    together = [each.privilege for each in needs if each[1:4] == need[1:4] and rights.lacks(each)]
+    if requirement.columns and (len(requirement.columns) == 1 or rights.lacks(requirement._replace(columns=requirement.columns[:1]))):
+        return error("COLUMNACCESS_DENIED", requirement.privilege, user, who.host, requirement.columns[0], name)
+    together = [each.privilege for each in requirements if each[1:4] == requirement[1:4] and rights.lacks(each)]
     return error("TABLEACCESS_DENIED", ", ".join(dict.fromkeys(together)), user, who.host, database, name)

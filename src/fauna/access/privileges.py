@@ -17,7 +17,7 @@ _CHARACTERS: Final = re.compile(r"\\.|.", re.S)
 ANY_OF_ROWS: Final = ("SELECT", "INSERT", "UPDATE", "DELETE")
 
 
-class Need(NamedTuple):
+class RequiredPrivilege(NamedTuple):
     """One privilege on one thing, which a run of a statement needs.
 
     privilege as the error names it
@@ -73,25 +73,25 @@ class Rights:
     of: tuple[Grants, ...]
     allowed: set[object] = field(default_factory=set, compare=False, repr=False)
 
-    def lacks(self, need: Need) -> bool:
-        return self._lacks(need.privilege, need) and all(self._lacks(other, need) for other in need.instead)
+    def lacks(self, requirement: RequiredPrivilege) -> bool:
+        return self._lacks(requirement.privilege, requirement) and all(self._lacks(other, requirement) for other in requirement.instead)
 
-    def _lacks(self, privilege: str, need: Need) -> bool:
-        database, table = need.database, need.table
-        if need.level:
-            database, table = database if need.level == "DATABASE" else "", ""
+    def _lacks(self, privilege: str, requirement: RequiredPrivilege) -> bool:
+        database, table = requirement.database, requirement.table
+        if requirement.level:
+            database, table = database if requirement.level == "DATABASE" else "", ""
         for each in self.of:
             if privilege in each.server or (database and privilege in each.on_database(database)):
                 return False
-            if need.routine:
-                if privilege in each.routines.get((database, need.routine, table), NONE):
+            if requirement.routine:
+                if privilege in each.routines.get((database, requirement.routine, table), NONE):
                     return False
             elif table and privilege in each.tables.get((database, table), NONE):
                 return False
-        if need.columns is None or need.routine or not table:
+        if requirement.columns is None or requirement.routine or not table:
             return True
-        if need.columns:
-            return not all(self._has_column(privilege, (database, table, column)) for column in need.columns)
+        if requirement.columns:
+            return not all(self._has_column(privilege, (database, table, column)) for column in requirement.columns)
         named = [item for each in self.of for item in each.columns.items()]
         return not any(key[:2] == (database, table) and privilege in held for key, held in named)
 
@@ -103,10 +103,10 @@ class Rights:
             found.append(Grants(each.server | each.databases[max(covering, key=says)] if covering else each.server))
         return Rights(tuple(found))
 
-    def first_lacking(self, needs: Iterable[Need]) -> Need | None:
-        for need in needs:
-            if self.lacks(need):
-                return need
+    def first_lacking(self, requirements: Iterable[RequiredPrivilege]) -> RequiredPrivilege | None:
+        for requirement in requirements:
+            if self.lacks(requirement):
+                return requirement
         return None
 
     def _has_column(self, privilege: str, column: tuple[str, str, str]) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from fauna.access.acl import PUBLIC, Name, AclSnapshot
-from fauna.access.privileges import Need, Rights
+from fauna.access.privileges import RequiredPrivilege, Rights
 
 GOVERNING: Final = ("ALTER", "GRANT OPTION")
 """The privileges on a table with which one may decide about its policies, and to whom they therefore say nothing."""
@@ -40,8 +40,8 @@ class Reader:
         change the policies, unless they are forced on such accounts, too."""
         if self._rights is None:
             return True
-        needs = [Need(privilege, schema, table) for privilege in GOVERNING]
-        return not forced and self._rights.first_lacking(needs) is None
+        requirements = [RequiredPrivilege(privilege, schema, table) for privilege in GOVERNING]
+        return not forced and self._rights.first_lacking(requirements) is None
 
     def is_among(self, names: Iterable[tuple[str, str]], *, restrictive: bool) -> bool:
         """What allows rows is for who has taken the role, as its privileges are; what forbids them is for all who have been

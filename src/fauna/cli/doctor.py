@@ -202,10 +202,10 @@ def _engine() -> Finding:
 def _descriptors(settings: Settings) -> Finding:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     clients = settings.max_connections + settings.http * settings.http_connections_max
-    need = clients + settings.max_connections * DESCRIPTORS_OF_A_SNAPSHOT * max(settings.shards, 1) + DESCRIPTORS_SPARE
-    if soft < need and hard < need:
-        return Finding("open files", "warning", f"limit {hard}, the connections allowed may need {need}",
-                       f"ulimit -n {need}, or LimitNOFILE={need} in the service file")  # fmt: skip
+    requirement = clients + settings.max_connections * DESCRIPTORS_OF_A_SNAPSHOT * max(settings.shards, 1) + DESCRIPTORS_SPARE
+    if soft < requirement and hard < requirement:
+        return Finding("open files", "warning", f"limit {hard}, the connections allowed may need {requirement}",
+                       f"ulimit -n {requirement}, or LimitNOFILE={requirement} in the service file")  # fmt: skip
     return Finding("open files", "ok", f"limit {soft} (may be raised to {hard})")
 
 

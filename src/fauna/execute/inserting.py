@@ -558,7 +558,7 @@ def insert(
     plan = plans[0][0]
     counts, rows_known = Counts(), _count(plans)
     inserter = make(run, plan, counts, rows_known, tail)
-    hashes = run.context.session.hashes if plan.needs.hashes else None
+    hashes = run.context.session.hashes if plan.requirements.hashes else None
     if rows_known == 1 and plan.is_plain and not plan.parents and not plan.late_keys:
         rows = _rows(run, plans)
         inserter.insert_one(next(rows if hashes is None else inserter.hashed(rows, hashes)))
@@ -566,7 +566,7 @@ def insert(
     if plan.ignore and (plan.selected is not None or any(row.evaluate for each, _ in plans for row in each.rows)):
         run.context.scratch[IGNORING] = None
     if plan.place is not None:
-        inserter.in_turn = any(each.needs.calls or any(row.reads_target for row in each.rows) for each, _ in plans)
+        inserter.in_turn = any(each.requirements.calls or any(row.reads_target for row in each.rows) for each, _ in plans)
     run.transaction.begin_statement()
     kept = False
     try:

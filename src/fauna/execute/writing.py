@@ -175,7 +175,7 @@ def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowsKept:
         _lock_found(run, plan, args, rows)
         return rows
     hashes, lock = run.context.session.hashes, True if plan.match is None else _matching(run, plan, plan.match, args)
-    if not plan.needs.hashes or hashes is None:
+    if not plan.requirements.hashes or hashes is None:
         return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
     with hashes.ahead():
         return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)

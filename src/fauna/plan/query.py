@@ -9,7 +9,7 @@ from typing import Any, Final
 from fauna.ir.expressions import ParamSource
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement, Supply, value_of
-from fauna.plan.required_privileges import NO_NEEDS, Needs
+from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES, RequiredPrivileges
 from fauna.shard.shard import TableAccess
 from fauna.sqltypes import ResultColumn, Stored
 
@@ -117,7 +117,7 @@ class QueryPlan:
     notes: tuple[tuple[str, ...], ...] = ()
     shared: bool = False
     match_distribution: Distribution | None = None
-    needs: Needs = NO_NEEDS
+    requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
     in_c: bool = False
     locks: tuple[InnerLock, ...] = ()
     offset: Callable[[Sequence[Stored], Supply], Stored] | None = None

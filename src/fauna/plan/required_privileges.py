@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 
 
-class ViewNeeds(NamedTuple):
+class ViewPrivileges(NamedTuple):
     """What the text of a view needs, whoever reads it.
 
     schema, name  the view that the statement names, which may read others
@@ -18,11 +18,11 @@ class ViewNeeds(NamedTuple):
     schema: str
     name: str
     definer: str
-    needs: tuple[Need, ...]
-    secrets: tuple[Need, ...] = ()
+    requirements: tuple[RequiredPrivilege, ...]
+    secrets: tuple[RequiredPrivilege, ...] = ()
 
 
-class Needs:
+class RequiredPrivileges:
     """Made with a plan, and asked at every one of its runs.
 
     tables   what is asked before anything is said of the tables
@@ -38,8 +38,8 @@ class Needs:
     """
 
     def __init__(
-        self, tables: tuple[Need, ...], views: tuple[ViewNeeds, ...], columns: tuple[Need, ...], *, hashes: bool = False,
-        calls: bool = False, copies: tuple[tuple[Need, Need], ...] = (), outputs: tuple[Need, ...] = (), assigns: bool = False,
+        self, tables: tuple[RequiredPrivilege, ...], views: tuple[ViewPrivileges, ...], columns: tuple[RequiredPrivilege, ...], *, hashes: bool = False,
+        calls: bool = False, copies: tuple[tuple[RequiredPrivilege, RequiredPrivilege], ...] = (), outputs: tuple[RequiredPrivilege, ...] = (), assigns: bool = False,
     ) -> None:  # fmt: skip
         self.tables = tables
         self.views = views
@@ -51,9 +51,9 @@ class Needs:
         self.assigns = assigns
         self.held_by: object = self if views else None
 
-    def each(self) -> list[Need]:
+    def each(self) -> list[RequiredPrivilege]:
         """List all needs, those of views included."""
-        return [*self.tables, *self.columns, *[need for view in self.views for need in view.needs]]
+        return [*self.tables, *self.columns, *[requirement for view in self.views for requirement in view.requirements]]
 
 
-NO_NEEDS: Final = Needs((), (), ())
+NO_REQUIRED_PRIVILEGES: Final = RequiredPrivileges((), (), ())

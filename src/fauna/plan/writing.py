@@ -13,7 +13,7 @@ from fauna.plan.parameters import BuildOne, Parameters, ShardStatement, Supply
 from fauna.plan.placement import RowMove, RowPlace, Spread, SpreadKey
 from fauna.plan.query import InnerLock
 from fauna.plan.references import ChildAction, ParentCheck
-from fauna.plan.required_privileges import NO_NEEDS, Needs
+from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES, RequiredPrivileges
 from fauna.shard.shard import Into, TableAccess
 from fauna.sqltypes import ResultColumn, Stored
 
@@ -170,7 +170,7 @@ class InsertPlan:
     point: PointWrite | None = None
     notes: tuple[tuple[str, ...], ...] = ()
     sequences: tuple[int, ...] = ()
-    needs: Needs = NO_NEEDS
+    requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
     place: RowPlace | None = None
     numbers_rows: bool = False
     spread_keys: tuple[SpreadKey, ...] = ()
@@ -189,7 +189,7 @@ class InsertPlan:
     def into(self) -> Into | None:
         """What `insert` does, if it only writes a row, and nothing else is written between two: a function may, while it is asked
         for the next."""
-        if self.returning is not None or self.needs.calls or any(column.secret for column in self.columns):
+        if self.returning is not None or self.requirements.calls or any(column.secret for column in self.columns):
             return None
         names = [column.physical for column in self.columns]
         return Into(self.table.physical, (*names, ROWID) if self.numbers_rows else tuple(names))
@@ -219,7 +219,7 @@ class UpdatePlan:
     preview_columns: tuple[str, ...] = ()
     point: PointWrite | None = None
     sequences: tuple[int, ...] = ()
-    needs: Needs = NO_NEEDS
+    requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
     spread: Spread = ""
     route: Route | None = None
     notes: tuple[tuple[str, ...], ...] = ()
@@ -278,7 +278,7 @@ class RowwiseUpdatePlan:
     reads: Callable[[Sequence[Stored], Supply], list[TableAccess]]
     ignore: bool = False
     sequences: tuple[int, ...] = ()
-    needs: Needs = NO_NEEDS
+    requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
     distribution: Distribution | None = None
     notes: tuple[tuple[str, ...], ...] = ()
     match: ShardStatement | None = None
@@ -298,7 +298,7 @@ class DeletePlan:
     ignore: bool = False
     point: PointWrite | None = None
     sequences: tuple[int, ...] = ()
-    needs: Needs = NO_NEEDS
+    requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
     spread: Spread = ""
     route: Route | None = None
     locks: tuple[InnerLock, ...] = ()
@@ -318,7 +318,7 @@ class RowwiseDeletePlan:
     reads: Callable[[Sequence[Stored], Supply], list[TableAccess]]
     ignore: bool = False
     sequences: tuple[int, ...] = ()
-    needs: Needs = NO_NEEDS
+    requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
     distribution: Distribution | None = None
     match: ShardStatement | None = None
     returning: tuple[ResultColumn, ...] | None = None

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import Final, TypeVar
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Procedure, Table, View
 from fauna.errors import error, unsupported
 from fauna.parser import ast, parse, parse_expression
@@ -17,7 +17,7 @@ from fauna.parser.ast.triggers import CreateTrigger
 from fauna.parser.normalize import lift
 from fauna.parser.trees import walk
 from fauna.plan.plan import Plan
-from fauna.plan.required_privileges import Needs
+from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.router import restrictions
 from fauna.router.classify import innermost
 from fauna.router.references import Used
@@ -29,7 +29,7 @@ from fauna.router.set_statement import is_stored_call
 from fauna.session.binding import bind_context, planned
 from fauna.session.privileges.check import may_explain, may_name, must_hold, must_hold_all
 from fauna.session.privileges.definers import in_the_name_of
-from fauna.session.privileges.required_set import needs_to_set
+from fauna.session.privileges.required_set import required_to_set
 from fauna.session.privileges.row_visibility import is_held
 from fauna.session.routines.procedures import statements_of
 from fauna.session.session import CACHED, Session
@@ -169,7 +169,7 @@ class Permission:
         else:
             self._must_hold(statement)
 
-    def _bind(self, statement: ast.Statement, ask: Callable[[State, Needs], None] = must_hold_all) -> Plan:
+    def _bind(self, statement: ast.Statement, ask: Callable[[State, RequiredPrivileges], None] = must_hold_all) -> Plan:
         """Its markers are anything."""
         statement = filled(statement, dict.fromkeys(deciding(statement), (NULL_TYPE, None)))
         return planned(self._session, bind_context(self._session, SlotTypes(()), None), statement, ask)
@@ -181,9 +181,9 @@ class Permission:
         if "information_schema" in {(each.schema or session.database or "").lower() for each in named}:
             raise unsupported("information_schema together with other tables, on a cluster, for who may not see everything")
         if isinstance(statement, ast.Explain):
-            may_explain(session, self._bind(statement.statement).needs)
+            may_explain(session, self._bind(statement.statement).requirements)
         elif isinstance(statement, ast.SetForStatement):
-            must_hold(session, [need for item in statement.settings for need in needs_to_set(item.name.lower(), of_server=False)])
+            must_hold(session, [requirement for item in statement.settings for requirement in required_to_set(item.name.lower(), of_server=False)])
             self._must_hold(statement.statement)
         elif isinstance(statement, CACHED):
             self._bind(statement)
@@ -197,7 +197,7 @@ class Permission:
     def _must_read(self, statement: ast.Do | ast.CallProcedure | ast.SetStatement) -> None:
         if isinstance(statement, ast.SetStatement):
             settings = [item.name.lower() for item in statement.items if isinstance(item, ast.SetSystemVariable)]
-            must_hold(self._session, [need for name in settings for need in needs_to_set(name, of_server=False)])
+            must_hold(self._session, [requirement for name in settings for requirement in required_to_set(name, of_server=False)])
             expressions = values_of(statement)
         else:
             expressions = statement.exprs if isinstance(statement, ast.Do) else statement.args
@@ -208,7 +208,7 @@ class Permission:
     def _must_define(self, statement: ast.Statement) -> None:
         """Check a statement that has no plan."""
         session = self._session
-        must_hold(session, tuple(KINDS[type(statement)].needs(session, statement)))
+        must_hold(session, tuple(KINDS[type(statement)].requirements(session, statement)))
         if isinstance(statement, _RUN_THERE) and session.security.rights is not None:
             raise unsupported("making triggers and events on a cluster, for who may not do everything: they do")
         if isinstance(statement, ast.CreateView):
@@ -234,7 +234,7 @@ class Permission:
         """The server runs all of it with all rights: what it does is asked of who has made it, or of the caller."""
         session = self._session
         schema = statement.name[0] if len(statement.name) > 1 else session.database or ""
-        must_hold(session, (Need("EXECUTE", schema, statement.name[-1].lower(), None, "PROCEDURE"),))
+        must_hold(session, (RequiredPrivilege("EXECUTE", schema, statement.name[-1].lower(), None, "PROCEDURE"),))
         procedure = session.catalog.procedure(schema, statement.name[-1])
         if procedure is not None:
             self._must_run(procedure)

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
-from fauna.access.privileges import ANY_OF_ROWS, Need
+from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.access.subjects import GOVERNING
 from fauna.catalog.schema import Table, View
 from fauna.errors import SqlError, error, unsupported
@@ -47,15 +47,15 @@ def check(session: Session, statement: ast.Statement, *, hashed: bool, in_routin
         _check_alteration(session, statement, may_be_temporary=in_routine and guarded)
     elif isinstance(statement, DropTrigger):  # the local catalog has no triggers, so the table is not known
         schema, name = _key(session, statement.trigger)
-        if lacks(session, Need("TRIGGER", schema)):
+        if lacks(session, RequiredPrivilege("TRIGGER", schema)):
             raise error("TABLEACCESS_DENIED", "TRIGGER", *session.security.account, schema, name)
     elif isinstance(statement, ast.Flush):
-        must_hold(session, [Need("LOCK TABLES", _key(session, name)[0]) for name in statement.tables])
-        must_hold(session, [Need("SELECT", *_key(session, name), ()) for name in statement.tables])
+        must_hold(session, [RequiredPrivilege("LOCK TABLES", _key(session, name)[0]) for name in statement.tables])
+        must_hold(session, [RequiredPrivilege("SELECT", *_key(session, name), ()) for name in statement.tables])
     elif isinstance(statement, ast.AdminTables) and statement.action == "CHECKSUM":
         tables = _tables(session, statement.tables)
         must_see_all(session, tables, "CHECKSUM TABLE")
-        must_hold(session, [Need("SELECT", each.schema, each.name, tuple([c.name for c in each.columns])) for each in tables])
+        must_hold(session, [RequiredPrivilege("SELECT", each.schema, each.name, tuple([c.name for c in each.columns])) for each in tables])
     elif isinstance(statement, ast.Explain):
         _must_not_count_hidden_rows(session, statement)
     elif isinstance(statement, ast.CreateProcedure) and statement.kind == "FUNCTION":
@@ -109,7 +109,7 @@ def _must_not_hide(session: Session, key: tuple[str, str], *, untracked: bool) -
     if real is None:
         return
     is_guarded = untracked or RowConditions(session, matches={}).hold_on(real) or _has_hashes(real)
-    if is_guarded or any(lacks(session, Need(privilege, *key)) for privilege in _OF_A_WHOLE_TABLE):
+    if is_guarded or any(lacks(session, RequiredPrivilege(privilege, *key)) for privilege in _OF_A_WHOLE_TABLE):
         raise unsupported(f"a temporary table with the name of the table {key[1]}, for this account, on a cluster")
 
 
@@ -138,7 +138,7 @@ def _check_alteration(session: Session, statement: ast.AlterTable | ast.RenameTa
         moved = [each.table for each in statement.actions if isinstance(each, (ExchangePartition, TableToPartition))]
         for table in _tables(session, [statement.table, *moved]):
             if table.row_security.enabled:
-                must_hold(session, [Need(privilege, table.schema, table.name) for privilege in GOVERNING])
+                must_hold(session, [RequiredPrivilege(privilege, table.schema, table.name) for privilege in GOVERNING])
             _must_not_reveal_hashes(session, table, statement.actions, moves=bool(moved))
     for table in _tables(session, renamed_tables(statement)):  # the account may hold DECRYPT on the new name
         _must_not_reveal_hashes(session, table, (), moves=True)
@@ -149,7 +149,7 @@ def _must_not_reveal_hashes(session: Session, table: Table, actions: tuple[objec
     named = {str(each).lower() for node in walk(actions) for each in _column_names(node)}
     for column in table.columns:
         if column.is_hashed and (moves or column.name.lower() in named):
-            must_hold(session, [Need("DECRYPT", table.schema, table.name, (column.name,))])
+            must_hold(session, [RequiredPrivilege("DECRYPT", table.schema, table.name, (column.name,))])
 
 
 def _column_names(node: object) -> Sequence[str]:
@@ -168,7 +168,7 @@ def _must_not_depend_on_with_scope(session: Session, statement: ast.Statement) -
         for name in walk(query) if outer else ():
             if isinstance(name, ast.TableName) and name.schema is None and name.name.lower() in outer and session.database:
                 key = _key(session, name)
-                if lacks(session, Need("SELECT", *key)) or session.catalog.relation(*key) is not None:
+                if lacks(session, RequiredPrivilege("SELECT", *key)) or session.catalog.relation(*key) is not None:
                     raise unsupported(f"the WITH query {name.name} under another WITH, for this account, on a cluster")
 
 

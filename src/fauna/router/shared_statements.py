@@ -8,7 +8,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast, parse
 from fauna.parser.ast.policies import AlterPolicy, CreatePolicy, DropPolicy
@@ -31,7 +31,7 @@ from fauna.router.set_statement import Assigned, assigned, assignments, is_store
 from fauna.session.accounts.names import lacks
 from fauna.session.evaluation import evaluate
 from fauna.session.privileges.check import must_hold
-from fauna.session.privileges.required_set import needs_to_set
+from fauna.session.privileges.required_set import required_to_set
 from fauna.session.session import Session
 from fauna.session.system_tables import SYSTEM_SCHEMAS
 
@@ -129,7 +129,7 @@ class SharedStatements:
         names = [*changes.settings, *changes.once]
         if any(isinstance(item, ast.SetNames) for item in statement.items) or any(name_there(name) is None for name in names):
             raise unsupported("SET NAMES or a query node's own setting together with a subquery or stored function, on a cluster")
-        must_hold(self._session, [need for name in names for need in needs_to_set(name, of_server=False)])
+        must_hold(self._session, [requirement for name in names for requirement in required_to_set(name, of_server=False)])
 
     async def _adopt_settings(self, names: Sequence[str]) -> None:
         """Take over the values that the server has computed, or undo them there: both sides must parse in the same mode."""
@@ -196,7 +196,7 @@ class SharedStatements:
         session, kills = self._session, self._statements.kills
         if connection in kills.ids or connection <= 0:
             return None
-        anybody = not lacks(session, Need("CONNECTION ADMIN", instead=("SUPER",)))
+        anybody = not lacks(session, RequiredPrivilege("CONNECTION ADMIN", instead=("SUPER",)))
         await kills.elsewhere(connection, None if anybody else session.security.account, query_only=query_only)
         return _OK
 

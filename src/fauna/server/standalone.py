@@ -19,7 +19,7 @@ import uvloop
 
 from fauna.access.accounts import new_password
 from fauna.access.acl import StoredAccount
-from fauna.access.change_stream_privileges import needs_of_stream
+from fauna.access.change_stream_privileges import required_for_stream
 from fauna.access.denied_errors import Who, must_hold
 from fauna.access.hosts import LOCALHOST
 from fauna.access.login_delays import LoginDelays
@@ -117,7 +117,7 @@ class Backend:
         if is_expired(account.document.options):
             raise error("MUST_CHANGE_PASSWORD")
         rights = acl.rights(account.name, account.document.default_role)
-        must_hold(rights, needs_of_stream(tables), Who(account.name, host))
+        must_hold(rights, required_for_stream(tables), Who(account.name, host))
 
     def _proved(self, client: ClientInfo) -> StoredAccount:
         """Error 1045 when the account has gone since the client proved that it is his."""

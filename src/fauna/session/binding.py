@@ -12,7 +12,7 @@ from fauna.execute.engine import COMPILER
 from fauna.parser import ast, parse
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
-from fauna.plan.required_privileges import Needs
+from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session import long_planning, reading, system_time
 from fauna.session.privileges.check import must_hold_all, refusal_of_failed
 from fauna.session.system_tables import SYSTEM_TABLES
@@ -37,7 +37,7 @@ def bind(
 
 
 def planned(
-    session: State, context: BindContext, statement: ast.Statement, ask: Callable[[State, Needs], None] = must_hold_all
+    session: State, context: BindContext, statement: ast.Statement, ask: Callable[[State, RequiredPrivileges], None] = must_hold_all
 ) -> Plan:
     """The plan, if the session may run it.  Each run asks that again."""
     try:
@@ -47,8 +47,8 @@ def planned(
         if refused is not None:
             raise refused from None
         raise
-    if plan.needs.held_by is not session.security.rights:
-        ask(session, plan.needs)
+    if plan.requirements.held_by is not session.security.rights:
+        ask(session, plan.requirements)
     return plan
 
 

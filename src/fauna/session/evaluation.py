@@ -82,13 +82,13 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
     plan = bind(session, ast.QueryStatement(query, is_value=True, in_utc=in_utc), types, args)
     assert isinstance(plan, QueryPlan)
     if is_kept:
-        must_hold(session, plan.needs.outputs)
+        must_hold(session, plan.requirements.outputs)
         session.statement.assigns = True
     if session.table_locks.active:
-        table_access.check_plan(session, plan.needs)
+        table_access.check_plan(session, plan.requirements)
     if plan.sequences:
         session.sequences_ready(plan.sequences)
-    if plan.needs.calls:
+    if plan.requirements.calls:
         begin_calls(session, plan)
     if plan.locking:
         rows = locking_reads.all_rows(session, plan, args)
@@ -101,6 +101,6 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
     if session.diagnostics.context.insert_id is not None:
         session.diagnostics.last_insert_id = session.diagnostics.context.insert_id
     session.sequences_moved()
-    if plan.needs.calls:
+    if plan.requirements.calls:
         end_calls(session)
     return [column.sql_type for column in plan.columns], rows

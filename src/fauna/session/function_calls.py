@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import error
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
@@ -22,8 +22,8 @@ def begin_calls(session: State, plan: Plan) -> None:
         raise MustMove
     session.statement.calls, session.diagnostics.reusable = True, None
     session.statement.writes |= not isinstance(plan, QueryPlan)
-    session.statement.assigns |= plan.needs.assigns
-    session.statement.used |= frozenset([(need.database, need.table) for need in _of_tables(plan)])
+    session.statement.assigns |= plan.requirements.assigns
+    session.statement.used |= frozenset([(requirement.database, requirement.table) for requirement in _of_tables(plan)])
 
 
 def end_calls(session: State) -> None:
@@ -36,16 +36,16 @@ def end_calls(session: State) -> None:
 def must_not_be_used(session: State, plan: Plan) -> None:
     """Error 1442 for a function or trigger that writes a table of the statement around it."""
     used = session.statement.used
-    for need in _of_tables(plan) if used else ():
-        if need.privilege in _WRITES and (need.database, need.table) in used:
-            raise error("CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG", need.table)
+    for requirement in _of_tables(plan) if used else ():
+        if requirement.privilege in _WRITES and (requirement.database, requirement.table) in used:
+            raise error("CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG", requirement.table)
 
 
 def shares_table(session: State, plan: Plan) -> bool:
     """Tell whether a part of a function or trigger names a table of the statement around it."""
     used = session.statement.used
-    return bool(used) and any((need.database, need.table) in used for need in _of_tables(plan))
+    return bool(used) and any((requirement.database, requirement.table) in used for requirement in _of_tables(plan))
 
 
-def _of_tables(plan: Plan) -> list[Need]:
-    return [need for need in plan.needs.each() if not need.routine]
+def _of_tables(plan: Plan) -> list[RequiredPrivilege]:
+    return [requirement for requirement in plan.requirements.each() if not requirement.routine]

@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 from fauna.catalog.schema import Table
 from fauna.parser import ast
 from fauna.plan.plan import CachedPlan, Plan
-from fauna.plan.required_privileges import Needs
+from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.plan.writing import DeletePlan, InsertPlan, UpdatePlan
 from fauna.session.arguments import Absent
 from fauna.session.plan_cache import LONG_CHARACTERS
@@ -24,7 +24,7 @@ class KeyedWrite:
     """What changes a row by its key with plain arguments, see `packet_write` and `lone_insert`.
 
     text       of the statement
-    needs      of the plan that it was made for
+    requirements      of the plan that it was made for
     scope_key  what the plan depends on
     stores     how the arguments are stored, in the order in which the plan's statement takes them
     constants  what is stored besides them, where they leave room
@@ -37,7 +37,7 @@ class KeyedWrite:
     """
 
     __slots__ = (
-        "arguments", "change", "constants", "counted", "key_at", "needs", "scope_key", "stores", "takes_all", "text",
+        "arguments", "change", "constants", "counted", "key_at", "requirements", "scope_key", "stores", "takes_all", "text",
         "updates",
     )  # fmt: skip
 
@@ -49,7 +49,7 @@ class KeyedWrite:
         point = plan.point
         assert point is not None
         self.text = text
-        self.needs: Needs = plan.needs
+        self.requirements: RequiredPrivileges = plan.requirements
         self.scope_key = scope_key
         self.stores = stores
         self.constants = constants

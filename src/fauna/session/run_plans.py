@@ -52,7 +52,7 @@ Args = Sequence[Stored]
 def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None) -> Result:
     """Run `plan` once.  forms: the answer of a query may be given in packets."""
     if isinstance(plan, QueryPlan):
-        result = query(session, plan, args, forms) if not plan.needs.hashes else _with_known_hashes(session, plan, args)
+        result = query(session, plan, args, forms) if not plan.requirements.hashes else _with_known_hashes(session, plan, args)
         session.tally["Com_select"] += 1
         return result
     if isinstance(plan, InsertPlan):
@@ -66,17 +66,17 @@ def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None
 def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None = None) -> Result:
     if session.security.audited:
         hooks.planned(session, plan)
-    if plan.needs.held_by is not session.security.rights:
-        must_hold_all(session, plan.needs)
-    if plan.needs.outputs or plan.needs.assigns:
-        check_query(session, plan.needs)
+    if plan.requirements.held_by is not session.security.rights:
+        must_hold_all(session, plan.requirements)
+    if plan.requirements.outputs or plan.requirements.assigns:
+        check_query(session, plan.requirements)
     if session.table_locks.active:
-        table_access.check_plan(session, plan.needs, writes=bool(plan.locking) and not plan.shared)
+        table_access.check_plan(session, plan.requirements, writes=bool(plan.locking) and not plan.shared)
     if session.variables.values["max_execution_time"]:
         _limit_time(session)
     if plan.locking:
         session.must_be_writable()  # it would keep blocks from being applied
-    if plan.needs.calls:
+    if plan.requirements.calls:
         begin_calls(session, plan)
     context = session.new_context(storing=False)
     for condition, *parts in plan.notes:
@@ -117,7 +117,7 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
         session.diagnostics.found_rows = _counted_rows(session, transaction, plan, args)
     if plan.into:
         return _into(session, plan, rows)
-    if plan.sequences or plan.needs.calls or plan.locking and not session.transactions.explicit:
+    if plan.sequences or plan.requirements.calls or plan.locking and not session.transactions.explicit:
         return _all_at_once(session, plan, rows, context, args)
     return _result(session, plan, rows, context, args, sort)
 
@@ -288,7 +288,7 @@ def _into(session: State, plan: QueryPlan, rows: Rows) -> Result:
         raise error("TOO_MANY_ROWS")
     if len(plan.into) != len(plan.columns):
         raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
-    durable = session.transactions.end_statement() if plan.locking or plan.needs.calls else None
+    durable = session.transactions.end_statement() if plan.locking or plan.requirements.calls else None
     if listed:
         for name, column, value in zip(plan.into, plan.columns, listed[0], strict=False):
             session.variables.user_defined[name.lower()] = kept(column.sql_type, value)
@@ -326,20 +326,20 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     if session.security.audited:
         hooks.planned(session, plan)
     for each, _ in plans:
-        if each.needs.held_by is not session.security.rights:
-            must_hold_all(session, each.needs)
+        if each.requirements.held_by is not session.security.rights:
+            must_hold_all(session, each.requirements)
     if table_access.is_restricted(session):
-        table_access.check_plan(session, plan.needs)
+        table_access.check_plan(session, plan.requirements)
     if session.statement.inline and plan.selected is not None:
         raise MustMove
     if session.transactions.within:
         must_not_be_used(session, plan)
-    if plan.needs.calls:
+    if plan.requirements.calls:
         begin_calls(session, plan)
     listed = plan.selected is not None or len(plans) > 1 or len(plan.rows) > 1
     many = listed or not isinstance(first, (list, tuple)) or len(first) > 1
     tail = first[0] if isinstance(first, (list, tuple)) else ()
-    done = insert_alone(session, plan, tail) if not many and not plan.needs.calls else None
+    done = insert_alone(session, plan, tail) if not many and not plan.requirements.calls else None
     if done is not None:
         session.tally.changed("INSERT", 1)
         return done
@@ -347,7 +347,7 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     named = not many and plan.point is not None and session.transactions.explicit
     # One row's shard is known, and locked, once the row is.  Who will need others too takes all of them, in their order.
     others = bool(plan.parents or plan.late_keys or plan.spread_keys and transaction.has_written)
-    spreads = bool(many or plan.triggered or plan.needs.calls)  # what these write may be on any shard
+    spreads = bool(many or plan.triggered or plan.requirements.calls)  # what these write may be on any shard
     if not named and (spreads or plan.place is None or others or not plan.is_plain):
         _lock(session, transaction, plan, ())
     context = session.new_context(storing=True)
@@ -395,13 +395,13 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
     """UPDATE or DELETE."""
     if session.security.audited:
         hooks.planned(session, plan)
-    if plan.needs.held_by is not session.security.rights:
-        must_hold_all(session, plan.needs)
+    if plan.requirements.held_by is not session.security.rights:
+        must_hold_all(session, plan.requirements)
     if table_access.is_restricted(session):
-        table_access.check_plan(session, plan.needs)
+        table_access.check_plan(session, plan.requirements)
     if session.transactions.within:
         must_not_be_used(session, plan)
-    if plan.needs.calls:
+    if plan.requirements.calls:
         begin_calls(session, plan)
     transaction = writable(session)
     named = session.transactions.explicit and isinstance(plan, (UpdatePlan, DeletePlan)) and plan.point is not None

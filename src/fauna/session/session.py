@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets.hashes import HashesWanted
 from fauna.errors import SqlError, error
 from fauna.execute.bulk_insert import ListedRows
@@ -516,7 +516,7 @@ class Session(State):
 
     def debug(self) -> None:
         """COM_DEBUG: nothing is written to the log, which tells what goes wrong anyway."""
-        must_hold(self, (Need("SUPER"),))
+        must_hold(self, (RequiredPrivilege("SUPER"),))
 
     def reset(self, *, inline: bool = False) -> None:
         """COM_RESET_CONNECTION: as just connected, the database and FOUND_ROWS() kept."""

@@ -6,10 +6,10 @@ import time
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import error
 from fauna.parser import ast
-from fauna.plan.required_privileges import Needs
+from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.accounts.names import lacks
 from fauna.session.instance.table_locks import EVERYTHING, NO_TABLE, Accesses, TableKey
 from fauna.shard.postponed import Postponed
@@ -32,27 +32,27 @@ def is_restricted(session: State) -> bool:
     return session.table_locks.active or bool(session.node.variables.values["read_only"])
 
 
-def accesses(session: State, needs: Iterable[Need], *, writes: bool = False) -> dict[TableKey, bool]:
+def accesses(session: State, requirements: Iterable[RequiredPrivilege], *, writes: bool = False) -> dict[TableKey, bool]:
     """List the shared tables among the needs; `writes` counts all of them as written."""
     found: dict[TableKey, bool] = {}
-    for need in needs:
-        key = (need.database, need.table)
-        if need.table and not need.routine and key not in session.temporaries.by_name:
-            found[key] = found.get(key, writes) or need.privilege in _WRITING
+    for requirement in requirements:
+        key = (requirement.database, requirement.table)
+        if requirement.table and not requirement.routine and key not in session.temporaries.by_name:
+            found[key] = found.get(key, writes) or requirement.privilege in _WRITING
     return found
 
 
-def check_plan(session: State, needs: Needs, *, writes: bool = False) -> None:
+def check_plan(session: State, requirements: RequiredPrivileges, *, writes: bool = False) -> None:
     """Check a query or a write.  writes: it locks the rows that it reads exclusively."""
-    _check(session, accesses(session, needs.each(), writes=writes))
+    _check(session, accesses(session, requirements.each(), writes=writes))
 
 
-def check_statement(session: State, statement: ast.Statement, needs: Iterable[Need]) -> None:
+def check_statement(session: State, statement: ast.Statement, requirements: Iterable[RequiredPrivilege]) -> None:
     """Check a writing statement that has no plan."""
     if type(statement).__name__ in _UNDER_LOCK:
-        _check(session, accesses(session, needs))
+        _check(session, accesses(session, requirements))
         return
-    wanted = {NO_TABLE: True, **accesses(session, needs)}
+    wanted = {NO_TABLE: True, **accesses(session, requirements)}
     if isinstance(statement, ast.DropDatabase) or isinstance(statement, ast.CreateDatabase) and statement.or_replace:
         wanted[statement.name, ""] = True
     elif isinstance(statement, ast.FlashbackTransaction):
@@ -69,7 +69,7 @@ def check_statement(session: State, statement: ast.Statement, needs: Iterable[Ne
 def _check(session: State, wanted: dict[TableKey, bool]) -> None:
     writes = [key for key, written in wanted.items() if written]
     if writes and session.node.variables.values["read_only"] and not session.transactions.within:
-        if lacks(session, Need("READ_ONLY ADMIN")):
+        if lacks(session, RequiredPrivilege("READ_ONLY ADMIN")):
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
     locks = session.table_locks
     if not locks.active:

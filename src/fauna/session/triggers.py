@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.access import denied_errors
 from fauna.access.acl import Name
 from fauna.access.denied_errors import Who
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.triggers import Trigger, of
@@ -106,11 +106,11 @@ def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Bod
         return
     set_ = tuple([name for name, _ in body.sets])
     read = tuple([name for _, name, _ in body.given if name not in set_])
-    needs = [Need("TRIGGER", table.schema, table.name)]
-    needs += [Need("UPDATE", table.schema, table.name, set_)] if set_ else []
-    needs += [Need("SELECT", table.schema, table.name, read)] if read else []
+    requirements = [RequiredPrivilege("TRIGGER", table.schema, table.name)]
+    requirements += [RequiredPrivilege("UPDATE", table.schema, table.name, set_)] if set_ else []
+    requirements += [RequiredPrivilege("SELECT", table.schema, table.name, read)] if read else []
     user, _, host = trigger.definer.rpartition("@")
-    denied_errors.must_hold(rights, needs, Who(Name(user, host), host))
+    denied_errors.must_hold(rights, requirements, Who(Name(user, host), host))
 
 
 @contextmanager

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from fauna.access.acl import Document, Name, AclSnapshot, StoredAccount
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.access.stored_documents import load
 from fauna.errors import SqlError, StartError
 from fauna.session.client_info import ClientInfo
@@ -17,8 +17,8 @@ from fauna.session.instance.instance import Node
 from fauna.session.session import Session
 from tests.unit.session.running import run_on
 
-READ = Need("SELECT", "shop", "t", ("a",))
-WRITE = Need("INSERT", "shop", "t", ("a",))
+READ = RequiredPrivilege("SELECT", "shop", "t", ("a",))
+WRITE = RequiredPrivilege("INSERT", "shop", "t", ("a",))
 
 
 @pytest.fixture
@@ -39,7 +39,7 @@ def session_of(node: Node, user: str | None = None) -> Session:
     return Session(node, ClientInfo(len(node.sessions) + 1, user or "root", "localhost", None, account=account))
 
 
-def lacks(session: Session, need: Need) -> bool:
+def lacks(session: Session, need: RequiredPrivilege) -> bool:
     return session.security.rights is not None and session.security.rights.lacks(need)
 
 
@@ -98,7 +98,7 @@ def test_an_open_session_may_at_once_what_is_granted_and_no_more_what_is_revoked
     run(root, "DROP ROLE writers")
     assert not lacks(ann, READ) and lacks(ann, WRITE)
     run(root, "GRANT DELETE ON shop.t TO PUBLIC", "DROP USER bea")
-    assert lacks(ann, READ) and lacks(ann, Need("DELETE", "shop", "t"))
+    assert lacks(ann, READ) and lacks(ann, RequiredPrivilege("DELETE", "shop", "t"))
 
 
 def test_a_session_has_its_default_role_from_the_start(node: Node) -> None:

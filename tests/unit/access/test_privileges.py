@@ -4,35 +4,35 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.privileges import Grants, Need, Rights, matches
+from fauna.access.privileges import Grants, RequiredPrivilege, Rights, matches
 
 SELECT = frozenset({"SELECT"})
 
 
 def test_a_privilege_counts_on_all_levels_below() -> None:
-    on_column = Need("SELECT", "shop", "t", ("a",))
+    on_column = RequiredPrivilege("SELECT", "shop", "t", ("a",))
     for grants in (
         Grants(SELECT), Grants(databases={"shop": SELECT}), Grants(tables={("shop", "t"): SELECT}),
         Grants(columns={("shop", "t", "a"): SELECT}),
     ):  # fmt: skip
         assert not Rights((grants,)).lacks(on_column)
-        assert Rights((grants,)).lacks(Need("UPDATE", "shop", "t", ("a",)))
-        assert Rights((Grants(), grants)).first_lacking([on_column, Need("DROP", "shop", "t")]) == Need("DROP", "shop", "t")
-    assert Rights((Grants(databases={"shop": SELECT}),)).lacks(Need("SELECT", "shops", "t", ("a",)))
+        assert Rights((grants,)).lacks(RequiredPrivilege("UPDATE", "shop", "t", ("a",)))
+        assert Rights((Grants(), grants)).first_lacking([on_column, RequiredPrivilege("DROP", "shop", "t")]) == RequiredPrivilege("DROP", "shop", "t")
+    assert Rights((Grants(databases={"shop": SELECT}),)).lacks(RequiredPrivilege("SELECT", "shops", "t", ("a",)))
 
 
 def test_columns_may_come_from_several_roles() -> None:
     a, b = Grants(columns={("d", "t", "a"): SELECT}), Grants(columns={("d", "t", "b"): SELECT})
-    assert not Rights((a, b)).lacks(Need("SELECT", "d", "t", ("a", "b")))
-    assert Rights((a,)).lacks(Need("SELECT", "d", "t", ("a", "b")))
-    assert not Rights((a,)).lacks(Need("SELECT", "d", "t", ()))
-    assert Rights((a,)).lacks(Need("SELECT", "d", "t")) and Rights((a,)).lacks(Need("SELECT", "d", "u", ()))
+    assert not Rights((a, b)).lacks(RequiredPrivilege("SELECT", "d", "t", ("a", "b")))
+    assert Rights((a,)).lacks(RequiredPrivilege("SELECT", "d", "t", ("a", "b")))
+    assert not Rights((a,)).lacks(RequiredPrivilege("SELECT", "d", "t", ()))
+    assert Rights((a,)).lacks(RequiredPrivilege("SELECT", "d", "t")) and Rights((a,)).lacks(RequiredPrivilege("SELECT", "d", "u", ()))
 
 
 def test_the_pattern_that_says_most_counts_alone() -> None:
     rights = Rights((Grants(databases={"shop%": SELECT, r"shop\_1": frozenset({"INSERT"}), "%": frozenset({"DROP"})}),))
-    assert rights.lacks(Need("SELECT", "shop_1", "t")) and not rights.lacks(Need("INSERT", "shop_1", "t"))
-    assert not rights.lacks(Need("SELECT", "shopX1", "t")) and not rights.lacks(Need("DROP", "other", "t"))
+    assert rights.lacks(RequiredPrivilege("SELECT", "shop_1", "t")) and not rights.lacks(RequiredPrivilege("INSERT", "shop_1", "t"))
+    assert not rights.lacks(RequiredPrivilege("SELECT", "shopX1", "t")) and not rights.lacks(RequiredPrivilege("DROP", "other", "t"))
 
 
 @pytest.mark.parametrize(

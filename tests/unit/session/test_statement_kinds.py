@@ -156,5 +156,5 @@ def test_who_has_been_granted_nothing_may_do_nothing_but_this(open_session: Open
 
 
 def test_a_kind_cannot_leave_out_what_it_needs() -> None:
-    with pytest.raises(TypeError, match="needs"):
+    with pytest.raises(TypeError, match="requirements"):
         Kind(KINDS[ast.Do].run)  # type: ignore[call-arg]

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Parameter, Procedure, View
 from fauna.ddl.procedures import Kind
 from fauna.errors import SqlError, unsupported
@@ -90,7 +90,7 @@ class StoredDefinitions(Permission):
         sources = walk(query.source, without=(ast.Query,)) if isinstance(query, ast.Select) else ()
         names = [(each.table.schema or schema, each.table.name) for each in sources if isinstance(each, ast.NamedTable)]
         return not any(
-            any(lacks(self._session, Need(privilege, *name)) for privilege in _WRITES) or not self._passes_no_more(*name)
+            any(lacks(self._session, RequiredPrivilege(privilege, *name)) for privilege in _WRITES) or not self._passes_no_more(*name)
             for name in names
         )
 
@@ -150,7 +150,7 @@ class StoredDefinitions(Permission):
             elif isinstance(node, ast.CallProcedure):
                 self._must_call_by_name("PROCEDURE", node.name[0] if len(node.name) > 1 else None, node.name[-1])
             elif isinstance(node, (ast.NextValue, ast.SetValue)):
-                must_hold(session, [Need("INSERT", *self._key(node.sequence))])
+                must_hold(session, [RequiredPrivilege("INSERT", *self._key(node.sequence))])
             elif isinstance(node, ast.Select) and node.into_outfile is not None:
                 raise unsupported("SELECT … INTO OUTFILE")
             elif isinstance(node, ast.SetSystemVariable):
@@ -158,21 +158,21 @@ class StoredDefinitions(Permission):
         if session.security.rights is not None:
             restrictions.check(session, statement, hashed=bool(self._hashed()), in_routine=True)
 
-    def _needs_to_write(self, statement: ast.Statement) -> Iterator[Need]:
+    def _needs_to_write(self, statement: ast.Statement) -> Iterator[RequiredPrivilege]:
         if isinstance(statement, ast.CreateTable):
-            yield from KINDS[ast.CreateTable].needs(self._session, statement)
+            yield from KINDS[ast.CreateTable].requirements(self._session, statement)
         for name in walk(statement, without=(ast.Query,)):
             if isinstance(name, ast.TableName) and isinstance(statement, (ast.Insert, ast.Update, ast.Delete)):
                 key = self._key(name)
                 if not self._passes_no_more(*key):
                     raise unsupported("writing through a view whose tables its definer may not write")
-                yield from [Need(privilege, *key) for privilege in _privileges_to_write(statement)]
+                yield from [RequiredPrivilege(privilege, *key) for privilege in _privileges_to_write(statement)]
 
     def _must_read_by_name(self, name: ast.TableName) -> None:
         key = self._key(name)
         if key[0].lower() in SYSTEM_SCHEMAS:
             raise unsupported("system tables together with tables that do not exist")
-        must_hold(self._session, [Need("SELECT", *key)])
+        must_hold(self._session, [RequiredPrivilege("SELECT", *key)])
         if self._session.catalog.relation(*key) is not None:
             self._must_read_whole(_all_of(name))
 
@@ -180,8 +180,8 @@ class StoredDefinitions(Permission):
         session = self._session
         schema = schema or session.database or ""
         routine = session.catalog.routine(kind, schema, name)
-        if routine is not None or lacks(session, Need("CREATE ROUTINE", schema)):  # a creator is granted EXECUTE
-            must_hold(session, [Need("EXECUTE", schema, name.lower(), None, kind)])
+        if routine is not None or lacks(session, RequiredPrivilege("CREATE ROUTINE", schema)):  # a creator is granted EXECUTE
+            must_hold(session, [RequiredPrivilege("EXECUTE", schema, name.lower(), None, kind)])
         if routine is not None:
             self._must_run(routine)
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
 from fauna.access.acl import Name, AclSnapshot
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import SqlError, error
 from fauna.result import Result
 from fauna.session.accounts.names import lacks
@@ -35,7 +35,7 @@ def change(session: State, changed: Callable[[AclSnapshot], AclSnapshot]) -> Non
 
 def must_administer(session: State) -> None:
     """Error 1227 for who may not make accounts."""
-    if lacks(session, Need("CREATE USER")):
+    if lacks(session, RequiredPrivilege("CREATE USER")):
         raise error("SPECIFIC_ACCESS_DENIED", "CREATE USER")
 
 

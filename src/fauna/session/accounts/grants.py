@@ -10,7 +10,7 @@ from fauna.access import granting
 from fauna.access.acl import PUBLIC, Document, Name, AclSnapshot, StoredAccount
 from fauna.access.granting import SERVER, Granted, Level
 from fauna.access.privilege_names import ON_DATABASE
-from fauna.access.privileges import GRANT_OPTION, Grants, Need, Rights
+from fauna.access.privileges import GRANT_OPTION, Grants, RequiredPrivilege, Rights
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, error
 from fauna.parser.ast.accounts import AccountSpec, Grant, GrantProxy, Privilege, PrivilegeLevel, Revoke, RevokeAll, RevokeProxy
@@ -61,7 +61,7 @@ def _may_set_options(session: State, name: Name) -> None:
     if not name.host:
         raise error("PASSWORD_NO_MATCH")
     is_own_or_new = name == current_account(session) or name not in session.node.accounts.acl.accounts
-    if lacks(session, Need("UPDATE", "mysql")) and (not is_own_or_new or lacks(session, Need("CREATE USER"))):
+    if lacks(session, RequiredPrivilege("UPDATE", "mysql")) and (not is_own_or_new or lacks(session, RequiredPrivilege("CREATE USER"))):
         raise error("DBACCESS_DENIED", *current_account(session), "mysql")
 
 
@@ -73,9 +73,9 @@ def _receiver(session: State, acl: AclSnapshot, spec: AccountSpec, passwords: Ne
     if not name.user and acl.document(name) is None:
         raise error("PASSWORD_NO_MATCH")
     if spec.authentication is not None and name.host:
-        if lacks(session, Need("CREATE USER")) and name not in acl.accounts:
+        if lacks(session, RequiredPrivilege("CREATE USER")) and name not in acl.accounts:
             raise error("CANT_CREATE_USER_WITH_GRANT")
-        if lacks(session, Need("CREATE USER")):
+        if lacks(session, RequiredPrivilege("CREATE USER")):
             raise error("DBACCESS_DENIED", *session.security.effective, "mysql")
         account = acl.accounts.get(name) or StoredAccount(*name, "", "")
         return acl.with_account(passwords.given(account, spec.authentication)), name
@@ -223,7 +223,7 @@ def _privileges(level: Level, written: tuple[Privilege, ...]) -> Granted:
 def _grantable(session: State, level: Level, written: tuple[Privilege, ...]) -> Granted:
     """Leave DECRYPT out of ALL for an account that lacks it: on MariaDB it would hold all privileges."""
     privileges, rights = _privileges(level, written), _rights_at(session, level)
-    if rights is not None and any(each.name == ALL for each in written) and rights.lacks(Need(DECRYPT, *level[:2])):
+    if rights is not None and any(each.name == ALL for each in written) and rights.lacks(RequiredPrivilege(DECRYPT, *level[:2])):
         return {name: columns for name, columns in privileges.items() if name != DECRYPT}
     return privileges
 
@@ -272,10 +272,10 @@ def _may_grant(session: State, level: Level, privileges: Granted, *, revokes: bo
     rights, table = _rights_at(session, level), level.table
     columns = tuple({column: None for each in privileges.values() for column in each})
     names = sorted(privileges, key=_ORDER.index)
-    needs = [Need(name, level.database, table, columns if privileges[name] else None, level.routine) for name in names]
-    needs = [need._replace(columns=()) for need in needs] if revokes else needs
-    needs.append(Need(GRANT_OPTION, level.database, table, None, level.routine))
-    lacking = rights.first_lacking(needs) if rights is not None else None
+    requirements = [RequiredPrivilege(name, level.database, table, columns if privileges[name] else None, level.routine) for name in names]
+    requirements = [requirement._replace(columns=()) for requirement in requirements] if revokes else requirements
+    requirements.append(RequiredPrivilege(GRANT_OPTION, level.database, table, None, level.routine))
+    lacking = rights.first_lacking(requirements) if rights is not None else None
     if rights is None or lacking is None:
         return
     if level == SERVER:
@@ -286,7 +286,7 @@ def _may_grant(session: State, level: Level, privileges: Granted, *, revokes: bo
     if not table:
         raise error("DBACCESS_DENIED", *session.security.effective, level.database)
     client = session.client
-    lacked = [need.privilege for need in needs if rights.lacks(need._replace(columns=()))]  # on each of its columns, too
+    lacked = [requirement.privilege for requirement in requirements if rights.lacks(requirement._replace(columns=()))]  # on each of its columns, too
     if not lacked and lacking.columns:
         column = next(each for each in lacking.columns if rights.lacks(lacking._replace(columns=(each,))))
         raise error("COLUMNACCESS_DENIED", lacking.privilege, client.user, client.host, column, table)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.acl import PUBLIC, ROOT, Name, AclSnapshot
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import error
 from fauna.parser.ast.accounts import CURRENT_ROLE, CURRENT_USER, UNSAID, AccountName
 
@@ -51,11 +51,11 @@ def definer_named(session: State, name: AccountName) -> Name:
     return account_of(session, name) if name == CURRENT_ROLE else account_or_role(session, session.node.accounts.acl, name)
 
 
-def lacks(session: State, need: Need) -> bool:
-    return session.security.rights is not None and session.security.rights.lacks(need)
+def lacks(session: State, requirement: RequiredPrivilege) -> bool:
+    return session.security.rights is not None and session.security.rights.lacks(requirement)
 
 
 def must_see_accounts(session: State) -> None:
     """Error 1044 for who may not know of others: MariaDB asks for SELECT on its database `mysql`."""
-    if lacks(session, Need("SELECT", "mysql")):
+    if lacks(session, RequiredPrivilege("SELECT", "mysql")):
         raise error("DBACCESS_DENIED", *session.security.effective, "mysql")

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from fauna.access.acl import PUBLIC, USER_CHARACTERS_MAX, Document, Name, AclSnapshot
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import SqlError, error
 from fauna.parser.ast.accounts import (
     CURRENT_ROLE,
@@ -143,7 +143,7 @@ def set_role(session: State, statement: SetRole) -> Result:
 def set_default_role(session: State, statement: SetDefaultRole) -> Result:
     """Sessions have it from their start on."""
     name = account_of(session, statement.user)
-    if name != session.security.effective and lacks(session, Need("UPDATE", "mysql")):
+    if name != session.security.effective and lacks(session, RequiredPrivilege("UPDATE", "mysql")):
         raise error("DBACCESS_DENIED", *session.security.effective, "mysql")
 
     def changed(acl: AclSnapshot) -> AclSnapshot:
@@ -166,6 +166,6 @@ def _must_have(session: State, name: Name, role: str) -> None:
     if document is None and session.client.account is None:
         return  # a program that has the files itself
     if document is None or role not in document.roles:
-        if lacks(session, Need("SELECT", "mysql")) and role not in acl.reached(document or Document()):
+        if lacks(session, RequiredPrivilege("SELECT", "mysql")) and role not in acl.reached(document or Document()):
             raise error("INVALID_ROLE", role)
         raise error("ROLE_NOT_GRANTED", name.user, name.host, role)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.access.acl import Name, AclSnapshot
 from fauna.access.granting import Level, granted, held, revoked
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.parser import ast
 from fauna.session.accounts.names import current_account
 
@@ -21,8 +21,8 @@ _GIVEN: Final = ("EXECUTE", "ALTER ROUTINE")
 
 def routine_made(session: State, statement: ast.CreateProcedure) -> None:
     level, rights = _level(session, statement), session.security.rights
-    needs = [Need(privilege, level.database, level.table, None, level.routine) for privilege in _GIVEN]
-    if rights is None or rights.first_lacking(needs) is None:
+    requirements = [RequiredPrivilege(privilege, level.database, level.table, None, level.routine) for privilege in _GIVEN]
+    if rights is None or rights.first_lacking(requirements) is None:
         return
 
     def changed(acl: AclSnapshot) -> AclSnapshot:

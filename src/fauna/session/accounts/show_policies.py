@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Table
 from fauna.errors import error
 from fauna.parser import ast
@@ -30,7 +30,7 @@ def rows(session: State) -> Iterator[Row]:
 
 
 def _may_know(session: State, table: Table) -> bool:
-    return not lacks(session, Need("SELECT", table.schema, table.name, (), instead=_ANY))
+    return not lacks(session, RequiredPrivilege("SELECT", table.schema, table.name, (), instead=_ANY))
 
 
 def show(session: State, statement: ast.Show) -> Result:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.access.accounts import stored_form
 from fauna.access.acl import USER_CHARACTERS_MAX, Name, Option, AclSnapshot, StoredAccount
 from fauna.access.passwords import verify_password
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.parser.ast.accounts import UNSAID, AccountSpec, AlterUser, Authentication, CreateUser, DropUser, RenameUser
@@ -25,7 +25,7 @@ from fauna.session.accounts.roles import may_grant_roles, must_be_short
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-_ADMINISTERS: Final = Need("CREATE USER")
+_ADMINISTERS: Final = RequiredPrivilege("CREATE USER")
 HOST_CHARACTERS_MAX: Final = 255
 
 
@@ -191,7 +191,7 @@ def change_password(session: State, statement: ast.SetPassword) -> Result:
     name = current_account(session)
     if statement.user is not None:
         name = existing(session, Name(statement.user, (statement.host or "%").lower()))
-    if name != current_account(session) and lacks(session, Need("UPDATE", "mysql")):
+    if name != current_account(session) and lacks(session, RequiredPrivilege("UPDATE", "mysql")):
         raise error("DBACCESS_DENIED", *session.security.effective, "mysql")
     if statement.retains:
         must_administer(session)

@@ -77,9 +77,9 @@ def planned(session: State, plan: Plan) -> None:
     before = session.statement.note
     if isinstance(before, Note) and before.plan is plan:
         return  # one of many rows
-    needs = plan.needs
-    named = {(need.database, need.table): None for need in needs.tables}
-    named |= {(need.database, need.table): None for view in needs.views for need in view.needs}
+    requirements = plan.requirements
+    named = {(requirement.database, requirement.table): None for requirement in requirements.tables}
+    named |= {(requirement.database, requirement.table): None for view in requirements.views for requirement in view.requirements}
     tables = [f"{database}.{table}" for database, table in named]
     if not session.node.audit.rules.wants(session.client.user, DML, writes=not isinstance(plan, QueryPlan), tables=tables):
         return
@@ -178,7 +178,7 @@ def _may_pass_secrets(session: State, plan: Plan, tables: Iterable[tuple[str, st
     """Tell whether the statement's values may reach a secret column by a function or trigger, or in a temporary table."""
     relations = [session.catalog.relation(*name) for name in tables]
     has_triggers = any(isinstance(each, Table) and each.triggers for each in relations)
-    if not (plan.needs.calls or has_triggers or session.temporaries.by_name):
+    if not (plan.requirements.calls or has_triggers or session.temporaries.by_name):
         return False
     return secrets_in(session.statement.text, _secret_names(session)) == "values"
 

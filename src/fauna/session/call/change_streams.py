@@ -14,8 +14,8 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.change_stream_privileges import needs_of_stream
-from fauna.access.privileges import Need
+from fauna.access.change_stream_privileges import required_for_stream
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import MASK, Column, Table
 from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.changes import row_history
@@ -101,7 +101,7 @@ def changes(session: State, args: Args) -> Result:
     limit = _number("limit", args[1][1], 1, LIMIT_MAX)
     wait_ms = _number("wait_ms", args[2][1], 0, WAIT_MS_MAX)
     tables = _tables(args[3][1] if len(args) == 4 else None)
-    must_hold(session, needs_of_stream(tables))
+    must_hold(session, required_for_stream(tables))
     stream = session.calls.stream
     if not isinstance(stream, OpenStream) or not stream.serves(begin, tables):
         close(session)
@@ -149,7 +149,7 @@ def history(session: State, args: Args) -> Result:
     if len(args) < 2:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.history", "2 or more", len(args))
     schema, name = _table(session, args[0][1])
-    must_hold(session, (Need("SELECT", schema, name),))
+    must_hold(session, (RequiredPrivilege("SELECT", schema, name),))
     session.transactions.must_open_tables()  # before any row is read: the error must not tell that a hidden row exists
     chain = session.node.chain
     if chain is None:

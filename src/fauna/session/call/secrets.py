@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets import key_lines
 from fauna.access.secrets.master_key import find_master_key, master_key_of
 from fauna.backup.row_keys import write_list
@@ -104,7 +104,7 @@ def _table(session: State, text: str) -> Table:
         schema, name = session.database or "", schema
     if not schema:
         raise error("NO_DB")
-    must_hold(session, [Need(privilege, schema, name) for privilege in ("DELETE", "DELETE HISTORY")])
+    must_hold(session, [RequiredPrivilege(privilege, schema, name) for privilege in ("DELETE", "DELETE HISTORY")])
     relation = session.catalog.relation(schema, name)
     if not isinstance(relation, Table):
         raise error("NO_SUCH_TABLE", schema, name)

@@ -43,8 +43,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.access.change_stream_privileges import needs_of_stream
-from fauna.access.privileges import NONE, Need
+from fauna.access.change_stream_privileges import required_for_stream
+from fauna.access.privileges import NONE, RequiredPrivilege
 from fauna.catalog.schema import Table
 from fauna.catalog.slot_map import SlotMap
 from fauna.clock import shown
@@ -109,7 +109,7 @@ def _must_hold(session: State, name: str, right: str) -> None:
     rights = session.security.rights
     if rights is None or any("EXECUTE" in each.routines.get((SCHEMA, "PROCEDURE", name), NONE) for each in rights.of):
         return
-    must_hold(session, (Need(right),))
+    must_hold(session, (RequiredPrivilege(right),))
 
 
 def _verify(session: State, table: str | None) -> Result:
@@ -119,7 +119,7 @@ def _verify(session: State, table: str | None) -> Result:
             raise error("NO_DB")
         table = f"{session.database}.{table}"
     if table:
-        must_hold(session, needs_of_stream((table,)))
+        must_hold(session, required_for_stream((table,)))
         found = session.catalog.relation(*table.split(".", 1))
         must_see_all(session, [found] if isinstance(found, Table) else [], "fauna.verify")
     else:

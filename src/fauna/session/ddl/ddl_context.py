@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from fauna.access.acl import PUBLIC, Name
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.access.subjects import GOVERNING
 from fauna.catalog.schema import Catalog, Secret, Table
 from fauna.ddl.planned import DdlContext, DefinerRights, SelectedColumn
@@ -16,7 +16,7 @@ from fauna.parser.ast.accounts import AccountName
 from fauna.parser.deparse import deparse
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
-from fauna.plan.required_privileges import Needs
+from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.accounts.names import account_or_role
 from fauna.session.binding import planned
 from fauna.session.ddl.table_expressions import compile_expression, convert_constant, fresh_context, parse_expression
@@ -63,7 +63,7 @@ def ddl_context(session: State) -> DdlContext:
         words=lambda: rules_of_new_keys(session),
         row_ids=session.node.numbers.row_ids,
         rights=DefinerRights(
-            must_govern=lambda table: must_hold(session, [Need(each, table.schema, table.name) for each in GOVERNING]),
+            must_govern=lambda table: must_hold(session, [RequiredPrivilege(each, table.schema, table.name) for each in GOVERNING]),
             grantee=lambda name: grantee(session, name),
             must_have_master_key=session.node.secrets.open,
             may_decrypt=session.security.may_decrypt,
@@ -107,8 +107,8 @@ def view_columns(session: State, statement: ast.Statement, query: ast.Query) -> 
     A query other than the statement's own only lists the columns of its tables, which requires no privilege on each of them."""
     is_probe = isinstance(statement, ast.CreateView) and query is not statement.query
 
-    def ask(session: State, needs: Needs) -> None:
-        may_name(session, Needs(needs.tables, (), ()) if is_probe else needs)
+    def ask(session: State, requirements: RequiredPrivileges) -> None:
+        may_name(session, RequiredPrivileges(requirements.tables, (), ()) if is_probe else requirements)
 
     return _columns(session, planned(session, fresh_context(session), ast.QueryStatement(query), ask))
 

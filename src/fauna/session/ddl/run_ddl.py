@@ -21,7 +21,7 @@ from fauna.parser.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.parser.ast.triggers import CreateTrigger
 from fauna.parser.privilege_words import DECRYPT
 from fauna.plan.context import StatementContext
-from fauna.plan.required_privileges import Needs
+from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.plan.writing import InsertPlan
 from fauna.result import Result
 from fauna.session import locking_reads, run_plans
@@ -284,8 +284,8 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
     context.statement, context.locking.collects = plan.fill, True
     insert = binder.bind()
     assert isinstance(insert, InsertPlan)
-    insert = replace(insert, needs=Needs((), (), (), calls=bool(context.needed.functions)))
-    must_hold(session, [need for need in context.needed.columns if need.privilege == DECRYPT])
+    insert = replace(insert, requirements=RequiredPrivileges((), (), (), calls=bool(context.needed.functions)))
+    must_hold(session, [requirement for requirement in context.needed.columns if requirement.privilege == DECRYPT])
     session.statement.assigns = True  # the results of its functions are stored
     must_keep_masks(session, context.needed.hashes.copies)
     statement = session.new_context(storing=True)

@@ -242,7 +242,7 @@ def explain(session: State, statement: ast.Explain) -> Result:
     compiler = context.compiler = context.compiler.noting()
     plan = planned(session, context, statement.statement)
     bound = Bound(context.tables, compiler.written)
-    may_explain(session, plan.needs)
+    may_explain(session, plan.requirements)
     if statement.analyze and context.guards and context.tables:  # it counts rows before row policies have left any out
         table = max([table for table, _ in context.tables.values()], key=lambda each: each.row_security.enabled)
         raise error("POLICY_HOLDS", "ANALYZE", table.schema, table.name)

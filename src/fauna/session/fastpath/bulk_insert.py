@@ -86,7 +86,7 @@ def stored_fields(session: State, plan: InsertPlan, named: Sequence[Column], *, 
     """Of rows whose fields are for the columns `named`; None: the plan does more, or a column has no plain values.  utf8: that is
     the text's character set."""
     values = plan.rows[0].values if len(plan.rows) == 1 else None
-    if values is None or plan.needs.hashes or len(values.sources) != len(plan.columns):
+    if values is None or plan.requirements.hashes or len(values.sources) != len(plan.columns):
         return None
     time_zone = str(session.variables.values["time_zone"])
     stores: list[PlainStore] = []

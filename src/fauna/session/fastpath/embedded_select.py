@@ -51,7 +51,7 @@ def select_again(session: State, kept: KeptSelect, values: Sequence[Any]) -> lis
     for place in range(len(values)):
         if type(values[place]) is not classes[place]:
             return None
-    if not may_run(session, kept.scope_key, kept.plan.needs):
+    if not may_run(session, kept.scope_key, kept.plan.requirements):
         return None
     statement = begin(session, kept.text)
     statement.inline = False

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
-from fauna.plan.required_privileges import Needs
+from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.statement import Statement
 
 if TYPE_CHECKING:
@@ -31,12 +31,12 @@ def last_plain_query(session: State, statement: PreparedStatement) -> QueryPlan 
     return plain_query(session, statement.last_plan) if is_at_home and statement.last_scope == session.scope.key else None
 
 
-def may_run(session: State, scope_key: int, needs: Needs) -> bool:
+def may_run(session: State, scope_key: int, requirements: RequiredPrivileges) -> bool:
     """Whether all is as it was that a plan and the right to run it depend on, and the usual way would do no more than run it."""
     scope, security = session.scope, session.security
     if session.scope_is_old or scope.key != scope_key or scope.catalog is not session.storage.catalog:
         return False
-    if security.held_back or security.audited or needs.held_by is not security.rights or session.table_locks.active:
+    if security.held_back or security.audited or requirements.held_by is not security.rights or session.table_locks.active:
         return False
     if session.storage.starts.ticket is not None and session.transactions.is_about_to_begin:
         return False

@@ -45,7 +45,7 @@ def offload_socket(session: State, reads: Sequence[tuple[PacketRead, OffloadedRe
     generations = [(each, each.number()) for each in (storage.catalogs, session.asked)]  # before what they stand for is looked at
     if transactions.explicit or not transactions.autocommit or storage.gate is not None:
         return None
-    offloaded = [as_offloaded for read, as_offloaded in reads if may_run(session, read.scope_key, read.plan.needs)]
+    offloaded = [as_offloaded for read, as_offloaded in reads if may_run(session, read.scope_key, read.plan.requirements)]
     return storage.shards[SINGLE_SHARD].offload_socket(socket, offloaded, generations) if offloaded else None
 
 

@@ -78,9 +78,9 @@ def _point_of(plan: Plan | None) -> PointWrite | None:
     """How it writes one row, if that is all there is to it."""
     if not isinstance(plan, (InsertPlan, UpdatePlan, DeletePlan)):
         return None
-    if plan.needs.calls:
+    if plan.requirements.calls:
         return None
-    if plan.sequences or plan.needs.hashes or isinstance(plan, (InsertPlan, UpdatePlan)) and (plan.notes or plan.ignore):
+    if plan.sequences or plan.requirements.hashes or isinstance(plan, (InsertPlan, UpdatePlan)) and (plan.notes or plan.ignore):
         return None
     return plan.point if plan.point is not None and plan.point.shard_of is None else None
 
@@ -138,7 +138,7 @@ def _is_assignment(slot: Slot, column: Column, table: Table, given: SqlType) -> 
 def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
     """None: nothing was done, though the row may be locked."""
     transactions = session.transactions
-    if not may_run(session, kept.scope_key, kept.needs) or session.scope.old_slots or session.node.variables.values["read_only"]:
+    if not may_run(session, kept.scope_key, kept.requirements) or session.scope.old_slots or session.node.variables.values["read_only"]:
         return None
     if not transactions.explicit or transactions.read_only or transactions.is_xa:
         return None

@@ -77,7 +77,7 @@ def _reads(session: State, plan: QueryPlan, arguments_of: ArgumentsOf, packet: b
 
 def answer(session: State, read: PacketRead, packet: bytes) -> Packets | None:
     """None: nothing was done."""
-    if not may_run(session, read.scope_key, read.plan.needs):
+    if not may_run(session, read.scope_key, read.plan.requirements):
         return None
     transactions = session.transactions
     transaction = transactions.current if transactions.explicit else None

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Final
 from fauna.access import denied_errors
 from fauna.access.acl import Name
 from fauna.access.denied_errors import Who
-from fauna.access.privileges import ANY_OF_ROWS, Need
+from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.parser.trees import walk
-from fauna.plan.required_privileges import Needs
+from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.accounts.names import lacks
 from fauna.session.privileges.definers import must_exist
 from fauna.sql.bind.context import BindContext
@@ -25,35 +25,35 @@ if TYPE_CHECKING:
 ALLOWED_MAX: Final = 4096
 
 
-def must_hold_all(session: State, needs: Needs) -> None:
+def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
     """Errors 1142, 1143, 1356: the session may not run the plan that needs this."""
     rights = session.security.rights
-    if rights is not None and needs in rights.allowed:
-        needs.held_by = rights
+    if rights is not None and requirements in rights.allowed:
+        requirements.held_by = rights
         return
     if rights is not None:
-        must_hold(session, needs.tables)
-    for view in needs.views:
+        must_hold(session, requirements.tables)
+    for view in requirements.views:
         if view.definer:
             _must_have_definer(session, view.definer)
         whose = rights if not view.definer else session.node.accounts.acl.rights_of_definer(view.definer)
-        if whose is not None and whose.first_lacking(view.needs) is not None:
+        if whose is not None and whose.first_lacking(view.requirements) is not None:
             raise error("VIEW_INVALID", view.schema, view.name)
         # A function that the definer has put into the view must not be handed what only the reader may decrypt.
-        if needs.calls and whose is not None and any(whose.lacks(need) and not lacks(session, need) for need in view.secrets):
+        if requirements.calls and whose is not None and any(whose.lacks(requirement) and not lacks(session, requirement) for requirement in view.secrets):
             raise error("VIEW_INVALID", view.schema, view.name)
     if rights is not None:
-        must_hold(session, needs.columns)
-        must_keep_masks(session, needs.copies)
-    if not needs.views:
-        needs.held_by = rights
+        must_hold(session, requirements.columns)
+        must_keep_masks(session, requirements.copies)
+    if not requirements.views:
+        requirements.held_by = rights
         if rights is not None:
             if len(rights.allowed) >= ALLOWED_MAX:
                 rights.allowed.clear()
-            rights.allowed.add(needs)
+            rights.allowed.add(requirements)
 
 
-def must_keep_masks(session: State, copies: Iterable[tuple[Need, Need]]) -> None:
+def must_keep_masks(session: State, copies: Iterable[tuple[RequiredPrivilege, RequiredPrivilege]]) -> None:
     """Raise error 1143 if a hash would be copied from a column that is masked for the session to one that is not."""
     must_hold(session, [source for target, source in copies if not lacks(session, target)])
 
@@ -63,28 +63,28 @@ def _must_have_definer(session: State, definer: str) -> None:
     try:
         must_exist(session.node.accounts.acl, definer)
     except SqlError:
-        if lacks(session, Need("SUPER")):
+        if lacks(session, RequiredPrivilege("SUPER")):
             raise error("ACCESS_DENIED_GLOBALLY", *session.security.effective) from None
         raise
 
 
-def may_explain(session: State, needs: Needs) -> None:
+def may_explain(session: State, requirements: RequiredPrivileges) -> None:
     """Error 1345: how a view is read tells what its text is."""
-    for view in needs.views:
-        if lacks(session, Need("SHOW VIEW", view.schema, view.name)):
+    for view in requirements.views:
+        if lacks(session, RequiredPrivilege("SHOW VIEW", view.schema, view.name)):
             raise error("VIEW_NO_EXPLAIN")
 
 
-def may_name(session: State, needs: Needs) -> None:
+def may_name(session: State, requirements: RequiredPrivileges) -> None:
     """Less than `must_hold_all`: any privilege on the rows will do."""
-    for asked in needs.tables, needs.columns:
-        must_hold(session, [need if need.routine else need._replace(privilege="ANY", instead=ANY_OF_ROWS) for need in asked])
+    for asked in requirements.tables, requirements.columns:
+        must_hold(session, [requirement if requirement.routine else requirement._replace(privilege="ANY", instead=ANY_OF_ROWS) for requirement in asked])
 
 
-def must_hold(session: State, needs: Sequence[Need]) -> None:
+def must_hold(session: State, requirements: Sequence[RequiredPrivilege]) -> None:
     """The error for the first that the session lacks."""
     if session.security.rights is not None:
-        denied_errors.must_hold(session.security.rights, needs, _who(session))
+        denied_errors.must_hold(session.security.rights, requirements, _who(session))
 
 
 def _who(session: State) -> Who:
@@ -99,7 +99,7 @@ _UNKNOWN_COLUMN: Final = re.compile(r"Unknown column '(?:[^']*\.)?([^'.]+)'")
 
 def refusal_of_failed(
     session: State, context: BindContext, statement: ast.Statement, problem: SqlError,
-    ask: Callable[[State, Needs], None] = must_hold_all,
+    ask: Callable[[State, RequiredPrivileges], None] = must_hold_all,
 ) -> SqlError | None:
     """What is told instead of why `statement` cannot be planned: who lacks a privilege on a table, or has it on some columns,
     learns nothing of the others.  ask: what would have checked the plan, so that the refusal is the same."""
@@ -107,7 +107,7 @@ def refusal_of_failed(
     if rights is None:
         return None
     found = context.needed
-    known = {(need.database, need.table) for need in found.tables}
+    known = {(requirement.database, requirement.table) for requirement in found.tables}
     common = {cte.name.lower() for cte in walk(statement) if isinstance(cte, ast.Cte)}
     tables = list(found.tables)
     for node in walk(statement):
@@ -115,12 +115,12 @@ def refusal_of_failed(
             table = (node.table.schema or session.database or "", node.table.name)
             is_free = table in session.temporaries.by_name or table[0].lower() in ("", "information_schema")
             if table not in known and not is_free:
-                tables.append(Need("SELECT", *table, ()))
+                tables.append(RequiredPrivilege("SELECT", *table, ()))
     try:
-        ask(session, Needs(tuple(tables), (), tuple(found.columns)))
+        ask(session, RequiredPrivileges(tuple(tables), (), tuple(found.columns)))
         unknown = _UNKNOWN_COLUMN.match(problem.message)
-        if unknown is not None and len({need[1:3] for need in tables}) == 1:
-            must_hold(session, [need._replace(columns=(unknown[1],)) for need in tables])
+        if unknown is not None and len({requirement[1:3] for requirement in tables}) == 1:
+            must_hold(session, [requirement._replace(columns=(unknown[1],)) for requirement in tables])
     except SqlError as refused:
         return refused
     return None

@@ -10,25 +10,25 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import fields, is_dataclass
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.access.privileges import ANY_OF_ROWS, Need
+from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.catalog.schema import Table
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.parser.ast import accounts, events, partitions, routines
 from fauna.parser.trees import walk
-from fauna.session.privileges.required import Needs, moved_table, on_table
+from fauna.session.privileges.required import RequiredPrivileges, moved_table, on_table
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-ClauseNeeds = Callable[["State", Any, Any], Iterable[Need]]
+ClausePrivileges = Callable[["State", Any, Any], Iterable[RequiredPrivilege]]
 """Takes the session, the statement and the clause."""
 
 
-def with_clauses(of_statement: Needs) -> Needs:
+def with_clauses(of_statement: RequiredPrivileges) -> RequiredPrivileges:
     """Return what lists the needs of a statement and of its clauses, and raises error 1227 for an undeclared clause."""
 
-    def needs(session: State, statement: ast.Statement) -> Iterator[Need]:
+    def requirements(session: State, statement: ast.Statement) -> Iterator[RequiredPrivilege]:
         yield from of_statement(session, statement)
         parts = tuple([getattr(statement, each.name) for each in fields(statement)])
         for node in walk(parts, without=(ast.Expr, ast.Query, ast.Statement)):  # a body's statements are checked as they run
@@ -38,35 +38,35 @@ def with_clauses(of_statement: Needs) -> Needs:
                     raise error("SPECIFIC_ACCESS_DENIED", "ALL PRIVILEGES")
                 yield from of_clause(session, statement, node)
 
-    return needs
+    return requirements
 
 
-def nothing_more(session: State, statement: ast.Statement, clause: object) -> tuple[Need, ...]:
+def nothing_more(session: State, statement: ast.Statement, clause: object) -> tuple[RequiredPrivilege, ...]:
     return ()
 
 
-def when_run(session: State, statement: ast.Statement, clause: object) -> tuple[Need, ...]:
+def when_run(session: State, statement: ast.Statement, clause: object) -> tuple[RequiredPrivilege, ...]:
     """Require nothing now: the clause names a table that is checked each time the routine runs."""
     return ()
 
 
-def _references(session: State, statement: ast.Statement, clause: ast.ReferenceClause) -> Iterator[Need]:
+def _references(session: State, statement: ast.Statement, clause: ast.ReferenceClause) -> Iterator[RequiredPrivilege]:
     """Require a privilege on the parent's columns, whose values a child's rows reveal."""
-    for need in on_table(session, clause.table, "REFERENCES", instead=ANY_OF_ROWS):
-        yield need
-        parent = session.catalog.relation(need.database, need.table)
+    for requirement in on_table(session, clause.table, "REFERENCES", instead=ANY_OF_ROWS):
+        yield requirement
+        parent = session.catalog.relation(requirement.database, requirement.table)
         if isinstance(parent, Table) and clause.columns and all(parent.column(name) for name in clause.columns):
-            yield need._replace(columns=tuple([parent.by_name[name.lower()].name for name in clause.columns]))
+            yield requirement._replace(columns=tuple([parent.by_name[name.lower()].name for name in clause.columns]))
         else:
-            yield need._replace(columns=None)
+            yield requirement._replace(columns=None)
 
 
-def _renames(session: State, statement: ast.AlterTable, clause: ast.RenameTableTo) -> Iterator[Need]:
+def _renames(session: State, statement: ast.AlterTable, clause: ast.RenameTableTo) -> Iterator[RequiredPrivilege]:
     yield from on_table(session, clause.table, "INSERT", "CREATE")
     yield from moved_table(session, [(statement.table, clause.table)])
 
 
-def _moves_rows(session: State, statement: ast.AlterTable, clause: partitions.ExchangePartition) -> Iterator[Need]:
+def _moves_rows(session: State, statement: ast.AlterTable, clause: partitions.ExchangePartition) -> Iterator[RequiredPrivilege]:
     for name in (statement.table, clause.table):
         yield from on_table(session, name, "ALTER", "DROP", "INSERT", "CREATE")
     yield from moved_table(session, [(statement.table, clause.table)])
@@ -89,7 +89,7 @@ _COVERED_BY_BINDER: Final = (
     ast.WindowSpec, ast.Frame, ast.FrameBound, ast.OrderItem, ast.Limit, ast.SelectItem, ast.SystemTime, ast.NamedTable,
     ast.DerivedTable, ast.JsonResponse, ast.JsonColumn, ast.JsonTable, ast.Join, ast.Cte, ast.With, ast.Locking, ast.Assignment,
 )  # fmt: skip
-CLAUSES: Final[dict[type, ClauseNeeds]] = {
+CLAUSES: Final[dict[type, ClausePrivileges]] = {
     **dict.fromkeys((*_COVERED_BY_STATEMENT, *_COVERED_BY_BINDER), nothing_more),
     ast.RowType: when_run,
     routines.TypeOf: when_run,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.parser.privilege_words import DECRYPT
 from fauna.session.state import State
 
@@ -10,4 +10,4 @@ from fauna.session.state import State
 def may_decrypt(session: State, database: str = "", table: str = "", column: str = "") -> bool:
     """Whether who runs the statement has the DECRYPT right on the column; without names, on everything."""
     rights = session.security.rights
-    return rights is None or not rights.lacks(Need(DECRYPT, database, table, (column,) if column else None))
+    return rights is None or not rights.lacks(RequiredPrivilege(DECRYPT, database, table, (column,) if column else None))

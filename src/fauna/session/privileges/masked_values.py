@@ -10,22 +10,22 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from fauna.errors import SqlError
-from fauna.plan.required_privileges import Needs
+from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.privileges.check import must_hold
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-def check_query(session: State, needs: Needs) -> None:
+def check_query(session: State, requirements: RequiredPrivileges) -> None:
     """Refuse a query whose masks would be stored, and record those that a routine takes."""
     running = session.statement
-    if needs.assigns and running.params:
+    if requirements.assigns and running.params:
         must_hold_no_mask(session)
     if not running.takes:
         return
     try:
-        must_hold(session, needs.outputs)
+        must_hold(session, requirements.outputs)
     except SqlError as refusal:
         if running.writes or running.assigns:
             raise

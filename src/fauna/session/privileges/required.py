@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.access.privileges import ANY_OF_ROWS, Need
+from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.access.subjects import GOVERNING
 from fauna.access.visibility import sees_database
 from fauna.catalog.schema import Table
@@ -26,34 +26,34 @@ from fauna.session.privileges.definers import with_kept_clauses
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-Needs = Callable[["State", Any], Iterable[Need]]
+RequiredPrivileges = Callable[["State", Any], Iterable[RequiredPrivilege]]
 ANY_OF_TABLE: Final = (
     *ANY_OF_ROWS, "CREATE", "DROP", "REFERENCES", "INDEX", "ALTER", "CREATE VIEW", "SHOW VIEW", "TRIGGER", "DELETE HISTORY",
 )  # fmt: skip
 
 
-def nothing(session: State, statement: ast.Statement) -> tuple[Need, ...]:
+def nothing(session: State, statement: ast.Statement) -> tuple[RequiredPrivilege, ...]:
     """Everybody may."""
     return ()
 
 
-def asks_itself(session: State, statement: ast.Statement) -> tuple[Need, ...]:
+def asks_itself(session: State, statement: ast.Statement) -> tuple[RequiredPrivilege, ...]:
     """What it needs is known once it is under way: it depends on what there is, or on what its expressions read."""
     return ()
 
 
-def on_server(*privileges: str) -> Needs:
+def on_server(*privileges: str) -> RequiredPrivileges:
     """Any of these."""
-    needs = (Need(privileges[0], instead=privileges[1:]),)
-    return lambda session, statement: needs
+    requirements = (RequiredPrivilege(privileges[0], instead=privileges[1:]),)
+    return lambda session, statement: requirements
 
 
-def on_table(session: State, name: ast.TableName, *privileges: str, instead: tuple[str, ...] = ()) -> Iterator[Need]:
+def on_table(session: State, name: ast.TableName, *privileges: str, instead: tuple[str, ...] = ()) -> Iterator[RequiredPrivilege]:
     """All of these, be it on a column, or one of `instead`.  A temporary table is its session's own."""
     schema = _schema(session, name)
     if (schema, name.name) not in session.temporaries.by_name:
         for privilege in privileges:
-            yield Need(privilege, schema, name.name, (), instead=instead)
+            yield RequiredPrivilege(privilege, schema, name.name, (), instead=instead)
 
 
 def _schema(session: State, name: ast.TableName) -> str:
@@ -66,40 +66,40 @@ def _schema(session: State, name: ast.TableName) -> str:
 # ── definitions ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def create_table(session: State, statement: ast.CreateTable) -> Iterator[Need]:
+def create_table(session: State, statement: ast.CreateTable) -> Iterator[RequiredPrivilege]:
     if statement.temporary:
-        yield Need("CREATE TEMPORARY TABLES", _schema(session, statement.table))
+        yield RequiredPrivilege("CREATE TEMPORARY TABLES", _schema(session, statement.table))
     else:
         schema, name = _schema(session, statement.table), statement.table.name
         if statement.query is not None:
-            yield Need("INSERT", schema, name)
-        yield Need("CREATE", schema, name)
+            yield RequiredPrivilege("INSERT", schema, name)
+        yield RequiredPrivilege("CREATE", schema, name)
         if statement.or_replace:
-            yield Need("DROP", schema, name)
+            yield RequiredPrivilege("DROP", schema, name)
     if statement.like is not None:
         yield from on_table(session, statement.like, "SELECT")
 
 
-def alter_table(session: State, statement: ast.AlterTable) -> Iterator[Need]:
+def alter_table(session: State, statement: ast.AlterTable) -> Iterator[RequiredPrivilege]:
     """List the needs on the table itself.  Those on other tables belong to its clauses."""
     drops = any(isinstance(action, (ast.RenameTableTo, DropPartitions, TruncatePartitions)) for action in statement.actions)
     return on_table(session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER")
 
 
-def policy(session: State, statement: CreatePolicy | AlterPolicy | DropPolicy) -> Iterator[Need]:
+def policy(session: State, statement: CreatePolicy | AlterPolicy | DropPolicy) -> Iterator[RequiredPrivilege]:
     """Whom policies hold may not change them."""
-    for need in on_table(session, statement.table, *GOVERNING):
-        yield need._replace(columns=None)
+    for requirement in on_table(session, statement.table, *GOVERNING):
+        yield requirement._replace(columns=None)
 
 
-def rename_table(session: State, statement: ast.RenameTable) -> Iterator[Need]:
+def rename_table(session: State, statement: ast.RenameTable) -> Iterator[RequiredPrivilege]:
     for before, after in statement.renames:
         yield from on_table(session, before, "DROP", "ALTER")
         yield from on_table(session, after, "INSERT", "CREATE")
     yield from moved_table(session, statement.renames)
 
 
-def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableName]]) -> Iterator[Need]:
+def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableName]]) -> Iterator[RequiredPrivilege]:
     """Keep an account from escaping row policies or masks by moving rows to a name on which it holds more."""
     moved: dict[tuple[str, str], object] = {}
     for before, after in moves:
@@ -107,149 +107,149 @@ def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableNa
         table = moved[new] = moved.pop(old, None) or session.catalog.relation(*old)
         if not isinstance(table, Table):
             continue
-        if table.row_security.enabled and not table.temporary and not any(lacks(session, Need(name, *new)) for name in GOVERNING):
-            yield from [Need(name, *old) for name in GOVERNING]
+        if table.row_security.enabled and not table.temporary and not any(lacks(session, RequiredPrivilege(name, *new)) for name in GOVERNING):
+            yield from [RequiredPrivilege(name, *old) for name in GOVERNING]
         for column in table.columns:
-            if column.secret and not lacks(session, Need(DECRYPT, *new, (column.name,))):
-                yield Need(DECRYPT, *old, (column.name,))
+            if column.secret and not lacks(session, RequiredPrivilege(DECRYPT, *new, (column.name,))):
+                yield RequiredPrivilege(DECRYPT, *old, (column.name,))
 
 
-def drop_table(session: State, statement: ast.DropTable) -> Iterator[Need]:
+def drop_table(session: State, statement: ast.DropTable) -> Iterator[RequiredPrivilege]:
     for name in () if statement.temporary else statement.tables:
         yield from on_table(session, name, "DROP")
 
 
-def truncate_table(session: State, statement: ast.TruncateTable) -> Iterator[Need]:
+def truncate_table(session: State, statement: ast.TruncateTable) -> Iterator[RequiredPrivilege]:
     return on_table(session, statement.table, "DROP")
 
 
-def create_view(session: State, statement: ast.CreateView) -> Iterator[Need]:
+def create_view(session: State, statement: ast.CreateView) -> Iterator[RequiredPrivilege]:
     """Its columns may be those of tables of which one may only write others: its definer reads them in vain."""
     replaces = statement.or_replace or statement.alter
     yield from on_table(session, statement.view, "CREATE VIEW")
     if replaces:
-        yield Need("DROP", _schema(session, statement.view), statement.view.name)
+        yield RequiredPrivilege("DROP", _schema(session, statement.view), statement.view.name)
     yield from _definer(session, with_kept_clauses(session, statement).definer)
 
 
-def drop_view(session: State, statement: ast.DropView) -> Iterator[Need]:
+def drop_view(session: State, statement: ast.DropView) -> Iterator[RequiredPrivilege]:
     for name in statement.views:
         yield from on_table(session, name, "DROP")
 
 
-def create_sequence(session: State, statement: ast.CreateSequence) -> Iterator[Need]:
+def create_sequence(session: State, statement: ast.CreateSequence) -> Iterator[RequiredPrivilege]:
     if statement.alter:
         return on_table(session, statement.sequence, "ALTER")
     return on_table(session, statement.sequence, "CREATE", *(("DROP",) if statement.or_replace else ()))
 
 
-def drop_sequence(session: State, statement: ast.DropSequence) -> Iterator[Need]:
+def drop_sequence(session: State, statement: ast.DropSequence) -> Iterator[RequiredPrivilege]:
     for name in statement.sequences:
         yield from on_table(session, name, "DROP")
 
 
-def create_database(session: State, statement: ast.CreateDatabase) -> Iterator[Need]:
-    yield Need("CREATE", statement.name)
+def create_database(session: State, statement: ast.CreateDatabase) -> Iterator[RequiredPrivilege]:
+    yield RequiredPrivilege("CREATE", statement.name)
     if statement.or_replace:
-        yield Need("DROP", statement.name)
+        yield RequiredPrivilege("DROP", statement.name)
 
 
-def alter_database(session: State, statement: ast.AlterDatabase) -> Iterator[Need]:
+def alter_database(session: State, statement: ast.AlterDatabase) -> Iterator[RequiredPrivilege]:
     name = statement.name or session.database
     if name is None:
         raise error("NO_DB")
-    yield Need("ALTER", name)
+    yield RequiredPrivilege("ALTER", name)
 
 
-def drop_database(session: State, statement: ast.DropDatabase) -> Iterator[Need]:
-    yield Need("DROP", statement.name)
+def drop_database(session: State, statement: ast.DropDatabase) -> Iterator[RequiredPrivilege]:
+    yield RequiredPrivilege("DROP", statement.name)
 
 
-def create_routine(session: State, statement: ast.CreateProcedure) -> Iterator[Need]:
-    yield Need("CREATE ROUTINE", _schema(session, statement.procedure))
+def create_routine(session: State, statement: ast.CreateProcedure) -> Iterator[RequiredPrivilege]:
+    yield RequiredPrivilege("CREATE ROUTINE", _schema(session, statement.procedure))
     if statement.or_replace:
         schema, name = _schema(session, statement.procedure), statement.procedure.name
         if session.catalog.routine(statement.kind, schema, name) is not None:
-            yield Need("ALTER ROUTINE", schema, name.lower(), None, statement.kind)
+            yield RequiredPrivilege("ALTER ROUTINE", schema, name.lower(), None, statement.kind)
     yield from _definer(session, statement.definer)
 
 
-def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[Need]:
+def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[RequiredPrivilege]:
     """What is made in another's name has his rights."""
     if definer is not None and definer_named(session, definer) != current_account(session):
-        yield Need("SUPER", instead=("SET USER",))
+        yield RequiredPrivilege("SUPER", instead=("SET USER",))
 
 
-def drop_routine(session: State, statement: ast.DropProcedure) -> Iterator[Need]:
-    yield Need("ALTER ROUTINE", _schema(session, statement.procedure), statement.procedure.name.lower(), None, statement.kind)
+def drop_routine(session: State, statement: ast.DropProcedure) -> Iterator[RequiredPrivilege]:
+    yield RequiredPrivilege("ALTER ROUTINE", _schema(session, statement.procedure), statement.procedure.name.lower(), None, statement.kind)
 
 
-def alter_routine(session: State, statement: AlterRoutine) -> Iterator[Need]:
-    yield Need("ALTER ROUTINE", _schema(session, statement.routine), statement.routine.name.lower(), None, statement.kind)
+def alter_routine(session: State, statement: AlterRoutine) -> Iterator[RequiredPrivilege]:
+    yield RequiredPrivilege("ALTER ROUTINE", _schema(session, statement.routine), statement.routine.name.lower(), None, statement.kind)
 
 
-def create_trigger(session: State, statement: CreateTrigger) -> Iterator[Need]:
+def create_trigger(session: State, statement: CreateTrigger) -> Iterator[RequiredPrivilege]:
     schema = statement.trigger.schema or _schema(session, statement.table)
-    yield Need("TRIGGER", schema, statement.table.name)
+    yield RequiredPrivilege("TRIGGER", schema, statement.table.name)
     table = session.storage.catalog.relation(schema, statement.table.name)
     if isinstance(table, Table) and table.row_security.enabled:  # its body sees the rows that every account writes
-        yield from [Need(name, schema, table.name) for name in GOVERNING]
+        yield from [RequiredPrivilege(name, schema, table.name) for name in GOVERNING]
     yield from _definer(session, statement.definer)
 
 
-def drop_trigger(session: State, statement: DropTrigger) -> Iterator[Need]:
+def drop_trigger(session: State, statement: DropTrigger) -> Iterator[RequiredPrivilege]:
     """An account without any privilege in the database does not learn which triggers exist."""
     schema, rights = _schema(session, statement.trigger), session.security.rights
     found = session.catalog.trigger(schema, statement.trigger.name)
     if rights is not None and not sees_database(rights, schema):
-        yield Need("TRIGGER", schema, statement.trigger.name)
+        yield RequiredPrivilege("TRIGGER", schema, statement.trigger.name)
     elif found is not None:
-        yield Need("TRIGGER", found[0].schema, found[0].name)
+        yield RequiredPrivilege("TRIGGER", found[0].schema, found[0].name)
 
 
-def event(session: State, statement: CreateEvent | AlterEvent | DropEvent) -> Iterator[Need]:
-    yield Need("EVENT", _schema(session, statement.event))
+def event(session: State, statement: CreateEvent | AlterEvent | DropEvent) -> Iterator[RequiredPrivilege]:
+    yield RequiredPrivilege("EVENT", _schema(session, statement.event))
     if isinstance(statement, AlterEvent) and statement.new_name is not None:
-        yield Need("EVENT", _schema(session, statement.new_name))
+        yield RequiredPrivilege("EVENT", _schema(session, statement.new_name))
     if not isinstance(statement, DropEvent):
         yield from _definer(session, statement.definer)
 
 
-def revoke_all(session: State, statement: ast.Statement) -> Iterator[Need]:
-    if lacks(session, Need("UPDATE", "mysql")):
-        yield Need("CREATE USER")
+def revoke_all(session: State, statement: ast.Statement) -> Iterator[RequiredPrivilege]:
+    if lacks(session, RequiredPrivilege("UPDATE", "mysql")):
+        yield RequiredPrivilege("CREATE USER")
 
 
-def set_transaction(session: State, statement: ast.SetTransaction) -> Iterator[Need]:
+def set_transaction(session: State, statement: ast.SetTransaction) -> Iterator[RequiredPrivilege]:
     if statement.scope == "GLOBAL":
-        yield Need("SUPER")
+        yield RequiredPrivilege("SUPER")
 
 
 # ── rows ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def lock_tables(session: State, statement: ast.LockTables) -> Iterator[Need]:
+def lock_tables(session: State, statement: ast.LockTables) -> Iterator[RequiredPrivilege]:
     for table, _ in statement.tables:
-        needs = list(on_table(session, table.table, "SELECT"))
-        if needs:
-            yield Need("LOCK TABLES", needs[0].database)
-        yield from needs
+        requirements = list(on_table(session, table.table, "SELECT"))
+        if requirements:
+            yield RequiredPrivilege("LOCK TABLES", requirements[0].database)
+        yield from requirements
 
 
-def load_data(session: State, statement: ast.LoadData) -> Iterator[Need]:
+def load_data(session: State, statement: ast.LoadData) -> Iterator[RequiredPrivilege]:
     """Its columns and assignments are an INSERT's, which has a plan."""
-    if not statement.local and lacks(session, Need("FILE")):
+    if not statement.local and lacks(session, RequiredPrivilege("FILE")):
         raise error("ACCESS_DENIED_GLOBALLY", *session.security.effective)
     yield from on_table(session, statement.table, "INSERT", *(("DELETE",) if statement.duplicates == "REPLACE" else ()))
 
 
-def flashback_table(session: State, statement: ast.FlashbackTable) -> Iterator[Need]:
+def flashback_table(session: State, statement: ast.FlashbackTable) -> Iterator[RequiredPrivilege]:
     """It reads what was, and writes whole rows in every way."""
-    for need in on_table(session, statement.table, *ANY_OF_ROWS):
-        yield need._replace(columns=None)
+    for requirement in on_table(session, statement.table, *ANY_OF_ROWS):
+        yield requirement._replace(columns=None)
 
 
-def admin_tables(session: State, statement: ast.AdminTables) -> Iterator[Need]:
+def admin_tables(session: State, statement: ast.AdminTables) -> Iterator[RequiredPrivilege]:
     for name in statement.tables:
         if statement.partitions is not None:
             yield from on_table(session, name, "ALTER")

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import Final
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 
-_SUPER: Final = Need("SUPER")
-_BINLOG: Final = Need("SUPER", instead=("BINLOG ADMIN",))
-_CONNECTIONS: Final = Need("SUPER", instead=("CONNECTION ADMIN",))
-_REPLAY: Final = Need("SUPER", instead=("BINLOG REPLAY",))
+_SUPER: Final = RequiredPrivilege("SUPER")
+_BINLOG: Final = RequiredPrivilege("SUPER", instead=("BINLOG ADMIN",))
+_CONNECTIONS: Final = RequiredPrivilege("SUPER", instead=("CONNECTION ADMIN",))
+_REPLAY: Final = RequiredPrivilege("SUPER", instead=("BINLOG REPLAY",))
 _OF_SERVER: Final = {
     "binlog_format": _BINLOG,
     "connect_timeout": _CONNECTIONS,
     "init_connect": _CONNECTIONS,
     "max_connections": _CONNECTIONS,
-    "read_only": Need("READ_ONLY ADMIN"),
-    "server_id": Need("SUPER", instead=("REPLICATION MASTER ADMIN",)),
+    "read_only": RequiredPrivilege("READ_ONLY ADMIN"),
+    "server_id": RequiredPrivilege("SUPER", instead=("REPLICATION MASTER ADMIN",)),
     "sql_log_bin": _BINLOG,
 }
 _OF_SESSION: Final = {
@@ -24,7 +24,7 @@ _OF_SESSION: Final = {
 }  # fmt: skip
 
 
-def needs_to_set(name: str, *, of_server: bool) -> tuple[Need, ...]:
+def required_to_set(name: str, *, of_server: bool) -> tuple[RequiredPrivilege, ...]:
     if of_server:
         return (_OF_SERVER.get(name, _SUPER),)
     return (_OF_SESSION[name],) if name in _OF_SESSION else ()

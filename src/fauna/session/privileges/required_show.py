@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.acl import Name
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.access.visibility import is_granted, may_list
 from fauna.catalog.schema import View
 from fauna.errors import error
@@ -43,7 +43,7 @@ _PUBLIC: Final = frozenset({
 })  # fmt: skip
 
 
-def show(session: State, statement: ast.Show) -> Iterator[Need]:
+def show(session: State, statement: ast.Show) -> Iterator[RequiredPrivilege]:
     what, table = statement.what, statement.table
     if what in _SERVER_S:
         yield from _SERVER_S[what](session, statement)
@@ -52,9 +52,9 @@ def show(session: State, statement: ast.Show) -> Iterator[Need]:
     elif table is not None and what in ("CREATE TABLE", "CREATE VIEW", "CREATE SEQUENCE"):
         yield from _definition(session, *_full(session, table, None), what)
     elif what == "CREATE EVENT" and table is not None:
-        yield Need("EVENT", _database(session, table.schema))
+        yield RequiredPrivilege("EVENT", _database(session, table.schema))
     elif what == "EVENTS":
-        yield Need("EVENT", _database(session, statement.database))
+        yield RequiredPrivilege("EVENT", _database(session, statement.database))
     elif what in _IN_DATABASE:
         database, rights = _database(session, statement.database), session.security.rights
         if rights is not None and database.lower() != INFORMATION_SCHEMA and not may_list(rights, database):
@@ -66,28 +66,28 @@ def show(session: State, statement: ast.Show) -> Iterator[Need]:
         raise error("SPECIFIC_ACCESS_DENIED", "ALL PRIVILEGES")  # it has declared nothing
 
 
-def describe(session: State, statement: ast.Describe) -> Iterator[Need]:
+def describe(session: State, statement: ast.Describe) -> Iterator[RequiredPrivilege]:
     return _columns(session, _full(session, statement.table, None))
 
 
-def _columns(session: State, name: tuple[str, str]) -> Iterator[Need]:
+def _columns(session: State, name: tuple[str, str]) -> Iterator[RequiredPrivilege]:
     """What is granted on the very table will do, whatever it is."""
     if session.security.rights is not None and not _is_free(session, *name) and not is_granted(session.security.rights, *name):
-        yield Need("SELECT", *name)
+        yield RequiredPrivilege("SELECT", *name)
 
 
-def _definition(session: State, schema: str, name: str, what: str) -> Iterator[Need]:
+def _definition(session: State, schema: str, name: str, what: str) -> Iterator[RequiredPrivilege]:
     if _is_free(session, schema, name):
         return
     if what == "CREATE VIEW":
-        yield Need("SELECT", schema, name, ())
+        yield RequiredPrivilege("SELECT", schema, name, ())
     else:
-        need = Need("SHOW", schema, name, None, instead=_TABLE_S_OWN)
-        yield need
-        if lacks(session, need):
+        requirement = RequiredPrivilege("SHOW", schema, name, None, instead=_TABLE_S_OWN)
+        yield requirement
+        if lacks(session, requirement):
             return
     if what == "CREATE VIEW" or isinstance(session.catalog.relation(schema, name), View):
-        yield Need("SHOW VIEW", schema, name)
+        yield RequiredPrivilege("SHOW VIEW", schema, name)
 
 
 def _is_free(session: State, schema: str, name: str) -> bool:

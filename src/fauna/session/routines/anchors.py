@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Table, View
 from fauna.errors import error
 from fauna.session.privileges.check import must_hold
@@ -19,7 +19,7 @@ def column_types(session: State, schema: str, table: str) -> dict[str, SqlType]:
     """Of a table or a view, by lower-case name.  It requires SELECT on some column."""
     relation = session.catalog.relation(schema, table)
     if not (isinstance(relation, Table) and relation.temporary):
-        must_hold(session, (Need("SELECT", schema, table, ()),))
+        must_hold(session, (RequiredPrivilege("SELECT", schema, table, ()),))
     if isinstance(relation, View):
         return {column.name.lower(): variable_type(column.sql_type) for column in relation.result_columns}
     if not isinstance(relation, Table):

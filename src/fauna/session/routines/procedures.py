@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Parameter, Procedure
@@ -99,7 +99,7 @@ def called(
         raise error("NO_DB")
     if len(name[-1]) > NAME_MAX or len(schema) > NAME_MAX:
         raise error("WRONG_DB_NAME", schema) if len(schema) > NAME_MAX else error("TOO_LONG_IDENT", name[-1])
-    must_hold(session, (Need("EXECUTE", schema, name[-1].lower(), None, "PROCEDURE"),))
+    must_hold(session, (RequiredPrivilege("EXECUTE", schema, name[-1].lower(), None, "PROCEDURE"),))
     procedure = session.catalog.procedure(schema, name[-1])
     if procedure is None:
         raise error("SP_DOES_NOT_EXIST", "PROCEDURE", f"{schema}.{name[-1]}")

@@ -103,17 +103,17 @@ def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
 
 def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
     """The only value of the only row."""
-    if plan.needs.held_by is not session.security.rights:
-        must_hold_all(session, plan.needs)
-    if plan.needs.outputs or plan.needs.assigns:
+    if plan.requirements.held_by is not session.security.rights:
+        must_hold_all(session, plan.requirements)
+    if plan.requirements.outputs or plan.requirements.assigns:
         session.statement.takes = True
-        check_query(session, plan.needs)
+        check_query(session, plan.requirements)
     if session.table_locks.active:
-        table_access.check_plan(session, plan.needs)
+        table_access.check_plan(session, plan.requirements)
     if plan.sequences:
         session.sequences_ready(plan.sequences)
     of_target = bool(plan.tables) and shares_table(session, plan)
-    if plan.needs.calls:
+    if plan.requirements.calls:
         begin_calls(session, plan)
     statement = plan.statement
     if plan.locking:
@@ -132,7 +132,7 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         session.diagnostics.last_insert_id = session.diagnostics.context.insert_id
     if plan.sequences:
         session.sequences_moved()
-    if plan.needs.calls:
+    if plan.requirements.calls:
         end_calls(session)
     if len(rows) > 1:
         raise error("SUBQUERY_NO_1_ROW")

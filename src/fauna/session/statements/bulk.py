@@ -173,14 +173,14 @@ def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
     session.executor.lock(transaction, WriteOnShards(range(session.scope.slots.shards)))
     context = session.new_context(storing=True)
     for plan in {id(plan): plan for plan, _ in planned}.values():
-        must_hold_all(session, plan.needs)
+        must_hold_all(session, plan.requirements)
         if plan.sequences:
             session.sequences_ready(plan.sequences)
     run_ = run_plans.run_of(session, transaction, context)
     transaction.savepoint(_POINT)
     total = Counts()
     try:
-        with session.hashes.ahead() if any(plan.needs.hashes for plan, _ in planned) else nullcontext():
+        with session.hashes.ahead() if any(plan.requirements.hashes for plan, _ in planned) else nullcontext():
             for plan, args in planned:
                 change = partial(_change, session.executor, plan, args)
                 locked = locking_reads.with_parts_locked(session, run_, plan.locks, args) if plan.locks else run_

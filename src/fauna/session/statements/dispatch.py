@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.errors import STOPPED, SqlError, error, unsupported
 from fauna.parser import ast
@@ -30,7 +30,7 @@ from fauna.session.explain import table
 from fauna.session.privileges import required, required_show
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.clauses import with_clauses
-from fauna.session.privileges.required import Needs, asks_itself, nothing, on_server
+from fauna.session.privileges.required import RequiredPrivileges, asks_itself, nothing, on_server
 from fauna.session.state import State
 from fauna.session.statements import flashback, load_data, lock_tables, prepare, show, table_maintenance, transaction, xa
 from fauna.session.statements import set as set_statement
@@ -45,7 +45,7 @@ Run = Callable[[State, Any], Result | LocalInfile]
 
 class Kind(NamedTuple):
     """run    (session, syntax tree); all else of this run is in `session.statement`
-    needs     the privileges that it takes, from the syntax tree: see `statement_needs`.  There is no kind without
+    requirements     the privileges that it takes, from the syntax tree: see `statement_needs`.  There is no kind without
     writes    refused by a server that is read-only
     ends      commits the open transaction first, which must be an ordinary one
     long      never on an event loop
@@ -53,7 +53,7 @@ class Kind(NamedTuple):
     """
 
     run: Run
-    needs: Needs
+    requirements: RequiredPrivileges
     writes: bool = False
     ends: bool = False
     long: bool = False
@@ -77,9 +77,9 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     if kind.anew:
         session.new_context(storing=False)
     if session.security.rights is not None:
-        must_hold(session, tuple(kind.needs(session, statement)))
+        must_hold(session, tuple(kind.requirements(session, statement)))
     if kind.writes and table_access.is_restricted(session):
-        table_access.check_statement(session, statement, kind.needs(session, statement))
+        table_access.check_statement(session, statement, kind.requirements(session, statement))
     result = kind.run(session, statement)
     name = counted(statement)
     if name is not None:
@@ -102,7 +102,7 @@ def _kill(session: State, statement: ast.Kill) -> Result:
     if not isinstance(value, int):
         raise error("NO_SUCH_THREAD", value)
     owner = session.node.sessions.owner(value)
-    if owner is not None and owner != session.security.effective and lacks(session, Need("CONNECTION ADMIN", instead=("SUPER",))):
+    if owner is not None and owner != session.security.effective and lacks(session, RequiredPrivilege("CONNECTION ADMIN", instead=("SUPER",))):
         raise error("KILL_DENIED", value)
     session.node.sessions.kill(value, query_only=statement.query_only)
     return session.done()
@@ -159,15 +159,15 @@ def _drop_routine(session: State, statement: ast.DropProcedure) -> Result:
     return result
 
 
-def _ddl(needs: Needs, run: Run = _define) -> Kind:
-    return Kind(run, with_clauses(needs), writes=True, ends=True, long=True, anew=False)
+def _ddl(requirements: RequiredPrivileges, run: Run = _define) -> Kind:
+    return Kind(run, with_clauses(requirements), writes=True, ends=True, long=True, anew=False)
 
 
 _CREATE_USER: Final = on_server("CREATE USER")
 
 
-def _of_accounts(run: Run, needs: Needs = _CREATE_USER) -> Kind:
-    return Kind(run, with_clauses(needs), writes=True, ends=True, long=True)
+def _of_accounts(run: Run, requirements: RequiredPrivileges = _CREATE_USER) -> Kind:
+    return Kind(run, with_clauses(requirements), writes=True, ends=True, long=True)
 
 
 KINDS: Final[dict[type[ast.Statement], Kind]] = {

@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.privileges import ANY_OF_ROWS, Need
+from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.lineage import lineage
 from fauna.catalog.placement import placement_of
@@ -138,7 +138,7 @@ def _must_own_past(session: State, then: Table, now: Table) -> None:
     last = must_read_past(session, then)
     if last.id != now.id:
         must_see_all(session, [last], "FLASHBACK")
-        must_hold(session, [Need(DECRYPT, last.schema, last.name, (each.name,)) for each in last.columns if each.secret])
+        must_hold(session, [RequiredPrivilege(DECRYPT, last.schema, last.name, (each.name,)) for each in last.columns if each.secret])
         if lineage(then) != lineage(now) and any(column.is_encrypted for column in then.columns):
             raise unsupported(f"FLASHBACK TABLE of ENCRYPTED columns to an earlier table named {now.schema}.{now.name}")
 
@@ -200,7 +200,7 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
     try:
         undone = _undone(session, statement.name)
         for table in {undo.table.id: undo.table for undo in undone}.values():
-            must_hold(session, [Need(privilege, table.schema, table.name) for privilege in ANY_OF_ROWS])
+            must_hold(session, [RequiredPrivilege(privilege, table.schema, table.name) for privilege in ANY_OF_ROWS])
         must_see_all(session, [undo.table for undo in undone], "FLASHBACK")
         conflicts = [undo for undo in undone if _row(own, undo) != _encoded(undo.expected)]
         if conflicts:

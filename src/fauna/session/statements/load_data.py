@@ -154,7 +154,7 @@ class _Load:
             plan = replace(plan, ignore=not replacing)
             if session.security.audited:
                 hooks.planned(session, plan)
-            pieces = self._hashed_ahead(plan, pieces) if plan.needs.hashes else pieces
+            pieces = self._hashed_ahead(plan, pieces) if plan.requirements.hashes else pieces
             transaction = _locked(session, plan)
             context = session.new_context(storing=True)
             context.strict = context.null_fails = context.strict and replacing

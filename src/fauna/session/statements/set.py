@@ -14,7 +14,7 @@ from fauna.session import as_of
 from fauna.session.audit import hooks
 from fauna.session.evaluation import argument_value, evaluate
 from fauna.session.privileges.check import must_hold
-from fauna.session.privileges.required_set import needs_to_set
+from fauna.session.privileges.required_set import required_to_set
 from fauna.session.state import State
 from fauna.session.statements import stop_words
 from fauna.session.variables import checked, must_variable
@@ -77,7 +77,7 @@ def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
     variable = must_variable(item.name)
     name, of_server = variable.name, item.scope == "GLOBAL"
     if session.security.rights is not None and not variable.read_only and (variable.scope != "session" or not of_server):
-        must_hold(session, needs_to_set(name, of_server=of_server))
+        must_hold(session, required_to_set(name, of_server=of_server))
     given = item.name
     variables = session.variables
     if item.value is None:

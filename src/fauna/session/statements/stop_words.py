@@ -34,7 +34,7 @@ def check_table(session: State, variable: str, value: object) -> None:
     table = _table(session, value)
     if table is None:
         raise error("WRONG_VALUE_FOR_VAR", variable, value)
-    must_hold_all(session, _plan(session, table).needs)
+    must_hold_all(session, _plan(session, table).requirements)
 
 
 def rules_of_new_keys(session: State) -> Rules:
@@ -49,7 +49,7 @@ def rules_of_new_keys(session: State) -> Rules:
         if table is not None:
             plan = _plan(session, table)
             if get(variable) != session.node.variables.get(variable):  # the server's own choice holds for everybody
-                must_hold_all(session, plan.needs)
+                must_hold_all(session, plan.requirements)
             return rules.stopping(_words(session, plan))
     return rules
 
@@ -67,7 +67,7 @@ def _plan(session: State, table: Table) -> QueryPlan:
     item = ast.SelectItem(ast.Name(("value",)), None, "value")
     limit = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, STOP_WORDS_MAX + 1))
     query = ast.Select((item,), ast.NamedTable(ast.TableName(table.name, table.schema)), limit=limit)
-    plan = planned(session, bind_context(session, SlotTypes()), ast.QueryStatement(query), lambda session, needs: None)
+    plan = planned(session, bind_context(session, SlotTypes()), ast.QueryStatement(query), lambda session, requirements: None)
     assert isinstance(plan, QueryPlan)
     return plan
 

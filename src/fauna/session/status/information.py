@@ -11,7 +11,7 @@ from typing import Any
 
 import apsw
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.access.subjects import Reader
 from fauna.access.visibility import seen_by
 from fauna.catalog.partitions import number as partition_number
@@ -53,7 +53,7 @@ def info_context(session: State) -> InfoContext:
         session.variables.rows,
         partial(status_rows, session),
         lambda: (),
-        partial(_processes, session, only_of if lacks(session, Need("PROCESS")) else None),
+        partial(_processes, session, only_of if lacks(session, RequiredPrivilege("PROCESS")) else None),
         node.accounts.acl,
         session.security.role,
         lambda: session.now()[:19],

@@ -11,7 +11,7 @@ from fauna.parser import ast
 from fauna.plan.compiler import Compiler
 from fauna.plan.program_functions import ProgramFunction
 from fauna.sql.bind.locking_parts import LockingParts
-from fauna.sql.bind.required_privileges import Needed
+from fauna.sql.bind.required_privileges import PrivilegeCollector
 from fauna.sql.bind.searched_columns import SearchedColumns
 from fauna.sql.bind.times import Times
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
@@ -88,7 +88,7 @@ class DeferredCheck:
 
     table_id: int
     command: str
-    needed: Needed
+    needed: PrivilegeCollector
     policies: RowPolicies
     seen: bool
     replaces: bool = False
@@ -151,7 +151,7 @@ class BindContext:
     tables: dict[str, tuple[Table, str]] = field(default_factory=dict)
     notes: list[tuple[str, ...]] = field(default_factory=list)
     conditionals: int = 0
-    needed: Needed = field(default_factory=Needed)
+    needed: PrivilegeCollector = field(default_factory=PrivilegeCollector)
     policies: RowPolicies = RowPolicies()
     guards: int = 0
     deferred_checks: list[DeferredCheck] = field(default_factory=list)

@@ -14,7 +14,7 @@ from fauna.parser import ast
 from fauna.sql.bind.coerce import to_boolean
 from fauna.sql.bind.context import BindContext, SlotTypes
 from fauna.sql.bind.expressions import ExpressionBinder
-from fauna.sql.bind.required_privileges import Needed
+from fauna.sql.bind.required_privileges import PrivilegeCollector
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sqltypes import DEFAULT_COLLATION
 
@@ -35,7 +35,7 @@ def in_partitions(
     query = context.parse_view(f"SELECT {condition_of_places(by, sorted(places, key=lambda place: (place.at, place.sub or 0)))}")
     assert isinstance(query, ast.Select)
     settings = replace(context.scope, collation=DEFAULT_COLLATION, sql_mode=frozenset())
-    inner = replace(context, scope=settings, slots=SlotTypes(), notes=[], needed=Needed())
+    inner = replace(context, scope=settings, slots=SlotTypes(), notes=[], needed=PrivilegeCollector())
     scope = Scope(clause="PARTITION")
     scope.add(ScopeSource(table.name, table.schema, "", list(columns)))
     return to_boolean(ExpressionBinder(inner, scope, _no_query).scalar(query.items[0].expr))

@@ -200,13 +200,13 @@ class QueryBinder:
                 source = fenced(source)
         where = among_allowed(scope, where)
         where = asked_last(self.context, where and with_index_conditions(self.context, where), source)
-        where_needs, needed.columns = needed.columns, before  # the columns of the SELECT are refused first
+        where_requirements, needed.columns = needed.columns, before  # the columns of the SELECT are refused first
         if select.rollup:
             _make_nullable(scope.sources)
         scope.clause = "SELECT"
         items = ExpressionBinder(self.context, scope, self.subquery, aggregates=aggregates, windows=windows)
         outputs = self._outputs(select.items, scope, items)
-        needed.columns.update(where_needs)
+        needed.columns.update(where_requirements)
         columns = SelectNames(outputs)
         group_by = tuple(self._group_key(item, scope, outputs, columns) for item in select.group_by)
         having = None

@@ -39,7 +39,7 @@ def sight_plan(context: BindContext, table: Table, now: Table) -> QueryPlan | No
     tables = tuple(sorted({rule.table for rule in rules}))
     return QueryPlan(
         context.compiler.statement(query), result_columns(query.outputs), accesses(rules), tables,
-        distribution=distribute(context, query), needs=context.needed.found(),
+        distribution=distribute(context, query), requirements=context.needed.found(),
     )  # fmt: skip
 
 

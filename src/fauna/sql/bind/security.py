@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from fauna.access.history_privileges import need_of_past
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.schema import Table, View
 from fauna.ir.expressions import of_definer
@@ -69,7 +69,7 @@ def past_of_view(context: BindContext, then: View, period: Period) -> View:
     if past is None or isinstance(now, View) and _meaning(now) == _meaning(then):
         return then
     level = "SERVER" if past.was_database_dropped(then.schema, period.until) else "DATABASE"
-    period.asker.tables[Need("SELECT", then.schema, then.name, level=level)] = None
+    period.asker.tables[RequiredPrivilege("SELECT", then.schema, then.name, level=level)] = None
     return replace(then, security="INVOKER")
 
 

@@ -40,7 +40,7 @@ def bind_statement(context: BindContext, statement: ast.Statement) -> Plan:
         raise error("STACK_OVERRUN_NEED_MORE", DEPTH_MAX) from None
     finally:
         PLAN_ROUNDS_FRACTIONS.reset(rounding)
-    return replace(plan, sequences=tuple(context.needed.sequences), needs=context.needed.found())
+    return replace(plan, sequences=tuple(context.needed.sequences), requirements=context.needed.found())
 
 
 def _bound(context: BindContext, statement: ast.Statement) -> Plan:

@@ -24,7 +24,7 @@ from fauna.sql.bind.coerce import converted, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.instants import instant_or_datetime
-from fauna.sql.bind.required_privileges import PSEUDO_NUMBER, Needed
+from fauna.sql.bind.required_privileges import PSEUDO_NUMBER, PrivilegeCollector
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.bind.times import PastReader, Period
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
@@ -282,7 +282,7 @@ def generated_value(context: BindContext, table: Table, column: Column, scope: S
     """A VIRTUAL column, which is computed when it is read, here too."""
     query = context.parse_view(f"SELECT {column.generated}")
     assert isinstance(query, ast.Select)
-    own = replace(context, slots=type(context.slots)(), needed=Needed())
+    own = replace(context, slots=type(context.slots)(), needed=PrivilegeCollector())
     node = unrounded(ExpressionBinder(own, scope, _no_query).scalar(query.items[0].expr))
     is_timestamp = column.sql_type.kind is Kind.TIMESTAMP
     node = instant_or_datetime(own, node) if is_timestamp else node

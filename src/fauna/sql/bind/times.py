@@ -11,7 +11,7 @@ from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite.row_versions import Layout
 from fauna.ir.expressions import SessionValue
 from fauna.plan.plan import Moment
-from fauna.sql.bind.required_privileges import Needed
+from fauna.sql.bind.required_privileges import PrivilegeCollector
 
 
 class PastReader(Protocol):
@@ -52,7 +52,7 @@ class Period:
     times: tuple[SessionValue, ...]
     until: int
     catalog: Catalog
-    asker: Needed
+    asker: PrivilegeCollector
 
 
 @dataclass(slots=True)

@@ -84,11 +84,11 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
         for table in table_sources(source):
             if table.alias not in written:
                 context.needed.also("SELECT", table.table)
-    set_needs, context.needed.columns = context.needed.columns, {}
+    set_requirements, context.needed.columns = context.needed.columns, {}
     source, where = views.applied(source, condition(queries, scope, statement))
     where = asked_last(context, among_writable([*written.values()], source, where, "UPDATE", joined=several), source)
     sets = {alias: [(column, views.substituted(value)) for column, value in s] for alias, s in sets.items()}
-    context.needed.columns.update(set_needs)  # the columns of WHERE are refused first
+    context.needed.columns.update(set_requirements)  # the columns of WHERE are refused first
     for alias, each in sets.items():
         outputs = tuple([OutputColumn("", "", value) for _, value in each])
         check_written(context, BoundSelect(outputs, source, ctes=ctes), tables[alias].table, [column for column, _ in each])
@@ -144,8 +144,8 @@ def _assignments(
         target, column = _assigned_column(context, views, source, ref, written)
         alias, table = target.source.alias, target.source.table
         if several:
-            target.needs("UPDATE")
-        target.needs("UPDATE", column)
+            target.requirements("UPDATE")
+        target.requirements("UPDATE", column)
         earlier = sets.setdefault(alias, [])
         if isinstance(assignment.value, NoArgument):  # IGNORE: the column is named, so ON UPDATE does not set it either
             if column.on_update_now and all(each is not column for each, _ in earlier):
@@ -224,7 +224,7 @@ def _note_reads(target: WrittenTable, value: ast.Expr, assigned: list[Column]) -
     names = {node.parts[-1].lower() for node in walk(value, without=(ast.Query,)) if isinstance(node, ast.Name)}
     for column in assigned:
         if (column.name if target.view is None else target.view.name_of(target.source, column)).lower() in names:
-            target.needs("SELECT", column)
+            target.requirements("SELECT", column)
 
 
 def _default(context: BindContext, source: TableSource, column: Column, earlier: Given, *, ignore: bool) -> Typed:

@@ -24,7 +24,7 @@ from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.operators import all_of
-from fauna.sql.bind.required_privileges import Needed
+from fauna.sql.bind.required_privileges import PrivilegeCollector
 from fauna.sql.bind.row_queries import if_present, row_query
 from fauna.sql.bind.security import policies_in
 from fauna.sql.bind.security_barrier import behind
@@ -79,14 +79,14 @@ class WrittenTable:
         self.source = source
         self.view = view
         self._context = context
-        self._levels: list[tuple[Needed, MergedView]] = []
+        self._levels: list[tuple[PrivilegeCollector, MergedView]] = []
         self._needed, self._policies = context.needed, context.policies
         while view is not None:
             self._levels.append((self._needed, view))
             self._needed, self._policies = self._needed.inside(view.view), policies_in(view.view, self._policies)
             view = next((each for each in view.below if any(table.alias == source.alias for table in each.tables)), None)
 
-    def needs(self, privilege: str, *columns: Column) -> None:
+    def requirements(self, privilege: str, *columns: Column) -> None:
         """Require the privilege on these columns, or on the table without any."""
         for needed, view in self._levels:
             needed.column(privilege, view.view, *[view.name_of(self.source, column) for column in columns])
@@ -250,5 +250,5 @@ def derived_sources(source: Source) -> list[DerivedSource]:
     return [source] if isinstance(source, DerivedSource) else []
 
 
-def _view_of(needed: Needed, alias: str) -> View | None:
+def _view_of(needed: PrivilegeCollector, alias: str) -> View | None:
     return needed.sources.get(alias) or next(filter(None, [_view_of(inner, alias) for inner in needed.views]), None)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from fauna.access.acl import NOBODY, AclSnapshot
-from fauna.access.privileges import Need, Rights
+from fauna.access.privileges import RequiredPrivilege, Rights
 from fauna.access.visibility import on_column, sees_all_tables, sees_column, sees_constraints
 from fauna.catalog.events import Event
 from fauna.catalog.schema import Catalog, Procedure, Table, View
@@ -122,11 +122,11 @@ class InfoContext:
     @property
     def sees_accounts(self) -> bool:
         """Whether it may know of those of others."""
-        return self.rights is None or not self.rights.lacks(Need("SELECT", "mysql"))
+        return self.rights is None or not self.rights.lacks(RequiredPrivilege("SELECT", "mysql"))
 
     def sees_processes(self) -> bool:
         """Whether it may know what others do."""
-        return self.rights is None or not self.rights.lacks(Need("PROCESS"))
+        return self.rights is None or not self.rights.lacks(RequiredPrivilege("PROCESS"))
 
     def narrowed(self, wanted: Wanted, columns: Collection[str]) -> InfoContext:
         """columns: of COUNTED and NUMBERED those that are looked at; the others are not worked out."""
@@ -146,8 +146,8 @@ class InfoContext:
         return definer is not None and definer.name == self.user
 
     def sees_text(self, view: View) -> bool:
-        needs = [Need(privilege, view.schema, view.name, ()) for privilege in ("SELECT", "SHOW VIEW")]
-        return self.rights is None or self.rights.first_lacking(needs) is None
+        requirements = [RequiredPrivilege(privilege, view.schema, view.name, ()) for privilege in ("SELECT", "SHOW VIEW")]
+        return self.rights is None or self.rights.first_lacking(requirements) is None
 
     def sees_key(self, schema: str, table: str, columns: Iterable[str]) -> bool:
         """One is told of a key when one may do something with each of its columns."""

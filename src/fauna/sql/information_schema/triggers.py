@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from fauna.access.privileges import Need
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.events import Event
 from fauna.catalog.schema import Table
 from fauna.catalog.triggers import in_turn
@@ -69,4 +69,4 @@ def event_rows(context: InfoContext) -> Iterator[Row]:
 
 
 def may_know(context: InfoContext, privilege: str, schema: str, table: str = "") -> bool:
-    return context.rights is None or not context.rights.lacks(Need(privilege, schema, table))
+    return context.rights is None or not context.rights.lacks(RequiredPrivilege(privilege, schema, table))
