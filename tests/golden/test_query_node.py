@@ -42,7 +42,7 @@ DIFFERENT = {
     **{("transactions/queue_snapshot", line): _SNAPSHOT for line in (17, 22, 29)},
 }
 # Of tests/oracle and tests/drivers, with FAUNA_QUERY_NODE=1.
-RIGHTS_DIFFERENT = {
+PRIVILEGE_DIFFERENCES = {
     "test_a_view_and_a_procedure_have_the_rights_of_their_definer[faunadb]": "who may do everything reads a view whose definer may no longer",
     "test_a_temporary_table_hides_one_that_may_not_be_read[faunadb]": "that is error 1235: a failover would uncover the real one",
     "test_prepared_statements_of_all[faunadb]": "statements are prepared at the server: max_prepared_stmt_count is error 1235",

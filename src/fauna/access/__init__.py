@@ -12,5 +12,5 @@ Not for  the packets of a login (`wire.auth`), the statements about accounts (`s
     passwords.py, known_passwords.py    stored forms; what is known of them beside the rows
     hashed_text.py, hashes.py           what HASHED columns keep of a text; the threads that hash, while nothing is locked
 
-Invariant: a session asks the roster of now (`session.security.rights`), so a change counts at once.
+Invariant: a session asks the roster of now (`session.security.granted_privileges`), so a change counts at once.
 """

@@ -15,14 +15,14 @@ from fauna.access.granting import merged
 from fauna.access.hosts import fits, names_somebody, rank
 from fauna.access.passwords import NOBODY_S
 from fauna.access.privilege_names import EVERYTHING
-from fauna.access.privileges import Grants, Rights
+from fauna.access.privileges import Grants, GrantedPrivileges
 from fauna.errors import error
 
 ROOT: Final = "root"
 USER_CHARACTERS_MAX: Final = 128
 """No account has a longer name: what a client says beyond is not looked at, nor kept."""
 PUBLIC: Final = "PUBLIC"
-NO_RIGHTS: Final = Rights(())
+NO_PRIVILEGES: Final = GrantedPrivileges(())
 Option = str | int | float | bool
 _Key = TypeVar("_Key")
 _Value = TypeVar("_Value")
@@ -100,7 +100,7 @@ class AclSnapshot:
     roles: Mapping[str, Document]
     _by_user: dict[str, list[StoredAccount]] = field(default_factory=dict, init=False, compare=False, repr=False)
     _names_hosts: list[bool] = field(default_factory=list, init=False, compare=False, repr=False)
-    _rights: dict[tuple[Name, str], Rights | None] = field(default_factory=dict, init=False, compare=False, repr=False)
+    _granted_privileges: dict[tuple[Name, str], GrantedPrivileges | None] = field(default_factory=dict, init=False, compare=False, repr=False)
 
     def find(self, user: str, host: str, host_name: str = "") -> StoredAccount | None:
         """The account for a user connecting from `host`: of those that let him in the one whose host says most.
@@ -154,23 +154,23 @@ class AclSnapshot:
 
     # ── what they may do ──
 
-    def rights(self, name: Name, role: str = "") -> Rights | None:
+    def granted_privileges(self, name: Name, role: str = "") -> GrantedPrivileges | None:
         """Of a session of this account that has taken `role`; the same object each time.  None: everything, WITH GRANT OPTION.
         An account that does not exist, or not any more, may do nothing."""
-        if (name, role) not in self._rights:
-            self._rights[name, role] = self._rights_of(name, role)
-        return self._rights[name, role]
+        if (name, role) not in self._granted_privileges:
+            self._granted_privileges[name, role] = self._granted_to(name, role)
+        return self._granted_privileges[name, role]
 
-    def rights_of_definer(self, definer: str) -> Rights | None:
+    def definer_privileges(self, definer: str) -> GrantedPrivileges | None:
         """Of `user@host`, as it was written down with a view or a procedure; nothing, when there is no such account any more.
 
         A database that only programs open has no accounts, and what is made there is root's."""
         if self.is_role(definer):
-            return self.rights(Name(definer[:-1]))
+            return self.granted_privileges(Name(definer[:-1]))
         account = self.definer(definer)
         if account is None:
-            return None if definer.rpartition("@")[0] == ROOT else NO_RIGHTS
-        return self.rights(account.name)
+            return None if definer.rpartition("@")[0] == ROOT else NO_PRIVILEGES
+        return self.granted_privileges(account.name)
 
     def definer(self, definer: str) -> StoredAccount | None:
         """The account that `user@host` was written down for, or who has taken its place."""
@@ -181,16 +181,16 @@ class AclSnapshot:
         """Tell whether a definer is a role, which is written `role@`."""
         return definer.endswith("@") and definer[:-1] in self.roles
 
-    def _rights_of(self, name: Name, role: str) -> Rights | None:
+    def _granted_to(self, name: Name, role: str) -> GrantedPrivileges | None:
         account = self.accounts.get(name)
         if account is None and (name.host or name.user not in self.roles):
-            return NO_RIGHTS
+            return NO_PRIVILEGES
         grants = [self.of_role(name.user) if account is None else account.document.grants]
         if role and account is not None and role in self.reached(account.document):
             grants.append(self.of_role(role))
         if PUBLIC in self.roles:
             grants.append(self.of_role(PUBLIC))
-        return None if any(each.server >= EVERYTHING for each in grants) else Rights(tuple(grants))
+        return None if any(each.server >= EVERYTHING for each in grants) else GrantedPrivileges(tuple(grants))
 
     def of_role(self, role: str) -> Grants:
         """What it has been granted, and the roles that it has."""

@@ -52,8 +52,8 @@ class BlockedAccounts:
             return None
         if count < errors_max:
             return None
-        rights = acl.rights(account.name)
-        return None if host == LOCALHOST and (rights is None or not rights.lacks(_NEVER_BLOCKED)) else error("USER_IS_BLOCKED")
+        granted_privileges = acl.granted_privileges(account.name)
+        return None if host == LOCALHOST and (granted_privileges is None or not granted_privileges.lacks(_NEVER_BLOCKED)) else error("USER_IS_BLOCKED")
 
     def forget(self, name: Name | None = None) -> None:
         """None: all."""

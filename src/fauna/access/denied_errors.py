@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from fauna.access.acl import Name
-from fauna.access.privileges import RequiredPrivilege, Rights
+from fauna.access.privileges import RequiredPrivilege, GrantedPrivileges
 from fauna.errors import SqlError, error
 
 
@@ -17,14 +17,14 @@ class Who(NamedTuple):
     host: str
 
 
-def must_hold(rights: Rights | None, requirements: Sequence[RequiredPrivilege], who: Who) -> None:
+def must_hold(granted_privileges: GrantedPrivileges | None, requirements: Sequence[RequiredPrivilege], who: Who) -> None:
     """The error for the first of them that is lacking."""
-    lacking = rights.first_lacking(requirements) if rights is not None else None
-    if rights is not None and lacking is not None:
-        raise _refusal(rights, lacking, requirements, who)
+    lacking = granted_privileges.first_lacking(requirements) if granted_privileges is not None else None
+    if granted_privileges is not None and lacking is not None:
+        raise _refusal(granted_privileges, lacking, requirements, who)
 
 
-def _refusal(rights: Rights, requirement: RequiredPrivilege, requirements: Sequence[RequiredPrivilege], who: Who) -> SqlError:
+def _refusal(granted_privileges: GrantedPrivileges, requirement: RequiredPrivilege, requirements: Sequence[RequiredPrivilege], who: Who) -> SqlError:
     user, database, name = who.account.user, requirement.database, requirement.table
     if not database:
         return error("SPECIFIC_ACCESS_DENIED", ", ".join((requirement.privilege, *requirement.instead)))
@@ -33,7 +33,7 @@ def _refusal(rights: Rights, requirement: RequiredPrivilege, requirements: Seque
     if not name:
         return error("DBACCESS_DENIED", *who.account, database)
     # Of all columns, as `*` names them, it is the table that is refused; but the first one, if that is not held.
-    if requirement.columns and (len(requirement.columns) == 1 or rights.lacks(requirement._replace(columns=requirement.columns[:1]))):
+    if requirement.columns and (len(requirement.columns) == 1 or granted_privileges.lacks(requirement._replace(columns=requirement.columns[:1]))):
         return error("COLUMNACCESS_DENIED", requirement.privilege, user, who.host, requirement.columns[0], name)
-    together = [each.privilege for each in requirements if each[1:4] == requirement[1:4] and rights.lacks(each)]
+    together = [each.privilege for each in requirements if each[1:4] == requirement[1:4] and granted_privileges.lacks(each)]
     return error("TABLEACCESS_DENIED", ", ".join(dict.fromkeys(together)), user, who.host, database, name)

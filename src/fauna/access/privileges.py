@@ -64,7 +64,7 @@ class Grants:
 
 
 @dataclass(frozen=True, slots=True)
-class Rights:
+class GrantedPrivileges:
     """All that a session may do: what its account, the roles it has taken and PUBLIC have been granted.
 
     allowed  the needs of plans that were found to lack nothing, which sessions of other accounts run in between
@@ -95,13 +95,13 @@ class Rights:
         named = [item for each in self.of for item in each.columns.items()]
         return not any(key[:2] == (database, table) and privilege in held for key, held in named)
 
-    def within_pattern(self, pattern: str) -> Rights:
+    def within_pattern(self, pattern: str) -> GrantedPrivileges:
         """Return the rights that hold in every database which the pattern matches, as if they were server-wide."""
         found = []
         for each in self.of:
             covering = [own for own in each.databases if covers(own, pattern)]
             found.append(Grants(each.server | each.databases[max(covering, key=says)] if covering else each.server))
-        return Rights(tuple(found))
+        return GrantedPrivileges(tuple(found))
 
     def first_lacking(self, requirements: Iterable[RequiredPrivilege]) -> RequiredPrivilege | None:
         for requirement in requirements:

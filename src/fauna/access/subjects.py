@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from fauna.access.acl import PUBLIC, Name, AclSnapshot
-from fauna.access.privileges import RequiredPrivilege, Rights
+from fauna.access.privileges import RequiredPrivilege, GrantedPrivileges
 
 GOVERNING: Final = ("ALTER", "GRANT OPTION")
 """The privileges on a table with which one may decide about its policies, and to whom they therefore say nothing."""
@@ -16,11 +16,11 @@ class Reader:
     """An account with the role that it has taken.  While no account changes it is the same object each time, which is part of
     what plans are kept by."""
 
-    def __init__(self, readers: Readers, acl: AclSnapshot, name: Name, role: str, rights: Rights | None) -> None:
+    def __init__(self, readers: Readers, acl: AclSnapshot, name: Name, role: str, granted_privileges: GrantedPrivileges | None) -> None:
         self.name = name
         self.role = role
         self.definer = readers.definer
-        self._rights = rights
+        self._granted_privileges = granted_privileges
         document = acl.document(name)
         granted = acl.reached(document) if document is not None else []
         taken = [role, *acl.reached(acl.roles[role])] if role in granted else []
@@ -33,15 +33,15 @@ class Reader:
 
     @property
     def holds_everything(self) -> bool:
-        return self._rights is None
+        return self._granted_privileges is None
 
     def passes_by(self, schema: str, table: str, *, forced: bool) -> bool:
         """Whether no policy of the table is for it: it holds everything; or it may both alter the table and grant on it, and so
         change the policies, unless they are forced on such accounts, too."""
-        if self._rights is None:
+        if self._granted_privileges is None:
             return True
         requirements = [RequiredPrivilege(privilege, schema, table) for privilege in GOVERNING]
-        return not forced and self._rights.first_lacking(requirements) is None
+        return not forced and self._granted_privileges.first_lacking(requirements) is None
 
     def is_among(self, names: Iterable[tuple[str, str]], *, restrictive: bool) -> bool:
         """What allows rows is for who has taken the role, as its privileges are; what forbids them is for all who have been
@@ -82,8 +82,8 @@ class Readers:
             user, _, host = key[1].rpartition("@")
             account = acl.definer(key[1])
             name = account.name if account is not None else Name(user, host)
-            return Reader(self, acl, name, "", acl.rights_of_definer(key[1]))
+            return Reader(self, acl, name, "", acl.definer_privileges(key[1]))
         name = Name(key[1], key[2])
         if key[0] == "program":
             return Reader(self, acl, name, "", None)
-        return Reader(self, acl, name, key[3], acl.rights(name, key[3]))
+        return Reader(self, acl, name, key[3], acl.granted_privileges(name, key[3]))

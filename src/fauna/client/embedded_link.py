@@ -226,7 +226,7 @@ class EmbeddedLink:
             raise from_sql_error(problem) from None
         except ValueError as problem:
             raise InterfaceError(0, str(problem)) from None
-        session.node.sessions.ask_rights()  # which has them plan anew
+        session.node.sessions.refresh_privileges()  # which has them plan anew
 
     @property
     def in_transaction(self) -> bool:

@@ -34,7 +34,7 @@ class SelectedColumn(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class DefinerRights:
+class DefinerPrivileges:
     """What the session may do to a table besides changing it, and who it may name.
 
     must_govern         raises for who may not decide about the row policies of a table
@@ -108,7 +108,7 @@ class DdlContext:
     collation_server: str = field(default=DEFAULT_COLLATION, kw_only=True)
     engine: str = field(default="InnoDB", kw_only=True)
     temporary_engine: str | None = field(default=None, kw_only=True)
-    rights: DefinerRights = DefinerRights()
+    granted_privileges: DefinerPrivileges = DefinerPrivileges()
     character_set_client: str = "utf8mb4"
     collation_connection: str = DEFAULT_COLLATION
     user: tuple[str, str] = ("root", "localhost")

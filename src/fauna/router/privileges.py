@@ -68,7 +68,7 @@ class Permission:
     def must_be_given(self, text: str, flags: int) -> bool:
         """Errors 1142 and its like.  Whether row policies hold on what it reads or writes."""
         session = self._session
-        known = (session.security.rights, session.storage.catalog, session.node.accounts.acl)
+        known = (session.security.granted_privileges, session.storage.catalog, session.node.accounts.acl)
         if known[0] is not self._known[0] or known[1] is not self._known[1] or known[2] is not self._known[2]:
             self._allowed.clear()
             self._known = known
@@ -92,7 +92,7 @@ class Permission:
         with self._checking(text):
             statement = parse(text, flags)
             hashed = self._names_hashed(statement)
-            if session.security.rights is not None or hashed:
+            if session.security.granted_privileges is not None or hashed:
                 self._must_hold(statement)
             else:
                 self._must_run_called(statement)
@@ -164,7 +164,7 @@ class Permission:
         statement = ast.Do(tuple(expressions))
         Used(statement)
         self._session.new_context(storing=False)
-        if self._session.security.rights is None:
+        if self._session.security.granted_privileges is None:
             self._must_run_called(statement)
         else:
             self._must_hold(statement)
@@ -191,7 +191,7 @@ class Permission:
             self._must_read(statement)
         else:
             self._must_define(statement)
-        if session.security.rights is not None:
+        if session.security.granted_privileges is not None:
             restrictions.check(session, statement, hashed=bool(self._hashed()), in_routine=bool(self._asking))
 
     def _must_read(self, statement: ast.Do | ast.CallProcedure | ast.SetStatement) -> None:
@@ -209,13 +209,13 @@ class Permission:
         """Check a statement that has no plan."""
         session = self._session
         must_hold(session, tuple(KINDS[type(statement)].requirements(session, statement)))
-        if isinstance(statement, _RUN_THERE) and session.security.rights is not None:
+        if isinstance(statement, _RUN_THERE) and session.security.granted_privileges is not None:
             raise unsupported("making triggers and events on a cluster, for who may not do everything: they do")
         if isinstance(statement, ast.CreateView):
             self._bind(ast.QueryStatement(statement.query), may_name)
         elif isinstance(statement, ast.CreateTable) and statement.query is not None:
             self._bind(ast.QueryStatement(statement.query))
-        elif isinstance(statement, ast.LoadData) and session.security.rights is not None:
+        elif isinstance(statement, ast.LoadData) and session.security.granted_privileges is not None:
             self._bind(as_insert(session, statement))
         if isinstance(statement, (ast.LoadData, ast.CreateTable, ast.AlterTable)):
             self._must_read_inside(statement)
@@ -238,7 +238,7 @@ class Permission:
         procedure = session.catalog.procedure(schema, statement.name[-1])
         if procedure is not None:
             self._must_run(procedure)
-        elif session.security.rights is not None:  # the server may have one, whose body nobody has checked
+        elif session.security.granted_privileges is not None:  # the server may have one, whose body nobody has checked
             raise error("SP_DOES_NOT_EXIST", "PROCEDURE", f"{schema}.{statement.name[-1]}")
 
     def _must_run(self, procedure: Procedure) -> None:
@@ -259,7 +259,7 @@ class Permission:
             session.scope_changed()
 
     def _must_run_in_body(self, statement: ast.Statement) -> None:
-        if self._session.security.rights is None:
+        if self._session.security.granted_privileges is None:
             self._must_run_called(statement)
             return
         if isinstance(innermost(statement), (ast.PrepareStatement, ast.ExecuteStatement, ast.ExecuteImmediate)):

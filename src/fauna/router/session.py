@@ -138,7 +138,7 @@ class ClientStatements:
         Whether row policies hold on its tables."""
         session = self.session
         self.must_go_on(text)
-        checked = session.security.rights is not None or bool(route.calls) or self.definitions.needs_checks()
+        checked = session.security.granted_privileges is not None or bool(route.calls) or self.definitions.needs_checks()
         secured = checked and self.permission.must_be_given(text, session.scope.flags)
         if route.defines:
             policy_statements.must_keep(session, self._defined(route), innermost(parse(text, session.scope.flags)))
@@ -161,11 +161,11 @@ class ClientStatements:
             texts = self.session.split(text)
             if len(texts) > 1:
                 found = [self.routed(each, several=False) for each in texts]
-                if self.session.security.rights is not None:
+                if self.session.security.granted_privileges is not None:
                     restrictions.check_several(self.session, [(route, text) for route, text in found if route.after])
                 return _of_all([route for route, _ in found]), ";".join([text for _, text in found])
         session = self.session
-        if session.security.rights is not None and session.variables.values["character_set_client"] not in _UTF8:
+        if session.security.granted_privileges is not None and session.variables.values["character_set_client"] not in _UTF8:
             restrictions.check_charset(session, text)
         if not may_have_comments(text):
             return self._route(text), text
@@ -192,7 +192,7 @@ class ClientStatements:
         return Origin(self.session.database, None if reads_alike else self.quoting_changes, definition)
 
     def _as_stored(self, text: str) -> str:
-        if self.session.security.rights is None:
+        if self.session.security.granted_privileges is None:
             return text
         return on_one_catalog(self.session, lambda: self._stored.stored(text))
 
@@ -206,7 +206,7 @@ class ClientStatements:
 
         Error 1235 when the server may have prepared it again in another mode than the one that it was authorised in."""
         session = self.session
-        if session.security.rights is not None and origin.quoting not in (None, self.quoting_changes):
+        if session.security.granted_privileges is not None and origin.quoting not in (None, self.quoting_changes):
             raise unsupported("a prepared statement after a change of its quoting mode or character set, on a cluster")
         database = session.database
         if database == origin.database:
@@ -226,12 +226,12 @@ class ClientStatements:
         session = self.session
         flags = session.scope.flags
         route = self._routes.find(text, flags, session.database)
-        if session.security.rights is not None and route.way is Way.LISTS:
+        if session.security.granted_privileges is not None and route.way is Way.LISTS:
             route = HERE
         if route.way is Way.BACKEND or route.way is Way.LISTS:
             if self.must_be_allowed(text, route):
                 route = replace(route, secured=True)
-            if session.security.rights is not None and (
+            if session.security.granted_privileges is not None and (
                 route.defines and self._as_stored(text) is not text or self.permission.needs_barrier
             ):
                 route = replace(route, written=True)
@@ -255,7 +255,7 @@ class ClientStatements:
             route = route or self._routes.find(text, self.session.scope.flags, self.session.database)
             if not route.is_plain or self.must_be_allowed(text, route):
                 return None
-            return None if self.session.security.rights is not None and self.permission.needs_barrier else route
+            return None if self.session.security.granted_privileges is not None and self.permission.needs_barrier else route
         except SqlError:
             return None
 
@@ -311,7 +311,7 @@ class ClientStatements:
         session = self.session
         flags = session.scope.flags
         statement = parse(text, flags)
-        if session.security.rights is not None:
+        if session.security.granted_privileges is not None:
             safe = self._as_stored(text) if isinstance(innermost(statement), (ast.CreateView, ast.CreateProcedure)) else text
             if reads_guarded_view(session, statement):
                 safe = BarrierText(session, safe, None).written()
@@ -369,8 +369,8 @@ class ClientStatements:
         """A reply that ends with this error, without the names that the client may not know."""
         if errno == REFUSED:
             return self._row_views.named(reply)
-        rights = self.session.security.rights
-        return reply if rights is None else without_hidden_names(reply, errno, rights)
+        granted_privileges = self.session.security.granted_privileges
+        return reply if granted_privileges is None else without_hidden_names(reply, errno, granted_privileges)
 
     def _value_of(self, function: str) -> str:
         return literal(*evaluate(self.session, ast.Call(function)))
@@ -396,7 +396,7 @@ class ClientStatements:
             if route.variables:
                 there = await values_there(self.server, route.variables)
                 self.server.remembered.variables |= there
-            if self.session.security.rights is not None and (route.leaves or route.takes):
+            if self.session.security.granted_privileges is not None and (route.leaves or route.takes):
                 self._follow_temporary_tables(text)
         return reply
 

@@ -83,7 +83,7 @@ class SharedStatements:
             if not all(for_next) or not changes.known_here:
                 raise unsupported("SET @@tx_isolation or @@tx_read_only with other settings or from a table, on a cluster")
             return await self._set_next_transaction(text)
-        if session.security.rights is not None and _reads_only_system_tables(statement):
+        if session.security.granted_privileges is not None and _reads_only_system_tables(statement):
             changes = changes._replace(known_here=True)  # the session here knows what the account may see
         if not changes.known_here:
             self._must_set_there(statement, changes)
@@ -104,7 +104,7 @@ class SharedStatements:
                     variables.values, variables.user_defined = before, before_own
                     return None  # it is for this node alone
             else:
-                sent = text if session.security.rights is None else await self._statements.secured(text)
+                sent = text if session.security.granted_privileges is None else await self._statements.secured(text)
             reply = await self._must(sent, command, codec)
             if not changes.known_here:
                 remembered.lost |= dict.fromkeys(locks_taken(Used(statement)))

@@ -116,8 +116,8 @@ class Backend:
             raise error("ACCESS_DENIED", user, host, "YES")
         if is_expired(account.document.options):
             raise error("MUST_CHANGE_PASSWORD")
-        rights = acl.rights(account.name, account.document.default_role)
-        must_hold(rights, required_for_stream(tables), Who(account.name, host))
+        granted_privileges = acl.granted_privileges(account.name, account.document.default_role)
+        must_hold(granted_privileges, required_for_stream(tables), Who(account.name, host))
 
     def _proved(self, client: ClientInfo) -> StoredAccount:
         """Error 1045 when the account has gone since the client proved that it is his."""

@@ -47,7 +47,7 @@ def planned(
         if refused is not None:
             raise refused from None
         raise
-    if plan.requirements.held_by is not session.security.rights:
+    if plan.requirements.held_by is not session.security.granted_privileges:
         ask(session, plan.requirements)
     return plan
 

@@ -59,9 +59,9 @@ def failed(
         problem = discreet(session, session.statement.text, problem)
     session.statement.wide = session.statement.constants_by_row = False
     if isinstance(problem, SqlError):
-        if problem.tables and session.security.rights is not None:
-            rights = session.security.rights
-            problem = problem if all(sees_table(rights, *table) for table in problem.tables) else without_names(problem)
+        if problem.tables and session.security.granted_privileges is not None:
+            granted_privileges = session.security.granted_privileges
+            problem = problem if all(sees_table(granted_privileges, *table) for table in problem.tables) else without_names(problem)
         if problem.errno in STOPPED:
             problem = session.watch.stop_reason() or problem  # which may be that its time was up while it waited
         if problem.errno == _DEADLOCK and undoes:

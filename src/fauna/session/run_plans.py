@@ -66,7 +66,7 @@ def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None
 def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None = None) -> Result:
     if session.security.audited:
         hooks.planned(session, plan)
-    if plan.requirements.held_by is not session.security.rights:
+    if plan.requirements.held_by is not session.security.granted_privileges:
         must_hold_all(session, plan.requirements)
     if plan.requirements.outputs or plan.requirements.assigns:
         check_query(session, plan.requirements)
@@ -326,7 +326,7 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     if session.security.audited:
         hooks.planned(session, plan)
     for each, _ in plans:
-        if each.requirements.held_by is not session.security.rights:
+        if each.requirements.held_by is not session.security.granted_privileges:
             must_hold_all(session, each.requirements)
     if table_access.is_restricted(session):
         table_access.check_plan(session, plan.requirements)
@@ -395,7 +395,7 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
     """UPDATE or DELETE."""
     if session.security.audited:
         hooks.planned(session, plan)
-    if plan.requirements.held_by is not session.security.rights:
+    if plan.requirements.held_by is not session.security.granted_privileges:
         must_hold_all(session, plan.requirements)
     if table_access.is_restricted(session):
         table_access.check_plan(session, plan.requirements)

@@ -130,12 +130,12 @@ class State:
         most_s = self.security.begin()
         if most_s:
             self.variables.values["max_statement_time"] = most_s
-        self.ask_rights()
+        self.refresh_privileges()
         self.sequences: SessionSequences = SessionSequences(self.node.numbers.sequences)
         user = f"{client.user}@{client.host}"
         self.transactions = Transactions(self.storage, user, self.variables, self.watch, self._transaction_ended)
 
-    def ask_rights(self) -> None:
+    def refresh_privileges(self) -> None:
         """Have those that its account and its role have now: asked whenever any account has changed, from any thread."""
         self.security.ask(killed=self.killed)
         self.scope_is_old = True
@@ -336,7 +336,7 @@ class State:
 
     def use(self, database: str) -> None:
         """Error 1044 for a database of which it may not know, 1049 for one that there is not."""
-        must_see(self.security.rights, self.security.account, database)
+        must_see(self.security.granted_privileges, self.security.account, database)
         if not self.has_database(database):
             raise error("WRONG_DB_NAME" if len(database) > NAME_MAX else "BAD_DB", database)
         found = self.catalog.database(database)

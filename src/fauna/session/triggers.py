@@ -101,8 +101,8 @@ def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Bod
     """Who has made it may still have triggers on the table, and use the columns that this one does."""
     acl = session.node.accounts.acl
     must_exist(acl, trigger.definer)
-    rights = acl.rights_of_definer(trigger.definer)
-    if rights is None:
+    granted_privileges = acl.definer_privileges(trigger.definer)
+    if granted_privileges is None:
         return
     set_ = tuple([name for name, _ in body.sets])
     read = tuple([name for _, name, _ in body.given if name not in set_])
@@ -110,7 +110,7 @@ def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Bod
     requirements += [RequiredPrivilege("UPDATE", table.schema, table.name, set_)] if set_ else []
     requirements += [RequiredPrivilege("SELECT", table.schema, table.name, read)] if read else []
     user, _, host = trigger.definer.rpartition("@")
-    denied_errors.must_hold(rights, requirements, Who(Name(user, host), host))
+    denied_errors.must_hold(granted_privileges, requirements, Who(Name(user, host), host))
 
 
 @contextmanager

@@ -40,7 +40,7 @@ def session_of(node: Node, user: str | None = None) -> Session:
 
 
 def lacks(session: Session, need: RequiredPrivilege) -> bool:
-    return session.security.rights is not None and session.security.rights.lacks(need)
+    return session.security.granted_privileges is not None and session.security.granted_privileges.lacks(need)
 
 
 def run(session: Session, *texts: str) -> None:
@@ -49,7 +49,7 @@ def run(session: Session, *texts: str) -> None:
 
 
 def test_a_root_of_a_first_start_holds_everything_and_nothing_is_written_of_it(node: Node) -> None:
-    assert session_of(node, "root").security.rights is None
+    assert session_of(node, "root").security.granted_privileges is None
     assert not list(node.storage.shards[0].autocommit_query("SELECT * FROM catalog_entries", (), inline=False))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.privileges import Grants, RequiredPrivilege, Rights, matches
+from fauna.access.privileges import Grants, RequiredPrivilege, GrantedPrivileges, matches
 
 SELECT = frozenset({"SELECT"})
 
@@ -15,24 +15,24 @@ def test_a_privilege_counts_on_all_levels_below() -> None:
         Grants(SELECT), Grants(databases={"shop": SELECT}), Grants(tables={("shop", "t"): SELECT}),
         Grants(columns={("shop", "t", "a"): SELECT}),
     ):  # fmt: skip
-        assert not Rights((grants,)).lacks(on_column)
-        assert Rights((grants,)).lacks(RequiredPrivilege("UPDATE", "shop", "t", ("a",)))
-        assert Rights((Grants(), grants)).first_lacking([on_column, RequiredPrivilege("DROP", "shop", "t")]) == RequiredPrivilege("DROP", "shop", "t")
-    assert Rights((Grants(databases={"shop": SELECT}),)).lacks(RequiredPrivilege("SELECT", "shops", "t", ("a",)))
+        assert not GrantedPrivileges((grants,)).lacks(on_column)
+        assert GrantedPrivileges((grants,)).lacks(RequiredPrivilege("UPDATE", "shop", "t", ("a",)))
+        assert GrantedPrivileges((Grants(), grants)).first_lacking([on_column, RequiredPrivilege("DROP", "shop", "t")]) == RequiredPrivilege("DROP", "shop", "t")
+    assert GrantedPrivileges((Grants(databases={"shop": SELECT}),)).lacks(RequiredPrivilege("SELECT", "shops", "t", ("a",)))
 
 
 def test_columns_may_come_from_several_roles() -> None:
     a, b = Grants(columns={("d", "t", "a"): SELECT}), Grants(columns={("d", "t", "b"): SELECT})
-    assert not Rights((a, b)).lacks(RequiredPrivilege("SELECT", "d", "t", ("a", "b")))
-    assert Rights((a,)).lacks(RequiredPrivilege("SELECT", "d", "t", ("a", "b")))
-    assert not Rights((a,)).lacks(RequiredPrivilege("SELECT", "d", "t", ()))
-    assert Rights((a,)).lacks(RequiredPrivilege("SELECT", "d", "t")) and Rights((a,)).lacks(RequiredPrivilege("SELECT", "d", "u", ()))
+    assert not GrantedPrivileges((a, b)).lacks(RequiredPrivilege("SELECT", "d", "t", ("a", "b")))
+    assert GrantedPrivileges((a,)).lacks(RequiredPrivilege("SELECT", "d", "t", ("a", "b")))
+    assert not GrantedPrivileges((a,)).lacks(RequiredPrivilege("SELECT", "d", "t", ()))
+    assert GrantedPrivileges((a,)).lacks(RequiredPrivilege("SELECT", "d", "t")) and GrantedPrivileges((a,)).lacks(RequiredPrivilege("SELECT", "d", "u", ()))
 
 
 def test_the_pattern_that_says_most_counts_alone() -> None:
-    rights = Rights((Grants(databases={"shop%": SELECT, r"shop\_1": frozenset({"INSERT"}), "%": frozenset({"DROP"})}),))
-    assert rights.lacks(RequiredPrivilege("SELECT", "shop_1", "t")) and not rights.lacks(RequiredPrivilege("INSERT", "shop_1", "t"))
-    assert not rights.lacks(RequiredPrivilege("SELECT", "shopX1", "t")) and not rights.lacks(RequiredPrivilege("DROP", "other", "t"))
+    granted_privileges = GrantedPrivileges((Grants(databases={"shop%": SELECT, r"shop\_1": frozenset({"INSERT"}), "%": frozenset({"DROP"})}),))
+    assert granted_privileges.lacks(RequiredPrivilege("SELECT", "shop_1", "t")) and not granted_privileges.lacks(RequiredPrivilege("INSERT", "shop_1", "t"))
+    assert not granted_privileges.lacks(RequiredPrivilege("SELECT", "shopX1", "t")) and not granted_privileges.lacks(RequiredPrivilege("DROP", "other", "t"))
 
 
 @pytest.mark.parametrize(

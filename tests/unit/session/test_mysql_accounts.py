@@ -6,7 +6,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.rsa import generate_private_key
 
 from fauna.access.acl import Name
-from fauna.access.privileges import Rights
+from fauna.access.privileges import GrantedPrivileges
 from fauna.errors import SqlError
 from fauna.session.session import Session
 from fauna.wire.auth import Authenticator
@@ -48,7 +48,7 @@ def test_who_must_know_his_password_to_change_it(open_session: Open) -> None:
     root, ann = open_session(), open_session()
     run_on(root, "CREATE USER ann IDENTIFIED BY 'old' PASSWORD REQUIRE CURRENT")
     ann.security.account = Name("ann", "%")
-    ann.security.rights = Rights(())
+    ann.security.granted_privileges = GrantedPrivileges(())
     assert refused(ann, "SET PASSWORD = PASSWORD('new')") == 3892
     assert refused(ann, "ALTER USER CURRENT_USER() IDENTIFIED BY 'new' REPLACE 'wrong'") == 3891
     run_on(ann, "ALTER USER CURRENT_USER() IDENTIFIED BY 'new' REPLACE 'old'")
@@ -79,7 +79,7 @@ def test_two_passwords(open_session: Open) -> None:
     run_on(root, "ALTER USER ann DISCARD OLD PASSWORD")
     assert let_in(root, "ann", "three", "four") == ["four"]
     ann.security.account = Name("ann", "%")
-    ann.security.rights = Rights(())
+    ann.security.granted_privileges = GrantedPrivileges(())
     for text in ("ALTER USER ann IDENTIFIED BY 'x' RETAIN CURRENT PASSWORD", "ALTER USER ann DISCARD OLD PASSWORD"):
         assert refused(ann, text) == 1227
     other = "ALTER USER ann IDENTIFIED VIA mysql_native_password USING PASSWORD('x') RETAIN CURRENT PASSWORD"

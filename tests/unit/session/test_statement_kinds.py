@@ -6,7 +6,7 @@ import contextlib
 
 import pytest
 
-from fauna.access.privileges import Rights
+from fauna.access.privileges import GrantedPrivileges
 from fauna.errors import SqlError
 from fauna.parser import ast, parse
 from fauna.session.session import Session
@@ -146,7 +146,7 @@ def test_who_has_been_granted_nothing_may_do_nothing_but_this(open_session: Open
         run(root, text)
     told = {}
     for text in EXAMPLES:
-        somebody.security.rights = Rights(())
+        somebody.security.granted_privileges = GrantedPrivileges(())
         try:
             run(somebody, text)
         except SqlError as problem:

@@ -16,7 +16,7 @@ from typing import Any, Final
 import apsw
 from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap, aes_key_wrap
 
-from fauna.access.acl import NO_RIGHTS, AclSnapshot
+from fauna.access.acl import NO_PRIVILEGES, AclSnapshot
 from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets import key_lines
 from fauna.access.secrets.master_key import MasterKey
@@ -355,8 +355,8 @@ class ColumnSecrets:
 
         def grant(value: Stored, authority: str, database: str, table: str, name: str) -> Stored:
             if not may_decrypt(database, table, name):
-                rights = acl().rights_of_definer(authority) if "@" in authority else NO_RIGHTS
-                if rights is not None and rights.lacks(RequiredPrivilege("DECRYPT", database, table, (name,))):
+                granted_privileges = acl().definer_privileges(authority) if "@" in authority else NO_PRIVILEGES
+                if granted_privileges is not None and granted_privileges.lacks(RequiredPrivilege("DECRYPT", database, table, (name,))):
                     raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
             return value
 

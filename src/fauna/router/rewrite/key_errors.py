@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fauna.access.privileges import Rights
+from fauna.access.privileges import GrantedPrivileges
 from fauna.access.visibility import sees_table
 from fauna.errors import SqlError, without_names
 from fauna.router.backend.text_rows import error_in
@@ -15,14 +15,14 @@ _NAME: Final = r"`((?:[^`]|``)*)`"
 _TABLES: Final = re.compile(rf"\({_NAME}\.{_NAME}, CONSTRAINT .* REFERENCES (?:{_NAME}\.)?{_NAME} \(", re.DOTALL)
 
 
-def without_hidden_names(reply: bytes, errno: int, rights: Rights) -> bytes:
+def without_hidden_names(reply: bytes, errno: int, granted_privileges: GrantedPrivileges) -> bytes:
     """The reply, which ends with that error: it names what these rights let one see."""
     start = reply.rindex(b"\xff" + errno.to_bytes(2, "little") + b"#")
     problem = error_in(reply[start:])
     found = _TABLES.search(problem.message)
     if found is not None:
         schema, child, parent_schema, parent = [name.replace("``", "`") if name else "" for name in found.groups()]
-        if sees_table(rights, schema, child) and sees_table(rights, parent_schema or schema, parent):
+        if sees_table(granted_privileges, schema, child) and sees_table(granted_privileges, parent_schema or schema, parent):
             return reply
     return with_last(reply, start, without_names(problem))
 

@@ -155,7 +155,7 @@ class StoredDefinitions(Permission):
                 raise unsupported("SELECT … INTO OUTFILE")
             elif isinstance(node, ast.SetSystemVariable):
                 self._must_read(ast.SetStatement((replace(node, value=None),)))
-        if session.security.rights is not None:
+        if session.security.granted_privileges is not None:
             restrictions.check(session, statement, hashed=bool(self._hashed()), in_routine=True)
 
     def _needs_to_write(self, statement: ast.Statement) -> Iterator[RequiredPrivilege]:

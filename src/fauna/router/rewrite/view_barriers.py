@@ -18,7 +18,7 @@ from fauna.session.session import Session
 
 def reads_guarded_view(session: Session, statement: ast.Statement) -> bool:
     """Tell whether a statement of the session may need a barrier."""
-    if session.security.rights is None or not session.catalog.is_secured:
+    if session.security.granted_privileges is None or not session.catalog.is_secured:
         return False
     return any(_is_guarded(session, each) for each in _relations(session, statement, _schema_of(session, statement)))
 

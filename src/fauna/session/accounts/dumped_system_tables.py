@@ -76,7 +76,7 @@ def passed_over(session: State, statement: ast.Statement) -> Result:
 
 def write(session: State, refused: SystemTableWritten) -> Result:
     """What is written to a table of `mysql`, by who may do everything; the error for others, and for any other system table."""
-    if refused.schema != mysql_tables.SCHEMA or session.security.rights is not None:
+    if refused.schema != mysql_tables.SCHEMA or session.security.granted_privileges is not None:
         raise refused
     session.new_context(storing=False)
     statement = parse(session.statement.text, session.scope.flags, markers=bool(session.statement.params))

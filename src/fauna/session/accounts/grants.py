@@ -10,7 +10,7 @@ from fauna.access import granting
 from fauna.access.acl import PUBLIC, Document, Name, AclSnapshot, StoredAccount
 from fauna.access.granting import SERVER, Granted, Level
 from fauna.access.privilege_names import ON_DATABASE
-from fauna.access.privileges import GRANT_OPTION, Grants, RequiredPrivilege, Rights
+from fauna.access.privileges import GRANT_OPTION, Grants, RequiredPrivilege, GrantedPrivileges
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, error
 from fauna.parser.ast.accounts import AccountSpec, Grant, GrantProxy, Privilege, PrivilegeLevel, Revoke, RevokeAll, RevokeProxy
@@ -125,7 +125,7 @@ def _may_grant_proxy(session: State, on: Name) -> None:
     """Who may do everything, who is it himself, and who has it WITH GRANT OPTION: for the account, or for all."""
     own = current_account(session)
     proxies = (session.node.accounts.acl.document(own) or Document()).proxies
-    if not (session.security.rights is None or on == own or proxies.get(on) or proxies.get(_ANYBODY)):
+    if not (session.security.granted_privileges is None or on == own or proxies.get(on) or proxies.get(_ANYBODY)):
         raise error("ACCESS_DENIED_HERE", own.user, session.client.host)
 
 
@@ -222,15 +222,15 @@ def _privileges(level: Level, written: tuple[Privilege, ...]) -> Granted:
 
 def _grantable(session: State, level: Level, written: tuple[Privilege, ...]) -> Granted:
     """Leave DECRYPT out of ALL for an account that lacks it: on MariaDB it would hold all privileges."""
-    privileges, rights = _privileges(level, written), _rights_at(session, level)
-    if rights is not None and any(each.name == ALL for each in written) and rights.lacks(RequiredPrivilege(DECRYPT, *level[:2])):
+    privileges, granted_privileges = _privileges(level, written), _granted_at(session, level)
+    if granted_privileges is not None and any(each.name == ALL for each in written) and granted_privileges.lacks(RequiredPrivilege(DECRYPT, *level[:2])):
         return {name: columns for name, columns in privileges.items() if name != DECRYPT}
     return privileges
 
 
-def _rights_at(session: State, level: Level) -> Rights | None:
-    rights = session.security.rights
-    return rights.within_pattern(level.database) if rights is not None and level.database and not level.table else rights
+def _granted_at(session: State, level: Level) -> GrantedPrivileges | None:
+    granted_privileges = session.security.granted_privileges
+    return granted_privileges.within_pattern(level.database) if granted_privileges is not None and level.database and not level.table else granted_privileges
 
 
 def _existing(session: State, level: Level, privileges: Granted) -> Granted:
@@ -269,14 +269,14 @@ def _may_grant(session: State, level: Level, privileges: Granted, *, revokes: bo
     """Refuse to grant or revoke what the session does not hold WITH GRANT OPTION.
 
     As in MariaDB, GRANT requires each of its column privileges on all columns that it names, and REVOKE on any column."""
-    rights, table = _rights_at(session, level), level.table
+    granted_privileges, table = _granted_at(session, level), level.table
     columns = tuple({column: None for each in privileges.values() for column in each})
     names = sorted(privileges, key=_ORDER.index)
     requirements = [RequiredPrivilege(name, level.database, table, columns if privileges[name] else None, level.routine) for name in names]
     requirements = [requirement._replace(columns=()) for requirement in requirements] if revokes else requirements
     requirements.append(RequiredPrivilege(GRANT_OPTION, level.database, table, None, level.routine))
-    lacking = rights.first_lacking(requirements) if rights is not None else None
-    if rights is None or lacking is None:
+    lacking = granted_privileges.first_lacking(requirements) if granted_privileges is not None else None
+    if granted_privileges is None or lacking is None:
         return
     if level == SERVER:
         raise error("ACCESS_DENIED_GLOBALLY", *session.security.effective)
@@ -286,9 +286,9 @@ def _may_grant(session: State, level: Level, privileges: Granted, *, revokes: bo
     if not table:
         raise error("DBACCESS_DENIED", *session.security.effective, level.database)
     client = session.client
-    lacked = [requirement.privilege for requirement in requirements if rights.lacks(requirement._replace(columns=()))]  # on each of its columns, too
+    lacked = [requirement.privilege for requirement in requirements if granted_privileges.lacks(requirement._replace(columns=()))]  # on each of its columns, too
     if not lacked and lacking.columns:
-        column = next(each for each in lacking.columns if rights.lacks(lacking._replace(columns=(each,))))
+        column = next(each for each in lacking.columns if granted_privileges.lacks(lacking._replace(columns=(each,))))
         raise error("COLUMNACCESS_DENIED", lacking.privilege, client.user, client.host, column, table)
     told = [_shown(name) for name in lacked if name != DECRYPT] or [lacking.privilege]
     raise error("TABLEACCESS_DENIED", ", ".join(told), client.user, client.host, level.database, table)

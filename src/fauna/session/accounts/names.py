@@ -52,7 +52,7 @@ def definer_named(session: State, name: AccountName) -> Name:
 
 
 def lacks(session: State, requirement: RequiredPrivilege) -> bool:
-    return session.security.rights is not None and session.security.rights.lacks(requirement)
+    return session.security.granted_privileges is not None and session.security.granted_privileges.lacks(requirement)
 
 
 def must_see_accounts(session: State) -> None:

@@ -125,7 +125,7 @@ def may_grant_roles(session: State, acl: AclSnapshot, roles: tuple[str, ...]) ->
     for role in roles:
         if role not in acl.roles or role == PUBLIC:
             raise error("INVALID_ROLE", role)
-        if not (session.security.rights is None or any(each.roles.get(role, False) for each in reached)):
+        if not (session.security.granted_privileges is None or any(each.roles.get(role, False) for each in reached)):
             raise error("ACCESS_DENIED_HERE", *session.security.effective)
 
 

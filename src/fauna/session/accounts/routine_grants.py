@@ -20,9 +20,9 @@ _GIVEN: Final = ("EXECUTE", "ALTER ROUTINE")
 
 
 def routine_made(session: State, statement: ast.CreateProcedure) -> None:
-    level, rights = _level(session, statement), session.security.rights
+    level, granted_privileges = _level(session, statement), session.security.granted_privileges
     requirements = [RequiredPrivilege(privilege, level.database, level.table, None, level.routine) for privilege in _GIVEN]
-    if rights is None or rights.first_lacking(requirements) is None:
+    if granted_privileges is None or granted_privileges.first_lacking(requirements) is None:
         return
 
     def changed(acl: AclSnapshot) -> AclSnapshot:

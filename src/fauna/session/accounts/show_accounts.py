@@ -62,7 +62,7 @@ def _quick(session: State) -> Quick:
     known = session.node.accounts.known
 
     def quick(account: StoredAccount) -> str:
-        digests = known.of(account) if session.security.rights is None else None
+        digests = known.of(account) if session.security.granted_privileges is None else None
         return f"*{digests.native.hex().upper()}" if digests is not None else ""
 
     return quick

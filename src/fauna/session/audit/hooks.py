@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 _DENIED: Final = frozenset({1044, 1045, 1142, 1143, 1227, 1370, 1410, 1698})
 """Errors of who lacks a privilege."""
 _ROWS: Final = ("SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "(", "LOAD", "VALUES")
-_RIGHTS: Final = (
+_ACCOUNT_STATEMENTS: Final = (
     ast.SetPassword, account_ast.CreateUser, account_ast.AlterUser, account_ast.DropUser, account_ast.RenameUser,
     account_ast.CreateRole, account_ast.DropRole, account_ast.Grant, account_ast.Revoke, account_ast.RevokeAll,
     account_ast.GrantProxy, account_ast.RevokeProxy, account_ast.GrantRole, account_ast.RevokeRole,
@@ -127,7 +127,7 @@ def _shreds_by_secret(session: State, call: ast.CallProcedure) -> bool:
 
 
 def _event_of(statement: ast.Statement) -> str:
-    if isinstance(statement, _RIGHTS):
+    if isinstance(statement, _ACCOUNT_STATEMENTS):
         return DCL
     if isinstance(statement, DDL_STATEMENTS):
         return DDL

@@ -8,7 +8,7 @@ from fauna.access.acl import PUBLIC, Name
 from fauna.access.privileges import RequiredPrivilege
 from fauna.access.subjects import GOVERNING
 from fauna.catalog.schema import Catalog, Secret, Table
-from fauna.ddl.planned import DdlContext, DefinerRights, SelectedColumn
+from fauna.ddl.planned import DdlContext, DefinerPrivileges, SelectedColumn
 from fauna.errors import error
 from fauna.ir.operations import Converted
 from fauna.parser import ast
@@ -62,7 +62,7 @@ def ddl_context(session: State) -> DdlContext:
         must_be_setting=must_variable,
         words=lambda: rules_of_new_keys(session),
         row_ids=session.node.numbers.row_ids,
-        rights=DefinerRights(
+        granted_privileges=DefinerPrivileges(
             must_govern=lambda table: must_hold(session, [RequiredPrivilege(each, table.schema, table.name) for each in GOVERNING]),
             grantee=lambda name: grantee(session, name),
             must_have_master_key=session.node.secrets.open,

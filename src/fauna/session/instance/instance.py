@@ -127,8 +127,8 @@ class Node:
         self.sessions.counters.offloaded_count = lambda: storage.shards[0].count_offloaded
         self.event_runs = EventRuns()
         self.functions = ProgramFunctions()
-        self.audit: Trail = Trail(storage, settings.audit_retention, self.sessions.ask_rights)
-        self.accounts.published = self.sessions.ask_rights
+        self.audit: Trail = Trail(storage, settings.audit_retention, self.sessions.refresh_privileges)
+        self.accounts.published = self.sessions.refresh_privileges
         self.verifier = Verifier(directory.path)
 
     @property

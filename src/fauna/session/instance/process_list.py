@@ -40,7 +40,7 @@ class Connected(Protocol):
     variables: SessionVariables
     watch: Watch
 
-    def ask_rights(self) -> None: ...
+    def refresh_privileges(self) -> None: ...
     def interrupt(self) -> None: ...
     def close(self) -> None: ...
 
@@ -121,7 +121,7 @@ class Sessions:
         session.interrupt()
         if not query_only:
             session.killed = session.security.held_back = True
-            session.ask_rights()  # a reader thread that has its socket answers no more
+            session.refresh_privileges()  # a reader thread that has its socket answers no more
             session.client.disconnect()
 
     def count_of(self, account: Name) -> int:
@@ -133,12 +133,12 @@ class Sessions:
         for session in list(self._by_id.values()):
             if session.security.account == before:
                 session.security.renamed(after)
-                session.ask_rights()
+                session.refresh_privileges()
 
-    def ask_rights(self) -> None:
+    def refresh_privileges(self) -> None:
         """Accounts have changed: each session may do what its own may do now."""
         for session in list(self._by_id.values()):
-            session.ask_rights()
+            session.refresh_privileges()
 
     def statistics(self) -> str:
         """What COM_STATISTICS answers."""

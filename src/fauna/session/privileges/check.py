@@ -27,30 +27,30 @@ ALLOWED_MAX: Final = 4096
 
 def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
     """Errors 1142, 1143, 1356: the session may not run the plan that needs this."""
-    rights = session.security.rights
-    if rights is not None and requirements in rights.allowed:
-        requirements.held_by = rights
+    granted_privileges = session.security.granted_privileges
+    if granted_privileges is not None and requirements in granted_privileges.allowed:
+        requirements.held_by = granted_privileges
         return
-    if rights is not None:
+    if granted_privileges is not None:
         must_hold(session, requirements.tables)
     for view in requirements.views:
         if view.definer:
             _must_have_definer(session, view.definer)
-        whose = rights if not view.definer else session.node.accounts.acl.rights_of_definer(view.definer)
+        whose = granted_privileges if not view.definer else session.node.accounts.acl.definer_privileges(view.definer)
         if whose is not None and whose.first_lacking(view.requirements) is not None:
             raise error("VIEW_INVALID", view.schema, view.name)
         # A function that the definer has put into the view must not be handed what only the reader may decrypt.
         if requirements.calls and whose is not None and any(whose.lacks(requirement) and not lacks(session, requirement) for requirement in view.secrets):
             raise error("VIEW_INVALID", view.schema, view.name)
-    if rights is not None:
+    if granted_privileges is not None:
         must_hold(session, requirements.columns)
         must_keep_masks(session, requirements.copies)
     if not requirements.views:
-        requirements.held_by = rights
-        if rights is not None:
-            if len(rights.allowed) >= ALLOWED_MAX:
-                rights.allowed.clear()
-            rights.allowed.add(requirements)
+        requirements.held_by = granted_privileges
+        if granted_privileges is not None:
+            if len(granted_privileges.allowed) >= ALLOWED_MAX:
+                granted_privileges.allowed.clear()
+            granted_privileges.allowed.add(requirements)
 
 
 def must_keep_masks(session: State, copies: Iterable[tuple[RequiredPrivilege, RequiredPrivilege]]) -> None:
@@ -83,8 +83,8 @@ def may_name(session: State, requirements: RequiredPrivileges) -> None:
 
 def must_hold(session: State, requirements: Sequence[RequiredPrivilege]) -> None:
     """The error for the first that the session lacks."""
-    if session.security.rights is not None:
-        denied_errors.must_hold(session.security.rights, requirements, _who(session))
+    if session.security.granted_privileges is not None:
+        denied_errors.must_hold(session.security.granted_privileges, requirements, _who(session))
 
 
 def _who(session: State) -> Who:
@@ -103,8 +103,8 @@ def refusal_of_failed(
 ) -> SqlError | None:
     """What is told instead of why `statement` cannot be planned: who lacks a privilege on a table, or has it on some columns,
     learns nothing of the others.  ask: what would have checked the plan, so that the refusal is the same."""
-    rights = session.security.rights
-    if rights is None:
+    granted_privileges = session.security.granted_privileges
+    if granted_privileges is None:
         return None
     found = context.needed
     known = {(requirement.database, requirement.table) for requirement in found.tables}

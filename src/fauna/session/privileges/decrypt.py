@@ -9,5 +9,5 @@ from fauna.session.state import State
 
 def may_decrypt(session: State, database: str = "", table: str = "", column: str = "") -> bool:
     """Whether who runs the statement has the DECRYPT right on the column; without names, on everything."""
-    rights = session.security.rights
-    return rights is None or not rights.lacks(RequiredPrivilege(DECRYPT, database, table, (column,) if column else None))
+    granted_privileges = session.security.granted_privileges
+    return granted_privileges is None or not granted_privileges.lacks(RequiredPrivilege(DECRYPT, database, table, (column,) if column else None))

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from fauna.access.acl import NO_RIGHTS, ROOT, AclSnapshot
+from fauna.access.acl import NO_PRIVILEGES, ROOT, AclSnapshot
 from fauna.catalog.schema import View
 from fauna.errors import SqlError, error
 from fauna.parser import ast
@@ -44,7 +44,7 @@ def with_kept_clauses(session: State, statement: ast.CreateView) -> ast.CreateVi
 
 def must_exist(acl: AclSnapshot, definer: str) -> None:
     """Error 1449."""
-    if acl.rights_of_definer(definer) is NO_RIGHTS:
+    if acl.definer_privileges(definer) is NO_PRIVILEGES:
         user, _, host = definer.rpartition("@")
         if acl.find(user, host) is None:
             raise error("NO_SUCH_USER", user, host)
@@ -75,4 +75,4 @@ def in_the_name_of(session: State, definer: str) -> Iterator[None]:
 def act_as(session: State, principal: Principal) -> None:
     if principal != session.security.principal:
         session.security.switch(principal, None, None)
-        session.ask_rights()
+        session.refresh_privileges()

@@ -199,9 +199,9 @@ def create_trigger(session: State, statement: CreateTrigger) -> Iterator[Require
 
 def drop_trigger(session: State, statement: DropTrigger) -> Iterator[RequiredPrivilege]:
     """An account without any privilege in the database does not learn which triggers exist."""
-    schema, rights = _schema(session, statement.trigger), session.security.rights
+    schema, granted_privileges = _schema(session, statement.trigger), session.security.granted_privileges
     found = session.catalog.trigger(schema, statement.trigger.name)
-    if rights is not None and not sees_database(rights, schema):
+    if granted_privileges is not None and not sees_database(granted_privileges, schema):
         yield RequiredPrivilege("TRIGGER", schema, statement.trigger.name)
     elif found is not None:
         yield RequiredPrivilege("TRIGGER", found[0].schema, found[0].name)

@@ -56,12 +56,12 @@ def show(session: State, statement: ast.Show) -> Iterator[RequiredPrivilege]:
     elif what == "EVENTS":
         yield RequiredPrivilege("EVENT", _database(session, statement.database))
     elif what in _IN_DATABASE:
-        database, rights = _database(session, statement.database), session.security.rights
-        if rights is not None and database.lower() != INFORMATION_SCHEMA and not may_list(rights, database):
+        database, granted_privileges = _database(session, statement.database), session.security.granted_privileges
+        if granted_privileges is not None and database.lower() != INFORMATION_SCHEMA and not may_list(granted_privileges, database):
             raise error("DBACCESS_DENIED", *session.security.effective, database)
     elif what == "CREATE DATABASE":
         client = Name(session.security.effective.user, session.client.host)
-        must_see(session.security.rights, client, _database(session, statement.database))
+        must_see(session.security.granted_privileges, client, _database(session, statement.database))
     elif what not in _FILTERED and what not in _PUBLIC and what in ANSWERED:
         raise error("SPECIFIC_ACCESS_DENIED", "ALL PRIVILEGES")  # it has declared nothing
 
@@ -72,7 +72,7 @@ def describe(session: State, statement: ast.Describe) -> Iterator[RequiredPrivil
 
 def _columns(session: State, name: tuple[str, str]) -> Iterator[RequiredPrivilege]:
     """What is granted on the very table will do, whatever it is."""
-    if session.security.rights is not None and not _is_free(session, *name) and not is_granted(session.security.rights, *name):
+    if session.security.granted_privileges is not None and not _is_free(session, *name) and not is_granted(session.security.granted_privileges, *name):
         yield RequiredPrivilege("SELECT", *name)
 
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from fauna.access.history_privileges import need_of_past
-from fauna.access.privileges import Rights
+from fauna.access.privileges import GrantedPrivileges
 from fauna.access.subjects import Reader
 from fauna.catalog.schema import Table
 from fauna.changes import event as events
@@ -45,7 +45,7 @@ class RowSight:
     def __init__(self, session: State) -> None:
         self._session = session
         self._scope = -1
-        self._rights: Rights | None = None
+        self._granted_privileges: GrantedPrivileges | None = None
         self._tables: dict[int, _Visible] = {}  # by the id of a table, which the entry keeps alive
 
     def sees(self, table: Table, row: Mapping[str, Stored]) -> bool:
@@ -93,16 +93,16 @@ class RowSight:
 
     def _visible(self, table: Table) -> _Visible:
         session = self._session
-        key, rights = session.current_scope().key, session.security.rights
-        if key != self._scope or rights is not self._rights:
-            self._scope, self._rights, self._tables = key, rights, {}
+        key, granted_privileges = session.current_scope().key, session.security.granted_privileges
+        if key != self._scope or granted_privileges is not self._granted_privileges:
+            self._scope, self._granted_privileges, self._tables = key, granted_privileges, {}
         found = self._tables.get(id(table))
         if found is None:
-            found = _Visible(table, True, None, frozenset()) if rights is None else self._restricted(table, rights)
+            found = _Visible(table, True, None, frozenset()) if granted_privileges is None else self._restricted(table, granted_privileges)
             self._tables[id(table)] = found
         return found
 
-    def _restricted(self, table: Table, rights: Rights) -> _Visible:
+    def _restricted(self, table: Table, granted_privileges: GrantedPrivileges) -> _Visible:
         session = self._session
         with self._in_this_thread():
             fate = fate_of(session, table, session.scope.catalog)
@@ -111,7 +111,7 @@ class RowSight:
         hidden.update(() if may_decrypt(now.schema, now.name, "") else now.dropped_secrets)
         masked = frozenset([each.name for each in table.columns if each.number in hidden and not each.secret])
         plan = sight_plan(bind_context(session, SlotTypes()), table, now)
-        return _Visible(table, not rights.lacks(need_of_past(fate)), plan, masked)
+        return _Visible(table, not granted_privileges.lacks(need_of_past(fate)), plan, masked)
 
 
 def must_read_past(session: State, then: Table) -> Table:

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from fauna.access.accounts import Accounts
-from fauna.access.acl import NO_RIGHTS, Name, AclSnapshot
-from fauna.access.privileges import Rights
+from fauna.access.acl import NO_PRIVILEGES, Name, AclSnapshot
+from fauna.access.privileges import GrantedPrivileges
 from fauna.access.subjects import Reader
 from fauna.session.client_info import ClientInfo
 from fauna.session.privileges.account_rules import is_held_back
@@ -28,7 +28,7 @@ class SecurityContext:
     definer      see Principal
     role         see Principal
     held_back    something is asked before each statement: it was killed, its password is expired, or its statements are counted
-    rights       what the principal may do now; None: everything, and nothing need be asked
+    granted_privileges       what the principal may do now; None: everything, and nothing need be asked
     audited      its reads and writes may have to be recorded
     may_decrypt  whether it sees what a column holds, given its database, table and name
     policy_for   the principal for which a row policy is calling a stored function; None outside of such a call
@@ -43,7 +43,7 @@ class SecurityContext:
         self.account: Name = client.account or accounts.owner(client.user, client.host)
         self.role: str = ""
         self.definer: str = ""
-        self.rights: Rights | None = None
+        self.granted_privileges: GrantedPrivileges | None = None
         self.held_back = False
         self.audited = False
         self.may_decrypt: Callable[[str, str, str], bool]
@@ -82,11 +82,11 @@ class SecurityContext:
             return self.principal
         return Principal(definer, self.role if self.role and self._account_of(definer) == self.effective else "")
 
-    def switch(self, principal: Principal, rights: Rights | None, acl: AclSnapshot | None) -> None:
-        """Act as `principal`.  `rights`, its privileges in `acl`, are used only if that is still the current snapshot."""
+    def switch(self, principal: Principal, granted_privileges: GrantedPrivileges | None, acl: AclSnapshot | None) -> None:
+        """Act as `principal`.  `granted_privileges`, its privileges in `acl`, are used only if that is still the current snapshot."""
         with self._lock:
             self.definer, self.role = principal
-            self.rights = rights if acl is self._accounts.acl else self._rights()
+            self.granted_privileges = granted_privileges if acl is self._accounts.acl else self._granted_privileges()
 
     def renamed(self, name: Name) -> None:
         """Follow RENAME USER, after which the old name is missing as if it had been dropped."""
@@ -103,16 +103,16 @@ class SecurityContext:
                 self.held_back = killed or (account is not None and is_held_back(account.document.options))
                 if account is None and self._dropped_in is None:
                     self._dropped_in = acl
-            self.rights = self._rights()
+            self.granted_privileges = self._granted_privileges()
         self.audited = self._is_audited()
 
-    def _rights(self) -> Rights | None:
+    def _granted_privileges(self) -> GrantedPrivileges | None:
         acl = self._accounts.acl
         if self.definer:
-            return acl.rights(self.effective, self.role) if self.role else acl.rights_of_definer(self.definer)
+            return acl.granted_privileges(self.effective, self.role) if self.role else acl.definer_privileges(self.definer)
         if self._client.account is None:
             return None
-        return acl.rights(self.account, self.role) if self._dropped_in is None else NO_RIGHTS
+        return acl.granted_privileges(self.account, self.role) if self._dropped_in is None else NO_PRIVILEGES
 
     def reader(self) -> Reader:
         """Whose rows it may see now."""

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import Final
 
 from fauna.access.acl import Name
-from fauna.access.privileges import Rights
+from fauna.access.privileges import GrantedPrivileges
 from fauna.access.visibility import may_use
 from fauna.errors import error
 
 INFORMATION_SCHEMA: Final = "information_schema"
 
 
-def must_see(rights: Rights | None, account: Name, database: str) -> None:
+def must_see(granted_privileges: GrantedPrivileges | None, account: Name, database: str) -> None:
     """Error 1044 for a database on which the account has been granted nothing, be there one or not."""
-    if rights is not None and database.lower() != INFORMATION_SCHEMA and not may_use(rights, database):
+    if granted_privileges is not None and database.lower() != INFORMATION_SCHEMA and not may_use(granted_privileges, database):
         raise error("DBACCESS_DENIED", *account, database)

@@ -48,5 +48,5 @@ class _Sight:
             self._rows = RowSight(self._session)
         if self._acl is not self._node.accounts.acl:  # nobody else tells it of changed accounts
             self._acl = self._node.accounts.acl
-            self._session.ask_rights()
+            self._session.refresh_privileges()
         return self._rows.told(event)

@@ -9,7 +9,7 @@ from fauna.session.privileges.security_context import Principal
 from fauna.session.routines.linked import Surroundings
 
 if TYPE_CHECKING:
-    from fauna.access.privileges import Rights
+    from fauna.access.privileges import GrantedPrivileges
     from fauna.session.plan_scope import PlanScope
     from fauna.session.state import State
 
@@ -41,7 +41,7 @@ class Hop(NamedTuple):
     origin: PlanScope
     acl: object
     scope: PlanScope
-    rights: Rights | None
+    granted_privileges: GrantedPrivileges | None
     audited: bool
 
 
@@ -60,7 +60,7 @@ def exchange(session: State, other: Inside) -> Inside:
     if isinstance(known, Hop) and known.origin is origin and known.acl is acl:
         session.database = other.database
         values.update(zip(OWN, other.settings, strict=True))
-        security.switch(other.principal, known.rights, acl)
+        security.switch(other.principal, known.granted_privileges, acl)
         security.audited = known.audited
         session.scope, session.diagnostics.reusable = known.scope, None
         return present
@@ -68,13 +68,13 @@ def exchange(session: State, other: Inside) -> Inside:
         must_exist(acl, other.principal.definer)
     session.database = other.database
     values.update(zip(OWN, other.settings, strict=True))
-    rights, audited = security.rights, security.audited
+    granted_privileges, audited = security.granted_privileges, security.audited
     act_as(session, other.principal)
     session.scope_changed()
     if is_current:
         scope = session.current_scope()
         if len(hops) >= _HOPS_MAX:
             hops.clear()
-        hops[other] = Hop(origin, acl, scope, security.rights, security.audited)
-        hops[present] = Hop(scope, acl, origin, rights, audited)
+        hops[other] = Hop(origin, acl, scope, security.granted_privileges, security.audited)
+        hops[present] = Hop(scope, acl, origin, granted_privileges, audited)
     return present

@@ -103,7 +103,7 @@ def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
 
 def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
     """The only value of the only row."""
-    if plan.requirements.held_by is not session.security.rights:
+    if plan.requirements.held_by is not session.security.granted_privileges:
         must_hold_all(session, plan.requirements)
     if plan.requirements.outputs or plan.requirements.assigns:
         session.statement.takes = True

@@ -76,7 +76,7 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
         session.must_be_writable()
     if kind.anew:
         session.new_context(storing=False)
-    if session.security.rights is not None:
+    if session.security.granted_privileges is not None:
         must_hold(session, tuple(kind.requirements(session, statement)))
     if kind.writes and table_access.is_restricted(session):
         table_access.check_statement(session, statement, kind.requirements(session, statement))

@@ -46,7 +46,7 @@ def info_context(session: State) -> InfoContext:
     node, reader = session.node, session.security.reader()
     only_of = session.security.effective.user if session.security.definer else session.client.user
     return InfoContext(
-        session.catalog if session.security.rights is None else seen_by(session.security.rights, session.catalog),
+        session.catalog if session.security.granted_privileges is None else seen_by(session.security.granted_privileges, session.catalog),
         session.security.effective,
         session.database,
         _Statistics(session, reader),
@@ -61,7 +61,7 @@ def info_context(session: State) -> InfoContext:
         next_auto_increment=partial(_next_auto_increment, session),
         user_variables=lambda: [(name, *kept) for name, kept in session.variables.user_defined.items()],
         names_of=node.names.of,
-        rights=session.security.rights,
+        granted_privileges=session.security.granted_privileges,
         is_hidden=lambda name: session.storage.catalog.database(name) is not None,
         last_executed=node.event_runs.last_executed,
         transactions=partial(open_transactions, session),

@@ -10,12 +10,12 @@ from fauna.parser import ast
 from fauna.sql.bind.scope import Place, Scope, ScopeSource, visible_columns
 
 
-def merge_columns(join: ast.Join, lefts: Sequence[ScopeSource], rights: Sequence[ScopeSource]) -> list[tuple[Typed, Typed]]:
+def merge_columns(join: ast.Join, lefts: Sequence[ScopeSource], granted_privileges: Sequence[ScopeSource]) -> list[tuple[Typed, Typed]]:
     """Make one column of each pair that the join compares, and return the pairs.
 
     `*` shows the common columns first, then the others of the left side, then those of the right.  A RIGHT JOIN is the LEFT JOIN
     with its sides exchanged."""
-    first, second = visible_columns(lefts), visible_columns(rights)
+    first, second = visible_columns(lefts), visible_columns(granted_privileges)
     if join.kind == "RIGHT":
         first, second = second, first
     names = list(join.using)
@@ -27,7 +27,7 @@ def merge_columns(join: ast.Join, lefts: Sequence[ScopeSource], rights: Sequence
         source.hidden.add(name)
     joined = [place for place in first if _name(place).lower() in pairs]
     joined += [place for place in (*first, *second) if _name(place).lower() not in pairs]
-    for source in (*lefts, *rights):
+    for source in (*lefts, *granted_privileges):
         source.joined = joined
     nodes = [(_node(kept), _node(other)) for kept, other in pairs.values()]
     return [(other, kept) for kept, other in nodes] if join.kind == "RIGHT" else nodes

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from fauna.access.acl import NOBODY, AclSnapshot
-from fauna.access.privileges import RequiredPrivilege, Rights
+from fauna.access.privileges import RequiredPrivilege, GrantedPrivileges
 from fauna.access.visibility import on_column, sees_all_tables, sees_column, sees_constraints
 from fauna.catalog.events import Event
 from fauna.catalog.schema import Catalog, Procedure, Table, View
@@ -90,7 +90,7 @@ class InfoContext:
     acl            all accounts and roles
     wanted            only rows of these are: a hint, rows of others may come too
     names_of          the names of a catalog, which may be kept
-    rights            of who asks; None: everything
+    granted_privileges            of who asks; None: everything
     is_hidden         whether there is a database of this name that is not in `catalog`
     last_executed     when an event ran last, since the server's start
     transactions      those that are open
@@ -112,7 +112,7 @@ class InfoContext:
     wanted: Wanted = ALL
     next_auto_increment: Callable[[Table], int] = _no_number
     names_of: Callable[[Catalog], Names] = Names
-    rights: Rights | None = None
+    granted_privileges: GrantedPrivileges | None = None
     is_hidden: Callable[[str], bool] = lambda name: False
     last_executed: Callable[[Event], str | None] = lambda event: None
     user_variables: Callable[[], Iterable[tuple[str, SqlType, Stored]]] = lambda: ()
@@ -122,11 +122,11 @@ class InfoContext:
     @property
     def sees_accounts(self) -> bool:
         """Whether it may know of those of others."""
-        return self.rights is None or not self.rights.lacks(RequiredPrivilege("SELECT", "mysql"))
+        return self.granted_privileges is None or not self.granted_privileges.lacks(RequiredPrivilege("SELECT", "mysql"))
 
     def sees_processes(self) -> bool:
         """Whether it may know what others do."""
-        return self.rights is None or not self.rights.lacks(RequiredPrivilege("PROCESS"))
+        return self.granted_privileges is None or not self.granted_privileges.lacks(RequiredPrivilege("PROCESS"))
 
     def narrowed(self, wanted: Wanted, columns: Collection[str]) -> InfoContext:
         """columns: of COUNTED and NUMBERED those that are looked at; the others are not worked out."""
@@ -147,23 +147,23 @@ class InfoContext:
 
     def sees_text(self, view: View) -> bool:
         requirements = [RequiredPrivilege(privilege, view.schema, view.name, ()) for privilege in ("SELECT", "SHOW VIEW")]
-        return self.rights is None or self.rights.first_lacking(requirements) is None
+        return self.granted_privileges is None or self.granted_privileges.first_lacking(requirements) is None
 
     def sees_key(self, schema: str, table: str, columns: Iterable[str]) -> bool:
         """One is told of a key when one may do something with each of its columns."""
-        return self.rights is None or all(sees_column(self.rights, schema, table, column) for column in columns)
+        return self.granted_privileges is None or all(sees_column(self.granted_privileges, schema, table, column) for column in columns)
 
     def sees_constraints(self, schema: str, table: str) -> bool:
-        return self.rights is None or sees_constraints(self.rights, schema, table)
+        return self.granted_privileges is None or sees_constraints(self.granted_privileges, schema, table)
 
     def sees_checks(self, schema: str) -> bool:
-        return self.rights is None or sees_all_tables(self.rights, schema)
+        return self.granted_privileges is None or sees_all_tables(self.granted_privileges, schema)
 
     def on_column(self, schema: str, table: str, column: str) -> str:
         """What may be done with it, as COLUMNS and SHOW FULL COLUMNS say; "": it is not told of."""
-        if self.rights is None:
+        if self.granted_privileges is None:
             return ALL_ON_COLUMN
-        return ",".join(on_column(self.rights, schema, table, column)).lower()
+        return ",".join(on_column(self.granted_privileges, schema, table, column)).lower()
 
     @property
     def names(self) -> Names:

@@ -68,7 +68,7 @@ def tables(context: InfoContext, own: Mapping[str, tuple[ResultColumn, ...]]) ->
     listed = [(SCHEMA, name) for name in own if context.wanted.own_table(name)] if context.wanted.own else []
     if context.wanted.fauna:
         listed = [(fauna_schema.SCHEMA, name) for name in fauna_schema.COLUMNS]
-    if context.wanted.mysql and (context.rights is None or sees_all_tables(context.rights, mysql_tables.SCHEMA)):
+    if context.wanted.mysql and (context.granted_privileges is None or sees_all_tables(context.granted_privileges, mysql_tables.SCHEMA)):
         listed = [(mysql_tables.SCHEMA, name) for name in mysql_tables.COLUMNS if context.wanted.own_table(name)]
     for schema, name in listed:
         yield (

@@ -69,4 +69,4 @@ def event_rows(context: InfoContext) -> Iterator[Row]:
 
 
 def may_know(context: InfoContext, privilege: str, schema: str, table: str = "") -> bool:
-    return context.rights is None or not context.rights.lacks(RequiredPrivilege(privilege, schema, table))
+    return context.granted_privileges is None or not context.granted_privileges.lacks(RequiredPrivilege(privilege, schema, table))

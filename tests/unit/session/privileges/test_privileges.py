@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.privileges import Grants, Rights
+from fauna.access.privileges import Grants, GrantedPrivileges
 from fauna.errors import SqlError
 from fauna.session.session import Session
 from tests.unit.session.conftest import Open
@@ -35,7 +35,7 @@ def may(session: Session, **privileges: str) -> None:
     for name, held in privileges.items():
         table, _, column = name.partition("_")
         (columns if column else tables)[("d", table, column) if column else ("d", table)] = frozenset(held.split(", "))
-    session.security.rights = Rights((Grants(tables=tables, columns=columns),))  # type: ignore[arg-type]
+    session.security.granted_privileges = GrantedPrivileges((Grants(tables=tables, columns=columns),))  # type: ignore[arg-type]
 
 
 def answer(session: Session, text: str) -> tuple[int, str]:
@@ -163,9 +163,9 @@ def test_a_plan_is_looked_at_once_for_each_account(open_session: Open, monkeypat
     one, another = open_session(), open_session()
     run_on(one, TABLES[0])
     asked = []
-    monkeypatch.setattr(Rights, "lacks", lambda rights, need: bool(asked.append(need)))
+    monkeypatch.setattr(GrantedPrivileges, "lacks", lambda granted_privileges, need: bool(asked.append(need)))
     for session in (one, another):
-        session.security.rights = Rights((Grants(),))
+        session.security.granted_privileges = GrantedPrivileges((Grants(),))
     for _ in range(9):
         for session in (one, another):
             run_on(session, "SELECT v FROM t WHERE id = 1")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.privileges import Grants, Rights
+from fauna.access.privileges import Grants, GrantedPrivileges
 from fauna.errors import SqlError
 from fauna.session.call.system_procedures import NAMES
 from fauna.session.session import Session
@@ -57,12 +57,12 @@ def test_every_procedure_is_listed() -> None:
 
 @pytest.mark.parametrize("call", CALLS)
 def test_who_has_been_granted_nothing(session: Session, call: str) -> None:
-    session.security.rights = Rights(())
+    session.security.granted_privileges = GrantedPrivileges(())
     assert told(session, call) == CALLS[call]
 
 
 def test_execute_on_the_procedure_will_do(session: Session) -> None:
-    session.security.rights = Rights((Grants(routines={("fauna", "PROCEDURE", "shards_status"): frozenset({"EXECUTE"})}),))
+    session.security.granted_privileges = GrantedPrivileges((Grants(routines={("fauna", "PROCEDURE", "shards_status"): frozenset({"EXECUTE"})}),))
     assert told(session, "shards_status()") == ""
     assert told(session, "shards_stop()") == ON_SERVER.format("SUPER")
 
@@ -70,8 +70,8 @@ def test_execute_on_the_procedure_will_do(session: Session) -> None:
 @pytest.mark.parametrize("table", ["blocks", "changes", "checkpoints", "follower", "shards", "transactions"])
 def test_tables_of_fauna_take_select(open_session: Open, table: str) -> None:
     session = open_session()
-    session.security.rights = Rights((Grants(databases={"d": frozenset({"SELECT"})}),))
+    session.security.granted_privileges = GrantedPrivileges((Grants(databases={"d": frozenset({"SELECT"})}),))
     with pytest.raises(SqlError, match=f"SELECT command denied to user 'root'@'localhost' for table `fauna`.`{table}`"):
         run_on(session, f"SELECT COUNT(*) FROM fauna.{table}")
-    session.security.rights = Rights((Grants(tables={("fauna", table): frozenset({"SELECT"})}),))
+    session.security.granted_privileges = GrantedPrivileges((Grants(tables={("fauna", table): frozenset({"SELECT"})}),))
     assert len(list(run_on(session, f"SELECT COUNT(*) FROM fauna.{table}").rows)) == 1

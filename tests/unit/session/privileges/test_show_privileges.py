@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fauna.access.privileges import Rights
+from fauna.access.privileges import GrantedPrivileges
 from fauna.errors import SqlError
 from fauna.parser import ast
 from fauna.session.privileges import required_show
@@ -23,7 +23,7 @@ FREE = {
 
 
 def test_who_has_been_granted_nothing(session: Session) -> None:
-    session.security.rights = Rights(())
+    session.security.granted_privileges = GrantedPrivileges(())
     free = set()
     for what in {*listings._LISTS, *listings._FORMS}:
         statement = ast.Show(what, table=ast.TableName("t", "d"), database="d")
