@@ -45,7 +45,7 @@ _BYTES_MAX: Final = 4 << 20
 """How large a batch is when it is given out before it is full."""
 
 
-Sight = Callable[[Told], Told | None]
+EventFilter = Callable[[Told], Told | None]
 
 
 def _all(told: Told) -> Told | None:
@@ -89,7 +89,7 @@ class ChangeSource:
         self._lock = threading.Lock()
 
     def open(
-        self, position: str | None = None, tables: Sequence[str] = (), *, whole: bool = True, sight: Sight = _all
+        self, position: str | None = None, tables: Sequence[str] = (), *, whole: bool = True, visible: EventFilter = _all
     ) -> ChangeReader:
         """A reader of what comes after `position`, or from now on; of the `tables` ('database.table'), or of all.
 
@@ -99,9 +99,9 @@ class ChangeSource:
         What retention has removed is left out from 'start', and otherwise, unless `whole` is False, error 1236 when it is met:
         whoever goes on from somewhere would not know that something is missing.
 
-        sight: what the reader may see of an event"""
+        visible: what the reader may see of an event"""
         with _told_as_errors():
-            return ChangeReader(self, position, tables, whole=whole, sight=sight)
+            return ChangeReader(self, position, tables, whole=whole, visible=visible)
 
     def definitions(self, chains: Sequence[Blocks], heights: Sequence[int]) -> TableDefinitions:
         """The definitions once each shard has the blocks up to its height."""
@@ -174,7 +174,7 @@ class ChangeReader:
     """One place in the stream, moving forward.  For one thread at a time."""
 
     def __init__(
-        self, source: ChangeSource, begin: str | None, tables: Sequence[str], *, whole: bool = True, sight: Sight = _all
+        self, source: ChangeSource, begin: str | None, tables: Sequence[str], *, whole: bool = True, visible: EventFilter = _all
     ) -> None:
         self._source = source
         self._begin_text = begin or position_of.NOW
@@ -184,7 +184,7 @@ class ChangeReader:
         self._telling: Iterator[Told] | None = None
         self._telling_us = 0
         self._has_more = True
-        self._sight = sight
+        self._visible = visible
         try:
             self._open_chains()
             self._settle()
@@ -279,7 +279,7 @@ class ChangeReader:
                     removed = f"retention has removed changes of {told.table.schema}.{told.table.name} that come after it"
                     raise error("WRONG_POSITION", self._begin_text, f"{removed}; begin later, or at 'start' with what is left")
                 continue
-            seen = self._sight(told)
+            seen = self._visible(told)
             text = seen.json(self._source.name, str(self._at)) if seen is not None else None
             if text is not None:
                 events.append(ChangeEvent(str(self._at), text))

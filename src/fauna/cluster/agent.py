@@ -17,7 +17,7 @@ from fauna.cluster.failover.gtid import first_of, position_of
 from fauna.cluster.failover.heartbeat import LifeSign
 from fauna.cluster.failover.leader_election import LEASE_S, Mandate
 from fauna.cluster.failover.observer import Node, Outlook
-from fauna.cluster.failover.topology_watcher import Sight
+from fauna.cluster.failover.topology_watcher import TopologyWatcher
 from fauna.cluster.mariadb.clone import RESTORED, pieces, replace_with
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.sql import InDoubt
@@ -52,9 +52,9 @@ class Agent:
         self.is_quiet: Callable[[], bool] = lambda: True
         self._peers = peers
         self._wake = threading.Event()
-        self._sight = Sight(coordinator, self._wake.set)
+        self._watcher = TopologyWatcher(coordinator, self._wake.set)
         self._life = LifeSign(coordinator, node.name)
-        self._outlook = Outlook(node, server, self._sight, self.promises, self._life.lives)
+        self._outlook = Outlook(node, server, self._watcher, self.promises, self._life.lives)
         self.mandate = Mandate(
             coordinator, node.name, gate.extend, lambda epoch: _all_confirm(peers, self._outlook.others(), epoch), self.shut
         )
@@ -92,7 +92,7 @@ class Agent:
         self.mandate.close()
         self.server.process.stop()
         self._life.end()
-        self._sight.close()
+        self._watcher.close()
         self._peers.close()
 
     def _do(self, action: Action) -> None:

@@ -35,7 +35,7 @@ from fauna.server.standalone import Backend, first_start, prepare_process, start
 from fauna.serving.ports import Ports
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Node
-from fauna.session.privileges.visible_changes import SeenChanges
+from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
 from fauna.session.variables import SERVER_VERSION
 from fauna.settings import Settings
@@ -64,7 +64,7 @@ WAIT_S = 30.0
 
 
 class _Backend(Backend):
-    def change_source(self, user: str, host: str) -> SeenChanges | None:
+    def change_source(self, user: str, host: str) -> VisibleChanges | None:
         """The chain here has this node's accounts alone."""
         return None
 

@@ -36,7 +36,7 @@ from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Node
 from fauna.session.long_planning import supervise_planning
 from fauna.session.privileges.account_rules import is_expired, refusal
-from fauna.session.privileges.visible_changes import SeenChanges
+from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
 from fauna.session.status.global_counters import Counters
 from fauna.session.variables import SERVER_VERSION
@@ -135,9 +135,9 @@ class Backend:
         """Somebody could not log in."""
         self._node.audit.refused(user, host, problem.errno)
 
-    def change_source(self, user: str, host: str) -> SeenChanges | None:
+    def change_source(self, user: str, host: str) -> VisibleChanges | None:
         chain = self._node.chain
-        return SeenChanges(self._node, chain.changes, user, host) if chain is not None else None
+        return VisibleChanges(self._node, chain.changes, user, host) if chain is not None else None
 
 
 def serve(settings: Settings) -> int:

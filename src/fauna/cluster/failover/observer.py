@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from fauna.cluster.failover.decide import CUT_OFF_S, View
 from fauna.cluster.failover.decide import Server as ServerView
 from fauna.cluster.failover.leader_election import LEASE_S
-from fauna.cluster.failover.topology_watcher import Seen, Sight
+from fauna.cluster.failover.topology_watcher import Seen, TopologyWatcher
 from fauna.cluster.identity import Belonging
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.peer_handlers import Promises
@@ -37,7 +37,7 @@ class Outlook:
     rests_until_s  I do not stand before
     """
 
-    def __init__(self, node: Node, server: Server, sight: Sight, promises: Promises, lives: Callable[[str], bool]) -> None:
+    def __init__(self, node: Node, server: Server, watcher: TopologyWatcher, promises: Promises, lives: Callable[[str], bool]) -> None:
         """lives: whether the coordinator says so of an agent."""
         self.fenced: tuple[int, dict[str, int]] = (0, {})
         self.attached = 0
@@ -45,7 +45,7 @@ class Outlook:
         self.rests_until_s = 0.0
         self._node = node
         self._server = server
-        self._sight = sight
+        self._watcher = watcher
         self._promises = promises
         self._lives = lives
         self._seen: Seen = None, None
@@ -73,17 +73,17 @@ class Outlook:
 
     def publish(self, group: Group) -> None:
         """In the place of the one that was seen; an error when that has changed."""
-        if not self._sight.publish(self._seen, group):
+        if not self._watcher.publish(self._seen, group):
             raise FaunaError("the group has changed meanwhile")
-        self._seen = self._sight.seen
+        self._seen = self._watcher.seen
 
     def publish_left(self, group: Group) -> None:
         """The same of who leaves, for whom nothing depends on it."""
-        self._sight.publish(self._seen, group)
+        self._watcher.publish(self._seen, group)
 
     def look(self) -> ServerView:
-        asked = self._sight.holder != ""  # before what it has said
-        self._seen = self._sight.seen
+        asked = self._watcher.holder != ""  # before what it has said
+        self._seen = self._watcher.seen
         group = self.group
         if group is not None:
             self._node.belonging.must_be_of(group)
@@ -101,9 +101,9 @@ class Outlook:
         """server: as it was seen just now; epoch: of my own lease."""
         group = self.group
         return View(
-            self._node.name, group, server, self._sight.holder, epoch,
+            self._node.name, group, server, self._watcher.holder, epoch,
             self.fenced[1] if self.fenced[0] == epoch else {}, self.attached, self.began, self._stands_from_s(),
-            self._down_since_s, self._sight.free_since_s, self._alone_since_s, self._others_live(),
+            self._down_since_s, self._watcher.free_since_s, self._alone_since_s, self._others_live(),
             group is not None and self.placed(group) != group, self._node.member.reader,
         )  # fmt: skip
 

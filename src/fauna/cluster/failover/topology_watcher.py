@@ -18,7 +18,7 @@ _BUSY_S: Final = 0.05
 Seen = tuple[Group | None, Versioned | None]
 
 
-class Sight:
+class TopologyWatcher:
     """seen          the group, None when there has never been one, and how it is stored
     holder        of the lease of who may lead; "" while nobody knows
     free_since_s  since when there has been none, as seen from here
@@ -33,7 +33,7 @@ class Sight:
         self._lock = threading.Lock()  # of whoever changes what is seen
         self._look = threading.Event()
         self._closed = False
-        threading.Thread(target=self._looking, name="sight", daemon=True).start()
+        threading.Thread(target=self._looking, name="topology-watcher", daemon=True).start()
 
     def publish(self, before: Seen, group: Group) -> bool:
         """Replace the group that was seen; False when it has changed meanwhile, or nobody can say."""

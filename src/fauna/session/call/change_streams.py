@@ -24,7 +24,7 @@ from fauna.clock import shown
 from fauna.errors import error, unsupported
 from fauna.result import Result
 from fauna.session.privileges.check import must_hold
-from fauna.session.privileges.row_visibility import RowSight, must_read_past
+from fauna.session.privileges.row_visibility import RowVisibility, must_read_past
 from fauna.sql.convert.timestamp import timestamp_from_utc
 from fauna.sqltypes import CHARS, Kind, MustWait, ResultColumn, Row, SqlType, Stored, datetime_type, varchar
 from fauna.ticket import TimedWait
@@ -108,7 +108,7 @@ def changes(session: State, args: Args) -> Result:
         chain = session.node.chain
         if chain is None:
             raise unsupported("fauna.changes in a database without a chain")
-        reader = chain.changes.open(begin, tables, sight=RowSight(session).told)
+        reader = chain.changes.open(begin, tables, visible=RowVisibility(session).told)
         session.calls.stream = stream = OpenStream(reader, begin, tables)
     try:
         rows = stream.read(session, limit, wait_ms)
@@ -173,9 +173,9 @@ def history(session: State, args: Args) -> Result:
 
 def _seen(session: State, found: row_history.RowHistory) -> Sequence[row_history.Version]:
     """The versions that row policies allow, and that one of these was deleted."""
-    sight, seen, before = RowSight(session), [], False
+    visible, seen, before = RowVisibility(session), [], False
     for version in reversed(found.versions):
-        before = before if version.table is None else sight.sees(version.table, version.stored)
+        before = before if version.table is None else visible.sees(version.table, version.stored)
         if before:
             seen.append(version)
     return seen[::-1]

@@ -20,7 +20,7 @@ from fauna.session.binding import bind_context
 from fauna.session.privileges.check import must_hold
 from fauna.session.system_time import fate_of
 from fauna.sql.bind.context import SlotTypes
-from fauna.sql.bind.row_visibility import sight_plan
+from fauna.sql.bind.row_visibility import visibility_plan
 from fauna.sqltypes import Stored
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ class _Visible(NamedTuple):
     masked: frozenset[str]
 
 
-class RowSight:
+class RowVisibility:
     """Of one session, in its own thread.  The privileges, policies and masks are those that hold when it is asked."""
 
     def __init__(self, session: State) -> None:
@@ -110,7 +110,7 @@ class RowSight:
         hidden = {each.number for each in now.columns if each.secret and not may_decrypt(now.schema, now.name, each.name)}
         hidden.update(() if may_decrypt(now.schema, now.name, "") else now.dropped_secrets)
         masked = frozenset([each.name for each in table.columns if each.number in hidden and not each.secret])
-        plan = sight_plan(bind_context(session, SlotTypes()), table, now)
+        plan = visibility_plan(bind_context(session, SlotTypes()), table, now)
         return _Visible(table, not granted_privileges.lacks(need_of_past(fate)), plan, masked)
 
 

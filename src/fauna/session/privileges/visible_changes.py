@@ -9,14 +9,14 @@ from fauna.access.acl import Name, AclSnapshot
 from fauna.changes.reader import ChangeReader, ChangeSource
 from fauna.changes.transaction_events import Told
 from fauna.session.client_info import ClientInfo
-from fauna.session.privileges.row_visibility import RowSight
+from fauna.session.privileges.row_visibility import RowVisibility
 from fauna.session.session import Session
 
 if TYPE_CHECKING:
     from fauna.session.instance.instance import Node
 
 
-class SeenChanges:
+class VisibleChanges:
     """A source of one user's streams."""
 
     def __init__(self, node: Node, source: ChangeSource, user: str, host: str) -> None:
@@ -25,10 +25,10 @@ class SeenChanges:
         self._client = user, host
 
     def open(self, position: str | None, tables: Sequence[str]) -> ChangeReader:
-        return self._source.open(position, tables, sight=_Sight(self._node, *self._client).told)
+        return self._source.open(position, tables, visible=_VisibilityFilter(self._node, *self._client).told)
 
 
-class _Sight:
+class _VisibilityFilter:
     """That of a session which is made for the first event.  It reads single rows, and holds nothing in between."""
 
     def __init__(self, node: Node, user: str, host: str) -> None:
@@ -36,7 +36,7 @@ class _Sight:
         self._user = user
         self._host = host
         self._session: Session | None = None
-        self._rows: RowSight | None = None
+        self._rows: RowVisibility | None = None
         self._acl: AclSnapshot | None = None
 
     def told(self, event: Told) -> Told | None:
@@ -45,7 +45,7 @@ class _Sight:
             name = account.name if account is not None else Name(self._user, self._host)
             self._session = Session(self._node, ClientInfo(0, self._user, self._host, None, account=name))
             self._node.sessions.closed(self._session)  # it is no connection, to be counted or killed
-            self._rows = RowSight(self._session)
+            self._rows = RowVisibility(self._session)
         if self._acl is not self._node.accounts.acl:  # nobody else tells it of changed accounts
             self._acl = self._node.accounts.acl
             self._session.refresh_privileges()

@@ -99,13 +99,13 @@ NON_UNIQ: Final = 1052
 
 
 @dataclass(frozen=True, slots=True)
-class CteInSight:
+class VisibleCte:
     """cte, ctes: its definition and what was in sight there, to read it as of another time; None if it is recursive."""
 
     sql_name: str
     columns: tuple[OutputColumn, ...]
     cte: ast.Cte | None = None
-    ctes: Mapping[str, CteInSight] = field(default_factory=dict)
+    ctes: Mapping[str, VisibleCte] = field(default_factory=dict)
     body: BoundQuery | None = None
 
 
@@ -114,7 +114,7 @@ class QueryBinder:
     """Binds queries of one statement; `ctes` are the common table expressions in sight, by lower-case name."""
 
     context: BindContext
-    ctes: dict[str, CteInSight] = field(default_factory=dict)
+    ctes: dict[str, VisibleCte] = field(default_factory=dict)
 
     # ── entry ──
 
@@ -152,7 +152,7 @@ class QueryBinder:
                 if isinstance(cte.query, ast.SetOperation) and cte.query.limit is not None:
                     limit, offset = self._limit(cte.query.limit, Scope(parent=parent))
                     body = replace(body, limit=limit, offset=offset)
-                in_sight = CteInSight(sql_name, outputs)
+                visible_cte = VisibleCte(sql_name, outputs)
                 outputs = body.outputs
             else:
                 guards = self.context.guards
@@ -162,18 +162,18 @@ class QueryBinder:
                 else:
                     body = with_hidden_digits(body)
                 outputs = _renamed(body.outputs, cte.columns)
-                in_sight = CteInSight(sql_name, outputs, cte, dict(inner.ctes), body)
+                visible_cte = VisibleCte(sql_name, outputs, cte, dict(inner.ctes), body)
                 body = self.context.searched.with_row_numbers(body)
                 outputs = body.outputs
             bound.append(BoundCte(sql_name, tuple(o.alias for o in outputs), body))
             self.context.locking.ctes[sql_name] = bound[-1]
-            inner.ctes[cte.name.lower()] = in_sight
+            inner.ctes[cte.name.lower()] = visible_cte
         return inner, tuple(bound)
 
     def see_recursive(self, cte: ast.Cte, sql_name: str, seed: tuple[OutputColumn, ...]) -> tuple[OutputColumn, ...]:
         """Let the members that come see `cte`, whose types its seed decides; the columns it has for them."""
         outputs = tuple(replace(o, expr=_nullable(o.expr)) for o in _renamed(seed, cte.columns))
-        self.ctes[cte.name.lower()] = CteInSight(sql_name, outputs)
+        self.ctes[cte.name.lower()] = VisibleCte(sql_name, outputs)
         return outputs
 
     # ── SELECT ──
@@ -583,7 +583,7 @@ class QueryBinder:
         relation = self.context.catalog.relation(schema, name)
         return isinstance(relation, Table) and relation.temporary
 
-    def _past_cte(self, cte: CteInSight, ref: ast.NamedTable, scope: Scope) -> Source:
+    def _past_cte(self, cte: VisibleCte, ref: ast.NamedTable, scope: Scope) -> Source:
         """A common table expression as of another time: bound once more, for its tables of then."""
         if cte.cte is None:
             raise unsupported("FOR SYSTEM_TIME of a recursive common table expression")

@@ -17,7 +17,7 @@ from fauna.sql.distribute.pushdown import distribute
 from fauna.sqltypes import BOOL_TYPE
 
 
-def sight_plan(context: BindContext, table: Table, now: Table) -> QueryPlan | None:
+def visibility_plan(context: BindContext, table: Table, now: Table) -> QueryPlan | None:
     """A query for 1 or 0, whose arguments are the stored values of the table's columns; None: all rows may be seen.
 
     table: as it was when the row was told; now: its latest definition"""
