@@ -15,7 +15,7 @@ from fauna.cluster.failover.decide import Action, Do, View, after_resigning, dec
 from fauna.cluster.failover.fence import Gate
 from fauna.cluster.failover.gtid import first_of, position_of
 from fauna.cluster.failover.heartbeat import LifeSign
-from fauna.cluster.failover.leader_election import LEASE_S, Mandate
+from fauna.cluster.failover.leader_election import LEASE_S, LeaderLease
 from fauna.cluster.failover.observer import Node, Outlook
 from fauna.cluster.failover.topology_watcher import TopologyWatcher
 from fauna.cluster.mariadb.clone import RESTORED, pieces, replace_with
@@ -55,10 +55,10 @@ class Agent:
         self._watcher = TopologyWatcher(coordinator, self._wake.set)
         self._life = LifeSign(coordinator, node.name)
         self._outlook = Outlook(node, server, self._watcher, self.promises, self._life.lives)
-        self.mandate = Mandate(
+        self.leader_lease = LeaderLease(
             coordinator, node.name, gate.extend, lambda epoch: _all_confirm(peers, self._outlook.others(), epoch), self.shut
         )
-        self.answers = Answers(server, gate, self.promises, lambda: self.mandate.epoch > 0, self._is_complete, self.stop)
+        self.answers = Answers(server, gate, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop)
         self._stopping = False
         self._failed: tuple[Action | None, str] = None, ""  # the last step, and why
 
@@ -89,7 +89,7 @@ class Agent:
     def _leave(self) -> None:
         self.shut()
         self._resign()
-        self.mandate.close()
+        self.leader_lease.close()
         self.server.process.stop()
         self._life.end()
         self._watcher.close()
@@ -106,7 +106,7 @@ class Agent:
             self._failed = action, str(problem)
             if self._failed != known:
                 log.warning("%s: %s failed: %s", self.node.name, action.do.name.lower(), problem)
-            if self.mandate.epoch and action.do is not Do.RESIGN:
+            if self.leader_lease.epoch and action.do is not Do.RESIGN:
                 self._fail()
             self._pause(_IDLE_S)
 
@@ -120,8 +120,8 @@ class Agent:
 
     def look(self) -> View:
         server = self._outlook.look()
-        self._steer_gate(self._outlook.group, self.mandate.epoch, server.follows)
-        return self._outlook.view(server, self.mandate.epoch)
+        self._steer_gate(self._outlook.group, self.leader_lease.epoch, server.follows)
+        return self._outlook.view(server, self.leader_lease.epoch)
 
     def _steer_gate(self, group: Group | None, epoch: int, follows: str | None) -> None:
         gate = self.gate
@@ -131,7 +131,7 @@ class Agent:
         if group is None or not (leads or reads):
             gate.shut()
         else:
-            until_s = self.mandate.until_s if leads else boottime_s() + LEASE_S
+            until_s = self.leader_lease.until_s if leads else boottime_s() + LEASE_S
             gate.open_for(group.epoch, group.catalog, leads=leads, until_s=until_s)
 
     # ── steps: one for each `Do` ──
@@ -143,9 +143,9 @@ class Agent:
                 self.server.process.install()
             self.server.start(leads=True)
         position = position_of(*self.server.sql.positions())
-        while first_of(self.mandate.epoch) <= position:  # a coordinator that has lost its data counts from 1 again
-            self.mandate.give_up()
-            if not self.mandate.take():
+        while first_of(self.leader_lease.epoch) <= position:  # a coordinator that has lost its data counts from 1 again
+            self.leader_lease.give_up()
+            if not self.leader_lease.take():
                 return
         group = Group(self.node.belonging.cluster or uuid.uuid4().hex, primary=me, members={me: self.node.member})
         self._outlook.publish(group)
@@ -193,25 +193,25 @@ class Agent:
 
     def _stand(self, _: str) -> None:
         if self.promises.may_stand():
-            self.mandate.take()
-        self.promises.stood(self.mandate.epoch)
-        if not self.mandate.epoch:
+            self.leader_lease.take()
+        self.promises.stood(self.leader_lease.epoch)
+        if not self.leader_lease.epoch:
             self._pause(_BUSY_S)
 
     def _resign(self, _: str = "") -> None:
         """Others may take over at once: what could be written here cannot be any more."""
         self.shut()
-        if self.mandate.epoch:
+        if self.leader_lease.epoch:
             group = self._outlook.group
             if group is not None and (left := after_resigning(group, self.node.name)) != group:
                 self._outlook.publish_left(left)
-            self.mandate.give_up()
+            self.leader_lease.give_up()
             self._outlook.rests_until_s = boottime_s() + random.uniform(0.5, 1.5) * (4 if self.server.failed else 1)
         self.promises.stood(0)
 
     def _fence(self, _: str) -> None:
         assert self._outlook.group is not None
-        epoch, me, group = self.mandate.epoch, self.node.name, self._outlook.group
+        epoch, me, group = self.leader_lease.epoch, self.node.name, self._outlook.group
 
         def enough(names: Iterable[str]) -> bool:
             """Whoever stands still must not keep the others waiting."""
@@ -238,7 +238,7 @@ class Agent:
 
     def _attach(self, _: str) -> None:
         assert self._outlook.group is not None
-        epoch, members = self.mandate.epoch, self._outlook.group.members
+        epoch, members = self.leader_lease.epoch, self._outlook.group.members
         if self._outlook.attached != epoch:
             self.server.sql.detach()
         self._outlook.attached = epoch
@@ -255,7 +255,7 @@ class Agent:
             self._pause(_BUSY_S / 5)
 
     def _begin(self, _: str) -> None:
-        epoch = self.mandate.epoch
+        epoch = self.leader_lease.epoch
         try:
             self.server.sql.begin_epoch(epoch, self.node.name, _ACKNOWLEDGED_S_MAX)
         except InDoubt:
@@ -270,7 +270,7 @@ class Agent:
         if group.primary != self.node.name and group.wanted != self.node.name:
             failovers = (*failovers, now_s)
         self._outlook.publish(replace(
-            group, epoch=self.mandate.epoch, primary=self.node.name, state=State.DECIDING, failovers=failovers,
+            group, epoch=self.leader_lease.epoch, primary=self.node.name, state=State.DECIDING, failovers=failovers,
             paused=group.paused or len(failovers) >= self.node.failovers_max,
         ))  # fmt: skip
 
@@ -279,9 +279,9 @@ class Agent:
 
     def _open(self, _: str) -> None:
         assert self._outlook.group is not None
-        group = replace(self._outlook.group, epoch=self.mandate.epoch, state=State.OPEN, wanted=None, alone=False)
+        group = replace(self._outlook.group, epoch=self.leader_lease.epoch, state=State.OPEN, wanted=None, alone=False)
         # The door first: who reads that it is open comes at once.
-        self.gate.open_for(group.epoch, group.catalog, leads=True, until_s=self.mandate.until_s)
+        self.gate.open_for(group.epoch, group.catalog, leads=True, until_s=self.leader_lease.until_s)
         self._outlook.publish(group)
 
     def _tell_alone(self, _: str) -> None:
@@ -307,7 +307,7 @@ class Agent:
     # ── the coordinator and the others ──
 
     def _is_complete(self) -> bool:
-        epoch = self.mandate.epoch
+        epoch = self.leader_lease.epoch
         group = self._outlook.group
         return epoch > 0 and (self._outlook.attached == epoch or group is not None and group.primary == self.node.name)
 

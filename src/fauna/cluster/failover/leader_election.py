@@ -23,7 +23,7 @@ MARGIN_S: Final = 1.0
 _RENEW_S: Final = 1.0
 
 
-class Mandate:
+class LeaderLease:
     """extended   told until when I may lead, each time that it is later
     confirmed  asks all other voters, under an epoch; True when each of them has confirmed me
     ended      called once when I may not lead any more, from a thread of its own
