@@ -16,7 +16,7 @@ from fauna.cluster.failover.fence import Gate
 from fauna.cluster.failover.gtid import first_of, position_of
 from fauna.cluster.failover.heartbeat import LifeSign
 from fauna.cluster.failover.leader_election import LEASE_S, LeaderLease
-from fauna.cluster.failover.observer import Node, Outlook
+from fauna.cluster.failover.observer import Node, Observer
 from fauna.cluster.failover.topology_watcher import TopologyWatcher
 from fauna.cluster.mariadb.clone import RESTORED, pieces, replace_with
 from fauna.cluster.mariadb.server import Server
@@ -54,9 +54,9 @@ class Agent:
         self._wake = threading.Event()
         self._watcher = TopologyWatcher(coordinator, self._wake.set)
         self._life = LifeSign(coordinator, node.name)
-        self._outlook = Outlook(node, server, self._watcher, self.promises, self._life.lives)
+        self._observer = Observer(node, server, self._watcher, self.promises, self._life.lives)
         self.leader_lease = LeaderLease(
-            coordinator, node.name, gate.extend, lambda epoch: _all_confirm(peers, self._outlook.others(), epoch), self.shut
+            coordinator, node.name, gate.extend, lambda epoch: _all_confirm(peers, self._observer.others(), epoch), self.shut
         )
         self.answers = Answers(server, gate, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop)
         self._stopping = False
@@ -112,16 +112,16 @@ class Agent:
 
     def _fail(self) -> None:
         """A step that fails ends the attempt.  Who has led last has the most to offer, and keeps trying."""
-        self._outlook.fenced = 0, {}
-        if self._outlook.group is not None and self._outlook.group.primary != self.node.name:
+        self._observer.fenced = 0, {}
+        if self._observer.group is not None and self._observer.group.primary != self.node.name:
             self._resign()
 
     # ── what it sees ──
 
     def look(self) -> View:
-        server = self._outlook.look()
-        self._steer_gate(self._outlook.group, self.leader_lease.epoch, server.follows)
-        return self._outlook.view(server, self.leader_lease.epoch)
+        server = self._observer.look()
+        self._steer_gate(self._observer.group, self.leader_lease.epoch, server.follows)
+        return self._observer.view(server, self.leader_lease.epoch)
 
     def _steer_gate(self, group: Group | None, epoch: int, follows: str | None) -> None:
         gate = self.gate
@@ -148,15 +148,15 @@ class Agent:
             if not self.leader_lease.take():
                 return
         group = Group(self.node.belonging.cluster or uuid.uuid4().hex, primary=me, members={me: self.node.member})
-        self._outlook.publish(group)
+        self._observer.publish(group)
         (self.server.process.place.directory / RESTORED).unlink(missing_ok=True)
         self.answers.admit(me)
 
     def _join(self, primary: str) -> None:
-        assert self._outlook.group is not None
-        if self.node.name not in self._outlook.group.members and (self.server.process.place.directory / RESTORED).exists():
+        assert self._observer.group is not None
+        if self.node.name not in self._observer.group.members and (self.server.process.place.directory / RESTORED).exists():
             raise FaunaError("this node was restored from a backup, and another one has made the group: it has to be the first")
-        source = self._outlook.group.members[primary]
+        source = self._observer.group.members[primary]
         with self.server.hands, self._peers.asked(source.address, {"copy": True}, _COPY_SILENCE_S_MAX) as (_, line):
             replace_with(self.server.process, pieces(line))
         self.server.failed = False
@@ -164,15 +164,15 @@ class Agent:
         self.server.follow(source.replication, replica_user(self.node.name))
 
     def _enlist(self, _: str) -> None:
-        assert self._outlook.group is not None
+        assert self._observer.group is not None
         if self.server.lag_ms() == 0:
-            self._outlook.publish(self._outlook.group.with_member(self.node.name, self.node.member))
+            self._observer.publish(self._observer.group.with_member(self.node.name, self.node.member))
         else:
             self._pause(_IDLE_S)
 
     def _move(self, _: str) -> None:
-        assert self._outlook.group is not None
-        self._outlook.publish(self._outlook.placed(self._outlook.group))
+        assert self._observer.group is not None
+        self._observer.publish(self._observer.placed(self._observer.group))
 
     def _start(self, _: str) -> None:
         self.server.start(leads=False)
@@ -181,8 +181,8 @@ class Agent:
         self.server.start(leads=True)
 
     def _follow(self, primary: str) -> None:
-        assert self._outlook.group is not None
-        self.server.follow(self._outlook.group.members[primary].replication, replica_user(self.node.name))
+        assert self._observer.group is not None
+        self.server.follow(self._observer.group.members[primary].replication, replica_user(self.node.name))
 
     def shut(self, _: str = "") -> None:
         self.gate.shut()
@@ -202,47 +202,47 @@ class Agent:
         """Others may take over at once: what could be written here cannot be any more."""
         self.shut()
         if self.leader_lease.epoch:
-            group = self._outlook.group
+            group = self._observer.group
             if group is not None and (left := after_resigning(group, self.node.name)) != group:
-                self._outlook.publish_left(left)
+                self._observer.publish_left(left)
             self.leader_lease.give_up()
-            self._outlook.rests_until_s = boottime_s() + random.uniform(0.5, 1.5) * (4 if self.server.failed else 1)
+            self._observer.rests_until_s = boottime_s() + random.uniform(0.5, 1.5) * (4 if self.server.failed else 1)
         self.promises.stood(0)
 
     def _fence(self, _: str) -> None:
-        assert self._outlook.group is not None
-        epoch, me, group = self.leader_lease.epoch, self.node.name, self._outlook.group
+        assert self._observer.group is not None
+        epoch, me, group = self.leader_lease.epoch, self.node.name, self._observer.group
 
         def enough(names: Iterable[str]) -> bool:
             """Whoever stands still must not keep the others waiting."""
             return is_complete(group, dict.fromkeys([*names, me], 0))
 
         own = self._peers.start(self.answers.fence)  # all at once: each may wait for a server that does not answer
-        answers = self._peers.ask_all(self._outlook.others(), {"ask": "fence", "epoch": epoch}, _FENCED_S_MAX, enough)
+        answers = self._peers.ask_all(self._observer.others(), {"ask": "fence", "epoch": epoch}, _FENCED_S_MAX, enough)
         fenced = {name: int(answer["position"]) for name, answer in answers.items() if isinstance(answer, dict)}
-        self._outlook.fenced = epoch, {**fenced, me: own.result()}
+        self._observer.fenced = epoch, {**fenced, me: own.result()}
         missing = [f"{name}: {answer}" for name, answer in answers.items() if not isinstance(answer, dict)]
         if missing:
             log.warning("%s: not fenced: %s", me, "; ".join(missing))
-        if not is_complete(self._outlook.group, self._outlook.fenced[1]):
+        if not is_complete(self._observer.group, self._observer.fenced[1]):
             self._fail()
             self._pause(_IDLE_S)
 
     def _catch_up(self, other: str) -> None:
-        assert self._outlook.group is not None
+        assert self._observer.group is not None
         self._follow(other)
-        if not self.server.sql.wait_for(self._outlook.fenced[1][other], _FENCED_S_MAX):
+        if not self.server.sql.wait_for(self._observer.fenced[1][other], _FENCED_S_MAX):
             self.server.failed = True
             raise FaunaError(f"this server cannot catch up with '{other}', which has a later history: it will be copied anew")
         self.server.sql.stop_receiving()
 
     def _attach(self, _: str) -> None:
-        assert self._outlook.group is not None
-        epoch, members = self.leader_lease.epoch, self._outlook.group.members
-        if self._outlook.attached != epoch:
+        assert self._observer.group is not None
+        epoch, members = self.leader_lease.epoch, self._observer.group.members
+        if self._observer.attached != epoch:
             self.server.sql.detach()
-        self._outlook.attached = epoch
-        for name, address in self._outlook.others():
+        self._observer.attached = epoch
+        for name, address in self._observer.others():
             question = {
                 "ask": "follow",
                 "epoch": epoch,
@@ -261,15 +261,15 @@ class Agent:
         except InDoubt:
             self.server.process.kill()
             raise
-        self._outlook.began = epoch
+        self._observer.began = epoch
 
     def _deciding(self, _: str) -> None:
-        assert self._outlook.group is not None
-        group, now_s = self._outlook.group, int(time.time())
+        assert self._observer.group is not None
+        group, now_s = self._observer.group, int(time.time())
         failovers = tuple(at_s for at_s in group.failovers if at_s > now_s - _HOUR_S)
         if group.primary != self.node.name and group.wanted != self.node.name:
             failovers = (*failovers, now_s)
-        self._outlook.publish(replace(
+        self._observer.publish(replace(
             group, epoch=self.leader_lease.epoch, primary=self.node.name, state=State.DECIDING, failovers=failovers,
             paused=group.paused or len(failovers) >= self.node.failovers_max,
         ))  # fmt: skip
@@ -278,20 +278,20 @@ class Agent:
         self.server.allow_writes()
 
     def _open(self, _: str) -> None:
-        assert self._outlook.group is not None
-        group = replace(self._outlook.group, epoch=self.leader_lease.epoch, state=State.OPEN, wanted=None, alone=False)
+        assert self._observer.group is not None
+        group = replace(self._observer.group, epoch=self.leader_lease.epoch, state=State.OPEN, wanted=None, alone=False)
         # The door first: who reads that it is open comes at once.
         self.gate.open_for(group.epoch, group.catalog, leads=True, until_s=self.leader_lease.until_s)
-        self._outlook.publish(group)
+        self._observer.publish(group)
 
     def _tell_alone(self, _: str) -> None:
-        assert self._outlook.group is not None
-        self._outlook.publish(replace(self._outlook.group, alone=not self._outlook.group.alone))
+        assert self._observer.group is not None
+        self._observer.publish(replace(self._observer.group, alone=not self._observer.group.alone))
 
     def _hand_over(self, to: str) -> None:
         """To who lives and is not behind.  What has begun is answered first, for some time; nothing new begins."""
-        assert self._outlook.group is not None
-        behind_ms = self._peers.ask(self._outlook.group.members[to].address, {"status": True}, _STATUS_S_MAX)["lag_ms"]
+        assert self._observer.group is not None
+        behind_ms = self._peers.ask(self._observer.group.members[to].address, {"status": True}, _STATUS_S_MAX)["lag_ms"]
         if behind_ms is None or behind_ms > _BEHIND_MS_MAX:
             log.info("%s: %s is %s ms behind, and has to catch up first", self.node.name, to, behind_ms)
             self._pause(_IDLE_S)
@@ -308,8 +308,8 @@ class Agent:
 
     def _is_complete(self) -> bool:
         epoch = self.leader_lease.epoch
-        group = self._outlook.group
-        return epoch > 0 and (self._outlook.attached == epoch or group is not None and group.primary == self.node.name)
+        group = self._observer.group
+        return epoch > 0 and (self._observer.attached == epoch or group is not None and group.primary == self.node.name)
 
 
 def _all_confirm(peers: Peers, others: list[tuple[str, str]], epoch: int) -> bool:

@@ -30,7 +30,7 @@ class Node:
     belonging: Belonging
 
 
-class Outlook:
+class Observer:
     """fenced         under which epoch of mine, and how far those are who acknowledge nobody else
     attached       the epoch in which I have told the others to follow me
     began          the epoch whose first commit of mine a replica has acknowledged
