@@ -130,12 +130,12 @@ class World:
                     sync=disk.sync(f"{file}-wal"), node=NodeParts(self.graph, self.clock), threads=False,
                 )
             )  # fmt: skip
-        self.gate = CommitGate()
+        self.fence_state = CommitGate()
         self.coordinator = LocalCoordinator(path, sync=disk.sync(f"{FILE_NAME}-wal"), threads=False)
         coordinators = self.coordinator._file._connection
         self.connections.append(coordinators)
         self._watch_commits(FILE_NAME)(coordinators)
-        self.committer = Committer(self.coordinator, self.gate, self.clock, threads=False)
+        self.committer = Committer(self.coordinator, self.fence_state, self.clock, threads=False)
         self.committer._start = f"{disk.lives:04}"
         self.committer.recover(self.shards)
         self.clients = [
@@ -159,7 +159,7 @@ class World:
         return configure
 
     def _begin(self, isolation: Isolation, lock_wait_timeout_s: float, watch: Watch) -> SpreadTransaction:
-        parts = SharedParts(lambda: self.shards, self.gate, self.committer, self.clock, lambda: self.slots)
+        parts = SharedParts(lambda: self.shards, self.fence_state, self.committer, self.clock, lambda: self.slots)
         return SpreadTransaction(parts, Terms(isolation, lock_wait_timeout_s=lock_wait_timeout_s, watch=watch))
 
     def drop(self) -> None:

@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.cluster.failover.decide import Action, Do, View, after_resigning, decide, is_complete
-from fauna.cluster.failover.fence import Gate
+from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.gtid import first_of, position_of
 from fauna.cluster.failover.heartbeat import LifeSign
 from fauna.cluster.failover.leader_election import LEASE_S, LeaderLease
@@ -42,10 +42,10 @@ _HOUR_S: Final = 3600
 
 
 class Agent:
-    def __init__(self, node: Node, server: Server, coordinator: Coordinator, gate: Gate, peers: Peers) -> None:
+    def __init__(self, node: Node, server: Server, coordinator: Coordinator, fence_state: FenceState, peers: Peers) -> None:
         self.node = node
         self.server = server
-        self.gate = gate
+        self.fence_state = fence_state
         self.promises = Promises()
         self.end_sessions: Callable[[], None] = lambda: None
         self.dismiss_sessions: Callable[[], None] = lambda: None
@@ -56,9 +56,9 @@ class Agent:
         self._life = LifeSign(coordinator, node.name)
         self._observer = Observer(node, server, self._watcher, self.promises, self._life.lives)
         self.leader_lease = LeaderLease(
-            coordinator, node.name, gate.extend, lambda epoch: _all_confirm(peers, self._observer.others(), epoch), self.shut
+            coordinator, node.name, fence_state.extend, lambda epoch: _all_confirm(peers, self._observer.others(), epoch), self.shut
         )
-        self.answers = Answers(server, gate, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop)
+        self.answers = Answers(server, fence_state, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop)
         self._stopping = False
         self._failed: tuple[Action | None, str] = None, ""  # the last step, and why
 
@@ -120,19 +120,19 @@ class Agent:
 
     def look(self) -> View:
         server = self._observer.look()
-        self._steer_gate(self._observer.group, self.leader_lease.epoch, server.follows)
+        self._update_fence(self._observer.group, self.leader_lease.epoch, server.follows)
         return self._observer.view(server, self.leader_lease.epoch)
 
-    def _steer_gate(self, group: Group | None, epoch: int, follows: str | None) -> None:
-        gate = self.gate
+    def _update_fence(self, group: Group | None, epoch: int, follows: str | None) -> None:
+        fence_state = self.fence_state
         leads = bool(epoch) and group is not None and group.primary == self.node.name and group.state is State.OPEN
         leads = leads and self.server.writable  # not while it takes over again
         reads = not epoch and group is not None and follows is not None and follows == group.primary and group.state is State.OPEN
         if group is None or not (leads or reads):
-            gate.shut()
+            fence_state.shut()
         else:
             until_s = self.leader_lease.until_s if leads else boottime_s() + LEASE_S
-            gate.open_for(group.epoch, group.catalog, leads=leads, until_s=until_s)
+            fence_state.open_for(group.epoch, group.catalog, leads=leads, until_s=until_s)
 
     # ── steps: one for each `Do` ──
 
@@ -185,7 +185,7 @@ class Agent:
         self.server.follow(self._observer.group.members[primary].replication, replica_user(self.node.name))
 
     def shut(self, _: str = "") -> None:
-        self.gate.shut()
+        self.fence_state.shut()
         self.end_sessions()
         self.server.shut()
 
@@ -281,7 +281,7 @@ class Agent:
         assert self._observer.group is not None
         group = replace(self._observer.group, epoch=self.leader_lease.epoch, state=State.OPEN, wanted=None, alone=False)
         # The door first: who reads that it is open comes at once.
-        self.gate.open_for(group.epoch, group.catalog, leads=True, until_s=self.leader_lease.until_s)
+        self.fence_state.open_for(group.epoch, group.catalog, leads=True, until_s=self.leader_lease.until_s)
         self._observer.publish(group)
 
     def _tell_alone(self, _: str) -> None:
@@ -296,7 +296,7 @@ class Agent:
             log.info("%s: %s is %s ms behind, and has to catch up first", self.node.name, to, behind_ms)
             self._pause(_IDLE_S)
             return
-        self.gate.draining = True
+        self.fence_state.draining = True
         until_s = boottime_s() + _DRAINED_S_MAX
         while not self.is_quiet() and boottime_s() < until_s:
             time.sleep(_BUSY_S / 10)

@@ -13,7 +13,7 @@ from typing import Final
 import uvloop
 
 from fauna.cluster.agent import Agent
-from fauna.cluster.failover.fence import Gate
+from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.observer import Node
 from fauna.cluster.identity import Belonging
 from fauna.cluster.mariadb.process import Place
@@ -53,7 +53,7 @@ class DataNode:
         belonging = Belonging(options.data, options.name, founds=options.founds)
         if (options.data / FILE_NAME).exists():
             must_be_safe(options.data / FILE_NAME)  # before anything is copied
-        gate = Gate()
+        fence_state = FenceState()
         place = Place(
             options.data.absolute(),
             options.host,
@@ -65,12 +65,12 @@ class DataNode:
         server = Server(place)
         member = Member(f"{options.host}:{options.port}", f"{options.host}:{options.server_port}", options.reader)
         peers = Peers(options.name, client_context(options.certificates))
-        self.agent = Agent(Node(options.name, member, options.failovers_max, belonging), server, coordinator, gate, peers)
+        self.agent = Agent(Node(options.name, member, options.failovers_max, belonging), server, coordinator, fence_state, peers)
         self._options = options
         self._belonging = belonging
         self._threads = ThreadPoolExecutor(_THREADS, "proxy")
         kill = partial(end_statement, server.sql)
-        self._proxy = Proxy(gate, self.agent.answers, self.agent.answers.copy, kill, lambda: server.process.socket, self._threads)
+        self._proxy = Proxy(fence_state, self.agent.answers, self.agent.answers.copy, kill, lambda: server.process.socket, self._threads)
         self._tls = server_context(options.certificates)
         self._loop = uvloop.new_event_loop()
 

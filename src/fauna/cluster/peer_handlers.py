@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fauna.cluster.failover.fence import Gate
+from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.leader_election import LEASE_S
 from fauna.cluster.mariadb.backup_sender import send
 from fauna.cluster.mariadb.clone import take
@@ -82,14 +82,14 @@ class Answers:
     def __init__(
         self,
         server: Server,
-        gate: Gate,
+        fence_state: FenceState,
         promises: Promises,
         leads: Callable[[], bool],
         complete: Callable[[], bool],
         leave: Callable[[], None],
     ) -> None:
         self._server = server
-        self._gate = gate
+        self._fence_state = fence_state
         self._promises = promises
         self._leads = leads
         self._complete = complete
@@ -110,15 +110,15 @@ class Answers:
         return answer(node, question)
 
     def status(self) -> Answer:
-        gate, process = self._gate, self._server.process
-        found: Answer = {"role": "primary" if gate.leads else "replica", "epoch": gate.epoch, "lag_ms": None, "pid": process.pid,
-                         "port": process.place.port, "gtid": "", "open": gate.open,
+        fence_state, process = self._fence_state, self._server.process
+        found: Answer = {"role": "primary" if fence_state.leads else "replica", "epoch": fence_state.epoch, "lag_ms": None, "pid": process.pid,
+                         "port": process.place.port, "gtid": "", "open": fence_state.open,
                          "utc_us": time.time_ns() // 1000, "faunadb": VERSION, "mariadb": None,
                          "free_bytes": self._server.free_bytes()}  # fmt: skip
         if process.running:
             try:
                 logged, applied = self._server.sql.positions()
-                found |= {"gtid": logged or applied, "lag_ms": 0 if gate.leads else self._server.lag_ms()}
+                found |= {"gtid": logged or applied, "lag_ms": 0 if fence_state.leads else self._server.lag_ms()}
                 found["mariadb"] = self._server.sql.run("SELECT VERSION() AS version")[0]["version"]
             except ServerFailed as problem:
                 found["problem"] = str(problem)
@@ -141,7 +141,7 @@ class Answers:
         with _Hands(self._server) as server:
             if not server.process.running:
                 raise Refused("there is no server here that could say how far it is")
-            self._gate.shut()
+            self._fence_state.shut()
             server.shut()
             return server.sql.stop_receiving()
 
@@ -161,7 +161,7 @@ class Answers:
 
     def _remove(self, node: str, question: Answer) -> Answer:
         """A member acknowledges nothing any more, and somebody who remains has everything that it had acknowledged."""
-        if not self._gate.open or not self._gate.leads:
+        if not self._fence_state.open or not self._fence_state.leads:
             raise Refused("this node does not lead the group")
         user, sql = replica_user(str(question["member"])), self._server.sql
         sql.run(f"DROP USER IF EXISTS '{user}'@'%'")

@@ -14,7 +14,7 @@ _CLOSED: Final = 1927  # ER_CONNECTION_KILLED
 NOT_DONE: Final = 3168
 
 
-class Gate:
+class FenceState:
     """open_until_s  by `boottime_s`; a timer alone would come after the packets that waited while the process was stopped
     epoch, catalog  of the group, which a query node must know
     leads          clients may write here

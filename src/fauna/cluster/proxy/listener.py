@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Executor
 from typing import Any, Final, cast
 
-from fauna.cluster.failover.fence import NOT_DONE, Gate
+from fauna.cluster.failover.fence import NOT_DONE, FenceState
 from fauna.cluster.proxy.keepalive import notice_silence
 from fauna.cluster.proxy.kill import killed_by
 from fauna.cluster.proxy.server_login import log_in
@@ -40,14 +40,14 @@ class Proxy:
 
     def __init__(
         self,
-        gate: Gate,
+        fence_state: FenceState,
         ask: Callable[[Answer], Answer],
         copy: Callable[[Answer], Iterator[bytes]],
         kill: Callable[[int], None],
         server_socket: Callable[[], str],
         threads: Executor,
     ) -> None:
-        self.gate = gate
+        self.fence_state = fence_state
         self.ask = ask
         self.copy = copy
         self.kill = kill
@@ -96,7 +96,7 @@ class ProxyConnection(asyncio.Protocol):
         self.answered = True
         self.connection = 0
         self._proxy = proxy
-        self._gate = proxy.gate
+        self._fence_state = proxy.fence_state
         self._line = b""
         self.over = False
         self._greeting: asyncio.Task[None] | None = None
@@ -110,7 +110,7 @@ class ProxyConnection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         if self.inner is not None:
-            if self._gate.open and not (self.over or self._gate.draining):
+            if self._fence_state.open and not (self.over or self._fence_state.draining):
                 if data[5:6] in _MAY_KILL and data[4:5] == b"\x03" and (killed := killed_by(data[5:])) is not None:
                     self._killing = asyncio.get_running_loop().create_task(self._kill(*killed))
                     return
@@ -185,20 +185,20 @@ class ProxyConnection(asyncio.Protocol):
             self.transport.close()
 
     async def _let_in(self, hello: Answer) -> Answer:
-        loop, gate = asyncio.get_running_loop(), self._gate
-        gate.must_let_in(int(hello["epoch"]), int(hello["catalog"]))
+        loop, fence_state = asyncio.get_running_loop(), self._fence_state
+        fence_state.must_let_in(int(hello["epoch"]), int(hello["catalog"]))
         login = await loop.run_in_executor(
             self._proxy.threads, log_in, self._proxy.server_socket(), int(hello.get("capabilities", 0))
         )
         _, inner = await loop.create_unix_connection(lambda: Inner(self), sock=login.socket)
-        if self.transport.is_closing() or not gate.open:
+        if self.transport.is_closing() or not fence_state.open:
             inner.transport.abort()
-            gate.must_let_in(int(hello["epoch"]), int(hello["catalog"]))
+            fence_state.must_let_in(int(hello["epoch"]), int(hello["catalog"]))
         self.inner = inner
         self.connection = login.connection
         self._proxy.sessions.add(self)
         return {"capabilities": login.capabilities, "connection": login.connection, "version": login.version,
-                "role": "primary" if gate.leads else "replica"}  # fmt: skip
+                "role": "primary" if fence_state.leads else "replica"}  # fmt: skip
 
     def _refuse(self, data: bytes) -> None:
         """What begins a command was not done, and that is told; what goes on with one is lost with it."""
@@ -206,7 +206,7 @@ class ProxyConnection(asyncio.Protocol):
             self.transport.write(_NOT_DONE)
             if self.over:
                 self.transport.close()
-        elif self._gate.open and not self.over:  # while it drains
+        elif self._fence_state.open and not self.over:  # while it drains
             assert self.inner is not None
             self.inner.transport.write(data)
         else:
@@ -248,14 +248,14 @@ class Inner(asyncio.Protocol):
     def __init__(self, client: ProxyConnection) -> None:
         self.transport: asyncio.Transport
         self._guest = client
-        self._gate = client._gate
+        self._fence_state = client._fence_state
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
         self.transport.pause_reading()  # until the guest has been told that it is in
 
     def data_received(self, data: bytes) -> None:
-        if self._gate.open:  # answers too: one that has waited may say what is no longer so
+        if self._fence_state.open:  # answers too: one that has waited may say what is no longer so
             self._guest.answered = True
             self._guest.transport.write(data)
         else:
