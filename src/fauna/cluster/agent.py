@@ -14,7 +14,7 @@ from typing import Final
 from fauna.cluster.failover.decide import Action, Do, View, after_resigning, decide, is_complete
 from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.gtid import first_of, position_of
-from fauna.cluster.failover.heartbeat import LifeSign
+from fauna.cluster.failover.heartbeat import Heartbeat
 from fauna.cluster.failover.leader_election import LEASE_S, LeaderLease
 from fauna.cluster.failover.observer import Node, Observer
 from fauna.cluster.failover.topology_watcher import TopologyWatcher
@@ -37,7 +37,7 @@ _FENCED_S_MAX: Final = 30.0
 _DRAINED_S_MAX: Final = 2.0
 _STATUS_S_MAX: Final = 2.0
 _BEHIND_MS_MAX: Final = 1000
-_COPY_SILENCE_S_MAX: Final = 60.0
+_COPY_IDLE_S_MAX: Final = 60.0
 _HOUR_S: Final = 3600
 
 
@@ -53,8 +53,8 @@ class Agent:
         self._peers = peers
         self._wake = threading.Event()
         self._watcher = TopologyWatcher(coordinator, self._wake.set)
-        self._life = LifeSign(coordinator, node.name)
-        self._observer = Observer(node, server, self._watcher, self.promises, self._life.lives)
+        self._heartbeat = Heartbeat(coordinator, node.name)
+        self._observer = Observer(node, server, self._watcher, self.promises, self._heartbeat.lives)
         self.leader_lease = LeaderLease(
             coordinator, node.name, fence_state.extend, lambda epoch: _all_confirm(peers, self._observer.others(), epoch), self.shut
         )
@@ -66,7 +66,7 @@ class Agent:
 
     def run(self) -> None:
         """Until `stop`; the thread that calls this is the one that the server lives and dies with."""
-        self._life.begin()
+        self._heartbeat.begin()
         try:
             while not self._stopping:
                 action = decide(self.look(), boottime_s())
@@ -91,7 +91,7 @@ class Agent:
         self._resign()
         self.leader_lease.close()
         self.server.process.stop()
-        self._life.end()
+        self._heartbeat.end()
         self._watcher.close()
         self._peers.close()
 
@@ -157,7 +157,7 @@ class Agent:
         if self.node.name not in self._observer.group.members and (self.server.process.place.directory / RESTORED).exists():
             raise FaunaError("this node was restored from a backup, and another one has made the group: it has to be the first")
         source = self._observer.group.members[primary]
-        with self.server.hands, self._peers.asked(source.address, {"copy": True}, _COPY_SILENCE_S_MAX) as (_, line):
+        with self.server.hands, self._peers.asked(source.address, {"copy": True}, _COPY_IDLE_S_MAX) as (_, line):
             replace_with(self.server.process, pieces(line))
         self.server.failed = False
         self.server.start(leads=False)

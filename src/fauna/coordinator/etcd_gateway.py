@@ -79,15 +79,15 @@ class EtcdGateway:
                 raise OutcomeUnknown(errno, sqlstate, template.format(f"etcd has not answered: {failed}")) from None
         raise CoordinatorUnreachable(f"etcd at {self} cannot be reached: {problem}")
 
-    def stream(self, path: str, body: Reply, silence_s: float) -> Iterator[Reply]:
-        """Messages as they come, from the next member each time; it ends when none has come for `silence_s`."""
+    def stream(self, path: str, body: Reply, idle_s: float) -> Iterator[Reply]:
+        """Messages as they come, from the next member each time; it ends when none has come for `idle_s`."""
         self._check()
         connection: HTTPConnection | None = None
         try:
             self._preferred += 1
             _, connection = self._connected(_TRY_S)
             self._streams.add(connection)
-            connection.sock.settimeout(silence_s)
+            connection.sock.settimeout(idle_s)
             connection.request("POST", path, json.dumps(body), self._headers())
             response = connection.getresponse()
             if response.status == _UNAUTHORIZED:

@@ -15,7 +15,7 @@ from fauna.coordinator.watchers import Watchers
 _LOG = logging.getLogger(__name__)
 
 # A member that is cut off from the others sends nothing, like one where nothing happens: so another is asked now and then.
-_SILENCE_S: Final = 3.0
+_IDLE_S: Final = 3.0
 
 
 class EtcdWatches:
@@ -48,7 +48,7 @@ class EtcdWatches:
         while not self._closed.is_set():
             create = {"key": b64encode(self._root).decode(), "range_end": range_end, "start_revision": self._revision}
             try:
-                for message in self._gateway.stream("/v3/watch", {"create_request": create}, _SILENCE_S):
+                for message in self._gateway.stream("/v3/watch", {"create_request": create}, _IDLE_S):
                     self._take(message.get("result", {}))
             except (CoordinatorClosed, CoordinatorUnreachable):
                 pass

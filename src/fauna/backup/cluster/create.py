@@ -26,7 +26,7 @@ from fauna.coordinator.protocol import Coordinator
 from fauna.directories import sync_directory
 from fauna.errors import FaunaError
 
-_SILENCE_S_MAX: Final = 60.0
+_IDLE_S_MAX: Final = 60.0
 _STATUS_S_MAX: Final = 3.0
 # While another node takes over, those who are asked may end what they have begun.
 _ROUNDS: Final = 4
@@ -129,7 +129,7 @@ class Backup:
             for node in givers:
                 question = {"backup": since, "has": givers.get(group.primary or "", "")}
                 try:
-                    with self._peers.asked(group.members[node].address, question, _SILENCE_S_MAX) as (_, line):
+                    with self._peers.asked(group.members[node].address, question, _IDLE_S_MAX) as (_, line):
                         taken = self._written(Given(node, line), number, since, group.epoch, key)
                     if since:
                         taken = replace(taken, at_us=begun_us)

@@ -14,7 +14,7 @@ log = logging.getLogger("fauna")
 _ALIVE_S: Final = 4.0  # ZooKeeper adds up to 1.5 s, and by `decide.CUT_OFF_S` who has died must be known
 
 
-class LifeSign:
+class Heartbeat:
     def __init__(self, coordinator: Coordinator, name: str) -> None:
         self._coordinator = coordinator
         self._name = name

@@ -15,7 +15,7 @@ from concurrent.futures import Executor
 from typing import Any, Final, cast
 
 from fauna.cluster.failover.fence import NOT_DONE, FenceState
-from fauna.cluster.proxy.keepalive import notice_silence
+from fauna.cluster.proxy.keepalive import enable_keepalive
 from fauna.cluster.proxy.kill import killed_by
 from fauna.cluster.proxy.server_login import log_in
 from fauna.cluster.proxy.tls_connection import accepted
@@ -105,7 +105,7 @@ class ProxyConnection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
-        notice_silence(self.transport.get_extra_info("socket"))
+        enable_keepalive(self.transport.get_extra_info("socket"))
         self._too_late = asyncio.get_running_loop().call_later(_HELLO_S_MAX, self.transport.abort)
 
     def data_received(self, data: bytes) -> None:

@@ -11,7 +11,7 @@ import ssl
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
-from fauna.cluster.proxy.keepalive import notice_silence
+from fauna.cluster.proxy.keepalive import enable_keepalive
 from fauna.cluster.proxy.tls_connection import TlsLine, beneath, connect
 from fauna.cluster.tls import shown
 from fauna.cluster.topology import host_and_port
@@ -97,7 +97,7 @@ class BackendConnection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
-        notice_silence(self.transport.get_extra_info("socket"))
+        enable_keepalive(self.transport.get_extra_info("socket"))
         self.transport.write(self._hello)
 
     def data_received(self, data: bytes) -> None:
