@@ -212,18 +212,18 @@ class Agents:
 
     # ── steps ──
 
-    def _found(self, host: Host, _: str = "") -> Steps:
+    def _bootstrap(self, host: Host, _: str = "") -> Steps:
         host.installed = host.running = True
         host.log = [1]
         return (yield from self.publish(host, Group("c", primary=host.name, members={host.name: Member("", "")})))
 
-    def _join(self, host: Host, primary: str) -> Steps:
+    def _clone(self, host: Host, primary: str) -> Steps:
         source = self.world.hosts[primary]
 
         def copy() -> list[int] | None:
             group = source.group[1]
-            leads = source.running and source.lease and self.world.now_s < source.until_s and group is not None
-            complete = leads and (group.primary == source.name or source.attached == source.lease)
+            is_primary = source.running and source.lease and self.world.now_s < source.until_s and group is not None
+            complete = is_primary and (group.primary == source.name or source.attached == source.lease)
             return source.log[: len(source.log) - len(source.waiting)] if complete else None
 
         answer = yield from self.world.call(host, primary, copy)
@@ -238,7 +238,7 @@ class Agents:
         host.source = primary
         return True
 
-    def _enlist(self, host: Host, _: str = "") -> Steps:
+    def _register(self, host: Host, _: str = "") -> Steps:
         group = host.group[1]
         assert group is not None
         return (yield from self.publish(host, group.with_member(host.name, Member("", ""))))
@@ -262,7 +262,7 @@ class Agents:
     def _shut(self, host: Host, _: str = "") -> Steps:
         yield from self.shut(host)
 
-    def _stand(self, host: Host, _: str = "") -> Steps:
+    def _acquire_lease(self, host: Host, _: str = "") -> Steps:
         host.standing = self.world.now_s >= host.promised_until_s
         if host.standing:
             yield from self.take(host)
@@ -295,13 +295,13 @@ class Agents:
             yield 0.25
 
     def _catch_up(self, host: Host, other: str) -> Steps:
-        wanted = host.fenced[1][other]
+        candidate = host.fenced[1][other]
         self.follow_own(host, other)
         for _ in range(100):
-            if host.position >= wanted or host.failed:
+            if host.position >= candidate or host.failed:
                 break
             yield 0.05
-        if host.position < wanted:
+        if host.position < candidate:
             return False
         return self.fence_own(host) is not None
 
@@ -343,12 +343,12 @@ class Agents:
     def _open(self, host: Host, _: str = "") -> Steps:
         group = host.group[1]
         assert group is not None
-        return (yield from self.publish(host, replace(group, epoch=host.lease, state=State.OPEN, wanted=None, alone=False)))
+        return (yield from self.publish(host, replace(group, epoch=host.lease, state=State.OPEN, candidate=None, alone=False)))
 
     def _tell_alone(self, host: Host, _: str = "") -> Steps:
         group = host.group[1]
         assert group is not None
         return (yield from self.publish(host, replace(group, alone=not group.alone)))
 
-    def _hand_over(self, host: Host, _: str = "") -> Steps:
+    def _switchover(self, host: Host, _: str = "") -> Steps:
         yield from self._resign(host)

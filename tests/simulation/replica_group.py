@@ -87,9 +87,9 @@ def _disturb(world: World, agents: Agents) -> None:
         world.cut.clear()
         world.note("--- all reach each other")
     elif what == 6 and world.value[1] is not None:
-        wanted = world.random.choice(sorted(world.hosts))
-        world.note(f"--- {wanted} is to lead")
-        world.value = world.value[0] + 1, replace(world.value[1], wanted=wanted)
+        candidate = world.random.choice(sorted(world.hosts))
+        world.note(f"--- {candidate} is to lead")
+        world.value = world.value[0] + 1, replace(world.value[1], candidate=candidate)
     elif what == 7 and host.life > 0 and world.random.random() < 0.5 and _may_lose_one(world, host):
         world.note(f"--- the disk of {host.name} is lost")
         world.lost = host.name

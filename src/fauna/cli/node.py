@@ -63,7 +63,7 @@ def run(args: argparse.Namespace) -> int:
         args.server_port or args.port + 1,
         reader=args.reader,
         failovers_max=args.failovers_max,
-        founds=args.found,
+        bootstraps=args.found,
     )
     coordinator = open_coordinator(args.cluster)
     try:

@@ -64,17 +64,17 @@ def switch_over(coordinator: Coordinator, name: str, timeout_s: float) -> None:
             raise FaunaError(f"'{name}' cannot lead; these can: {', '.join(sorted(group.voters))}")
         if group.state is not State.OPEN:
             raise FaunaError("nobody leads now, so nobody can hand over; see faunadb cluster status")
-        return replace(group, wanted=name)
+        return replace(group, candidate=name)
 
-    def leads() -> bool:
+    def is_primary() -> bool:
         group = group_of(coordinator)
         return group.primary == name and group.state is State.OPEN
 
-    if leads():
+    if is_primary():
         return
     change_group(coordinator, want)
-    if not wait_for_change(coordinator, GROUP, leads, timeout_s):
-        change_group(coordinator, lambda group: replace(group, wanted=None))
+    if not wait_for_change(coordinator, GROUP, is_primary, timeout_s):
+        change_group(coordinator, lambda group: replace(group, candidate=None))
         raise FaunaError(f"'{name}' has not taken over in {timeout_s:.0f} s; '{group_of(coordinator).primary}' goes on")
 
 

@@ -125,23 +125,23 @@ class Agent:
 
     def _update_fence(self, group: Group | None, epoch: int, follows: str | None) -> None:
         fence_state = self.fence_state
-        leads = bool(epoch) and group is not None and group.primary == self.node.name and group.state is State.OPEN
-        leads = leads and self.server.writable  # not while it takes over again
+        is_primary = bool(epoch) and group is not None and group.primary == self.node.name and group.state is State.OPEN
+        is_primary = is_primary and self.server.writable  # not while it takes over again
         reads = not epoch and group is not None and follows is not None and follows == group.primary and group.state is State.OPEN
-        if group is None or not (leads or reads):
+        if group is None or not (is_primary or reads):
             fence_state.shut()
         else:
-            until_s = self.leader_lease.until_s if leads else boottime_s() + LEASE_S
-            fence_state.open_for(group.epoch, group.catalog, leads=leads, until_s=until_s)
+            until_s = self.leader_lease.until_s if is_primary else boottime_s() + LEASE_S
+            fence_state.open_for(group.epoch, group.catalog, is_primary=is_primary, until_s=until_s)
 
     # ── steps: one for each `Do` ──
 
-    def _found(self, _: str) -> None:
+    def _bootstrap(self, _: str) -> None:
         me = self.node.name
         if not self.server.process.running:
             if not self.server.process.is_installed:
                 self.server.process.install()
-            self.server.start(leads=True)
+            self.server.start(is_primary=True)
         position = position_of(*self.server.sql.positions())
         while first_of(self.leader_lease.epoch) <= position:  # a coordinator that has lost its data counts from 1 again
             self.leader_lease.give_up()
@@ -152,7 +152,7 @@ class Agent:
         (self.server.process.place.directory / RESTORED).unlink(missing_ok=True)
         self.answers.admit(me)
 
-    def _join(self, primary: str) -> None:
+    def _clone(self, primary: str) -> None:
         assert self._observer.group is not None
         if self.node.name not in self._observer.group.members and (self.server.process.place.directory / RESTORED).exists():
             raise FaunaError("this node was restored from a backup, and another one has made the group: it has to be the first")
@@ -160,10 +160,10 @@ class Agent:
         with self.server.hands, self._peers.asked(source.address, {"copy": True}, _COPY_IDLE_S_MAX) as (_, line):
             replace_with(self.server.process, pieces(line))
         self.server.failed = False
-        self.server.start(leads=False)
+        self.server.start(is_primary=False)
         self.server.follow(source.replication, replica_user(self.node.name))
 
-    def _enlist(self, _: str) -> None:
+    def _register(self, _: str) -> None:
         assert self._observer.group is not None
         if self.server.lag_ms() == 0:
             self._observer.publish(self._observer.group.with_member(self.node.name, self.node.member))
@@ -175,10 +175,10 @@ class Agent:
         self._observer.publish(self._observer.placed(self._observer.group))
 
     def _start(self, _: str) -> None:
-        self.server.start(leads=False)
+        self.server.start(is_primary=False)
 
     def _start_leading(self, _: str) -> None:
-        self.server.start(leads=True)
+        self.server.start(is_primary=True)
 
     def _follow(self, primary: str) -> None:
         assert self._observer.group is not None
@@ -191,8 +191,8 @@ class Agent:
 
     _shut = shut
 
-    def _stand(self, _: str) -> None:
-        if self.promises.may_stand():
+    def _acquire_lease(self, _: str) -> None:
+        if self.promises.may_acquire_lease():
             self.leader_lease.take()
         self.promises.stood(self.leader_lease.epoch)
         if not self.leader_lease.epoch:
@@ -267,7 +267,7 @@ class Agent:
         assert self._observer.group is not None
         group, now_s = self._observer.group, int(time.time())
         failovers = tuple(at_s for at_s in group.failovers if at_s > now_s - _HOUR_S)
-        if group.primary != self.node.name and group.wanted != self.node.name:
+        if group.primary != self.node.name and group.candidate != self.node.name:
             failovers = (*failovers, now_s)
         self._observer.publish(replace(
             group, epoch=self.leader_lease.epoch, primary=self.node.name, state=State.DECIDING, failovers=failovers,
@@ -279,16 +279,16 @@ class Agent:
 
     def _open(self, _: str) -> None:
         assert self._observer.group is not None
-        group = replace(self._observer.group, epoch=self.leader_lease.epoch, state=State.OPEN, wanted=None, alone=False)
+        group = replace(self._observer.group, epoch=self.leader_lease.epoch, state=State.OPEN, candidate=None, alone=False)
         # The door first: who reads that it is open comes at once.
-        self.fence_state.open_for(group.epoch, group.catalog, leads=True, until_s=self.leader_lease.until_s)
+        self.fence_state.open_for(group.epoch, group.catalog, is_primary=True, until_s=self.leader_lease.until_s)
         self._observer.publish(group)
 
     def _tell_alone(self, _: str) -> None:
         assert self._observer.group is not None
         self._observer.publish(replace(self._observer.group, alone=not self._observer.group.alone))
 
-    def _hand_over(self, to: str) -> None:
+    def _switchover(self, to: str) -> None:
         """To who lives and is not behind.  What has begun is answered first, for some time; nothing new begins."""
         assert self._observer.group is not None
         behind_ms = self._peers.ask(self._observer.group.members[to].address, {"status": True}, _STATUS_S_MAX)["lag_ms"]

@@ -34,7 +34,7 @@ _THREADS: Final = 32
 class NodeOptions:
     """host  by which the others reach this machine
     port  of the door; the server has the next one
-    founds  the group is made anew of this node's data: the coordinator has lost it
+    bootstraps  the group is made anew of this node's data: the coordinator has lost it
     """
 
     name: str
@@ -45,12 +45,12 @@ class NodeOptions:
     server_port: int
     reader: bool = False
     failovers_max: int = FAILOVERS_MAX
-    founds: bool = False
+    bootstraps: bool = False
 
 
 class DataNode:
     def __init__(self, options: NodeOptions, coordinator: Coordinator) -> None:
-        belonging = Belonging(options.data, options.name, founds=options.founds)
+        belonging = Belonging(options.data, options.name, bootstraps=options.bootstraps)
         if (options.data / FILE_NAME).exists():
             must_be_safe(options.data / FILE_NAME)  # before anything is copied
         fence_state = FenceState()

@@ -20,12 +20,12 @@ _LOCK: Final = "LOCK"
 
 
 class Belonging:
-    def __init__(self, directory: Path, name: str, *, founds: bool = False) -> None:
+    def __init__(self, directory: Path, name: str, *, bootstraps: bool = False) -> None:
         """StartError when the directory is another node's.  founds: a person says that its data make the group anew."""
         directory.mkdir(parents=True, exist_ok=True)
         self._directory = directory
         self._name = name
-        self._founds = founds
+        self._founds = bootstraps
         file = directory / _FILE
         if not file.exists():
             write_private(file, json.dumps({"name": name}).encode())

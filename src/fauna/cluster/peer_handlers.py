@@ -52,7 +52,7 @@ class Promises:
                 raise Refused(f"'{node}' is not confirmed in epoch {epoch}: this node has seen {self.seen}")
             self.seen, self.node, self.until_s = epoch, node, boottime_s() + LEASE_S
 
-    def may_stand(self) -> bool:
+    def may_acquire_lease(self) -> bool:
         """From here on nobody is confirmed, until `stood`."""
         with self._lock:
             self.standing = boottime_s() >= self.until_s
@@ -74,7 +74,7 @@ class Promises:
 
 
 class Answers:
-    """leads     whether this node has the lease: it then obeys nobody
+    """is_primary     whether this node has the lease: it then obeys nobody
     complete  whether its server has besides everything that was ever acknowledged
     leave     ends the agent in good order
     """
@@ -84,14 +84,14 @@ class Answers:
         server: Server,
         fence_state: FenceState,
         promises: Promises,
-        leads: Callable[[], bool],
+        is_primary: Callable[[], bool],
         complete: Callable[[], bool],
         leave: Callable[[], None],
     ) -> None:
         self._server = server
         self._fence_state = fence_state
         self._promises = promises
-        self._leads = leads
+        self._is_primary = is_primary
         self._complete = complete
         self._leave = leave
 
@@ -111,28 +111,28 @@ class Answers:
 
     def status(self) -> Answer:
         fence_state, process = self._fence_state, self._server.process
-        found: Answer = {"role": "primary" if fence_state.leads else "replica", "epoch": fence_state.epoch, "lag_ms": None, "pid": process.pid,
+        found: Answer = {"role": "primary" if fence_state.is_primary else "replica", "epoch": fence_state.epoch, "lag_ms": None, "pid": process.pid,
                          "port": process.place.port, "gtid": "", "open": fence_state.open,
                          "utc_us": time.time_ns() // 1000, "faunadb": VERSION, "mariadb": None,
                          "free_bytes": self._server.free_bytes()}  # fmt: skip
         if process.running:
             try:
                 logged, applied = self._server.sql.positions()
-                found |= {"gtid": logged or applied, "lag_ms": 0 if fence_state.leads else self._server.lag_ms()}
+                found |= {"gtid": logged or applied, "lag_ms": 0 if fence_state.is_primary else self._server.lag_ms()}
                 found["mariadb"] = self._server.sql.run("SELECT VERSION() AS version")[0]["version"]
             except ServerFailed as problem:
                 found["problem"] = str(problem)
         return found
 
     def _confirm(self, node: str, question: Answer) -> Answer:
-        if self._leads():
+        if self._is_primary():
             raise Refused("this node leads")
         self._promises.confirm(node, int(question["epoch"]))
         return {}
 
     def _fence(self, node: str, question: Answer) -> Answer:
         """From here on this server acknowledges nobody and is written by nobody; says how far it is."""
-        if self._leads():
+        if self._is_primary():
             raise Refused("this node leads")
         self._promises.obey(node, int(question["epoch"]))
         return {"position": self.fence()}
@@ -153,7 +153,7 @@ class Answers:
 
     def _restart(self, node: str, question: Answer) -> Answer:
         """Whoever keeps the agent starts it again, as it is installed now."""
-        if self._leads():
+        if self._is_primary():
             raise Refused("this node leads: let another one do that first (faunadb cluster switchover)")
         log.info("'%s' wants this node to start anew", node)
         self._leave()
@@ -161,7 +161,7 @@ class Answers:
 
     def _remove(self, node: str, question: Answer) -> Answer:
         """A member acknowledges nothing any more, and somebody who remains has everything that it had acknowledged."""
-        if not self._fence_state.open or not self._fence_state.leads:
+        if not self._fence_state.open or not self._fence_state.is_primary:
             raise Refused("this node does not lead the group")
         user, sql = replica_user(str(question["member"])), self._server.sql
         sql.run(f"DROP USER IF EXISTS '{user}'@'%'")

@@ -69,7 +69,7 @@ class Group:
     epoch       of the lease under which `primary` leads, or led last
     primary     who has led last, also while the group is closed; None before the first
     catalog     the number of the definitions that statements must be planned by
-    wanted      the member that a person wants to lead: a planned switchover that has not happened yet
+    candidate      the member that a person wants to lead: a planned switchover that has not happened yet
     failovers   when servers were replaced without a person's doing, UTC seconds, of the last hour
     alone       no replica acknowledges the primary's commits: a write would wait for one, and is refused
     paused      too many of them: no other than the last primary leads until a person has said `faunadb cluster resume`
@@ -81,7 +81,7 @@ class Group:
     primary: str | None = None
     catalog: int = 0
     members: Mapping[str, Member] = field(default_factory=dict)
-    wanted: str | None = None
+    candidate: str | None = None
     failovers: tuple[int, ...] = ()
     paused: bool = False
     alone: bool = False
@@ -105,7 +105,7 @@ class Group:
     def to_json(self) -> bytes:
         content = {
             "format": FORMAT, "cluster": self.cluster, "epoch": self.epoch, "state": self.state.value, "primary": self.primary,
-            "catalog": self.catalog, "wanted": self.wanted, "failovers": list(self.failovers), "paused": self.paused,
+            "catalog": self.catalog, "wanted": self.candidate, "failovers": list(self.failovers), "paused": self.paused,
             "alone": self.alone,
             "members": {name: {"door": member.address, "replication": member.replication, "reader": member.reader}
                         for name, member in self.members.items()},
@@ -133,7 +133,7 @@ class Group:
             catalog=int(content["catalog"]),
             members={name: Member(str(each["door"]), str(each["replication"]), bool(each["reader"]))
                      for name, each in content["members"].items()},
-            wanted=content.get("wanted"),
+            candidate=content.get("wanted"),
             failovers=tuple(int(time_s) for time_s in content.get("failovers", ())),
             paused=bool(content.get("paused", False)),
             alone=bool(content.get("alone", False)),

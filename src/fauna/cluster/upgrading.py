@@ -78,7 +78,7 @@ def _must_be_well(cluster: Reached) -> dict[str, NodeStatus]:
         if not problems and any(node.role == "primary" for node in nodes.values()):
             return nodes
         if time.monotonic() > ends_s:
-            raise FaunaError(f"{', '.join(problems) or 'nobody leads'}: see to that first (faunadb cluster check)")
+            raise FaunaError(f"{', '.join(problems) or 'nobody is_primary'}: see to that first (faunadb cluster check)")
         time.sleep(_LOOK_S)
 
 

@@ -24,7 +24,7 @@ def test_the_furthest_of_enough_voters_has_everything() -> None:
 def test_nobody_stands_while_somebody_leads_or_automation_is_paused() -> None:
     replica = Server(follows="a")
     assert decide(View("b", OPEN, replica, holder="a"), 0) == WAIT
-    assert decide(View("b", OPEN, replica), 0).do is Do.STAND
+    assert decide(View("b", OPEN, replica), 0).do is Do.ACQUIRE_LEASE
     assert decide(View("b", OPEN, replica, rests_until_s=1), 0) == WAIT
     assert decide(View("b", Group("id", 3, State.OPEN, "a", members=MEMBERS, paused=True), replica), 0) == WAIT
 
@@ -45,7 +45,7 @@ def test_who_needs_a_copy_says_how_far_it_is_while_nobody_leads() -> None:
     """Else the third one would not know whether it has everything, when the last primary's disk is lost."""
     closed = replace(OPEN, state=State.CLOSED)
     assert decide(View("b", closed, Server(running=False, failed=True)), 0).do is Do.START
-    assert decide(View("b", closed, Server(running=False, failed=True), holder="c"), 0).do is Do.JOIN
+    assert decide(View("b", closed, Server(running=False, failed=True), holder="c"), 0).do is Do.CLONE
     replica_group.run(2179)
 
 

@@ -27,9 +27,9 @@ def test_one_agent_at_a_time_has_it(tmp_path: Path) -> None:
     Belonging(tmp_path, "a").close()
 
 
-def begun(directory: Path, *, founds: bool = False) -> Belonging:
+def begun(directory: Path, *, bootstraps: bool = False) -> Belonging:
     """By an agent that has ended meanwhile."""
-    belonging = Belonging(directory, "a", founds=founds)
+    belonging = Belonging(directory, "a", bootstraps=bootstraps)
     belonging.close()
     return belonging
 
@@ -48,6 +48,6 @@ def test_who_was_a_member_makes_no_group_unless_a_person_says_so(tmp_path: Path)
     with pytest.raises(StartError, match="of which the coordinator knows nothing") as refused:
         begun(tmp_path).must_be_new()
     assert "--found" in refused.value.hint
-    again = begun(tmp_path, founds=True)
+    again = begun(tmp_path, bootstraps=True)
     again.must_be_new()
     assert again.cluster == "ours"

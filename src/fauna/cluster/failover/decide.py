@@ -93,20 +93,20 @@ class View:
 def after_resigning(group: Group, me: str) -> Group:
     """What the group is when I give up the lease: closed if I led it, and no longer waiting for me if I have failed."""
     led = group.primary == me and group.state is not State.CLOSED
-    return replace(group, state=State.CLOSED if led else group.state, wanted=None if group.wanted == me else group.wanted)
+    return replace(group, state=State.CLOSED if led else group.state, candidate=None if group.candidate == me else group.candidate)
 
 
 class Do(Enum):
     WAIT = auto()
-    FOUND = auto()  # make the group, of me alone
-    JOIN = auto()  # copy the server of `of`, and follow it
-    ENLIST = auto()  # I have caught up: I am a member
+    BOOTSTRAP = auto()  # make the group, of me alone
+    CLONE = auto()  # copy the server of `of`, and follow it
+    REGISTER = auto()  # I have caught up: I am a member
     MOVE = auto()  # publish where I am
     START = auto()  # my server, as a replica
     START_LEADING = auto()  # my server, with all that it has logged
     FOLLOW = auto()  # the server of `of`
     SHUT = auto()  # let nobody write here, within half a second
-    STAND = auto()  # ask for the lease
+    ACQUIRE_LEASE = auto()  # ask for the lease
     RESIGN = auto()  # give it up
     FENCE = auto()  # voters acknowledge nobody any more, and say how far they are
     CATCH_UP = auto()  # with `of`, who is further
@@ -116,7 +116,7 @@ class Do(Enum):
     ALLOW = auto()  # writes on my server
     OPEN = auto()  # publish that clients may come
     TELL_ALONE = auto()  # publish that no replica listens, or that one does again
-    HAND_OVER = auto()  # end clients' work, and give the lease to who is wanted
+    SWITCHOVER = auto()  # end clients' work, and give the lease to who is wanted
     LEAVE = auto()  # I am no member any more
 
 
@@ -134,8 +134,8 @@ def decide(view: View, now_s: float) -> Action:
         return _with_lease(view, now_s)
     if view.server.writable:
         return Action(Do.SHUT)
-    if _may_stand(view, now_s):
-        return Action(Do.STAND)
+    if _may_acquire_lease(view, now_s):
+        return Action(Do.ACQUIRE_LEASE)
     return _without_lease(view)
 
 
@@ -145,7 +145,7 @@ def decide(view: View, now_s: float) -> Action:
 def _with_lease(view: View, now_s: float) -> Action:
     group, server = view.group, view.server
     if group is None:
-        return Action(Do.FOUND)
+        return Action(Do.BOOTSTRAP)
     if view.me not in group.voters:
         return Action(Do.RESIGN)
     if view.moved:
@@ -168,8 +168,8 @@ def _leading(view: View, group: Group, now_s: float) -> Action:
         return Action(Do.BEGIN)  # the lease had run out, and I have it again: nobody has led meanwhile
     if group.epoch != view.lease:
         return Action(Do.OPEN)
-    if group.wanted is not None and group.wanted != view.me and group.wanted in group.voters:
-        return Action(Do.HAND_OVER, group.wanted)
+    if group.candidate is not None and group.candidate != view.me and group.candidate in group.voters:
+        return Action(Do.SWITCHOVER, group.candidate)
     if group.alone != (now_s >= view.alone_since_s + ALONE_S):
         return Action(Do.TELL_ALONE)
     return WAIT
@@ -202,7 +202,7 @@ def is_complete(group: Group, fenced: Mapping[str, int]) -> bool:
 # ── who may not ──
 
 
-def _may_stand(view: View, now_s: float) -> bool:
+def _may_acquire_lease(view: View, now_s: float) -> bool:
     group, server = view.group, view.server
     if view.holder not in (None, view.me) or view.reader or now_s < view.rests_until_s:
         return False
@@ -210,9 +210,9 @@ def _may_stand(view: View, now_s: float) -> bool:
         return True
     if view.me not in group.voters or not server.able or not server.installed:
         return False
-    if group.paused and view.me not in (group.primary, group.wanted):
+    if group.paused and view.me not in (group.primary, group.candidate):
         return False  # who has led last may lead again: that replaces nobody
-    if group.wanted not in (None, view.me) and now_s < view.free_since_s + PATIENCE_S:
+    if group.candidate not in (None, view.me) and now_s < view.free_since_s + PATIENCE_S:
         return False  # that one first
     if group.primary == view.me:
         return server.running or now_s >= view.down_since_s + PATIENCE_S
@@ -230,7 +230,7 @@ def _without_lease(view: View) -> Action:
     leader = view.holder if view.holder in group.members and view.holder != view.me else None
     if not server.installed or server.failed:
         if leader is not None:
-            return Action(Do.JOIN, leader)
+            return Action(Do.CLONE, leader)
         # While nobody leads it has to say how far it is: without that another may not know whether it has everything.
         return Action(Do.START) if server.installed and not server.running else WAIT
     if group.primary == view.me:
@@ -245,5 +245,5 @@ def _without_lease(view: View) -> Action:
 def _joining(group: Group, server: Server) -> Action:
     assert group.primary is not None
     if server.installed and server.running and server.follows == group.primary:
-        return Action(Do.ENLIST)
-    return Action(Do.JOIN, group.primary)
+        return Action(Do.REGISTER)
+    return Action(Do.CLONE, group.primary)

@@ -17,33 +17,33 @@ NOT_DONE: Final = 3168
 class FenceState:
     """open_until_s  by `boottime_s`; a timer alone would come after the packets that waited while the process was stopped
     epoch, catalog  of the group, which a query node must know
-    leads          clients may write here
+    is_primary          clients may write here
     draining       what has begun goes on, and no new command is handed on
     """
 
-    __slots__ = ("_lock", "catalog", "draining", "epoch", "leads", "open_until_s")
+    __slots__ = ("_lock", "catalog", "draining", "epoch", "is_primary", "open_until_s")
 
     def __init__(self) -> None:
         self.open_until_s = 0.0
         self.epoch = 0
         self.catalog = 0
-        self.leads = False
+        self.is_primary = False
         self.draining = False
         self._lock = threading.Lock()  # of whoever changes it; the door only reads
 
-    def open_for(self, epoch: int, catalog: int, *, leads: bool, until_s: float) -> None:
+    def open_for(self, epoch: int, catalog: int, *, is_primary: bool, until_s: float) -> None:
         with self._lock:
-            self.epoch, self.catalog, self.leads, self.open_until_s = epoch, catalog, leads, until_s
+            self.epoch, self.catalog, self.is_primary, self.open_until_s = epoch, catalog, is_primary, until_s
 
     def extend(self, until_s: float) -> None:
         """Who leads may do so for longer; a door that was shut stays so."""
         with self._lock:
-            if self.leads and self.open_until_s:
+            if self.is_primary and self.open_until_s:
                 self.open_until_s = until_s
 
     def shut(self) -> None:
         with self._lock:
-            self.open_until_s, self.leads, self.draining = 0.0, False, False
+            self.open_until_s, self.is_primary, self.draining = 0.0, False, False
 
     @property
     def open(self) -> bool:

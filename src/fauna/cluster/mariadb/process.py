@@ -119,12 +119,12 @@ class ServerProcess:
         self.run_as.own(data / _FIRST)
         (data / "incomplete").unlink()
 
-    def start(self, *, leads: bool) -> None:
-        """leads: it has led last and keeps all of its log; else what nobody has acknowledged is cut off after a crash."""
+    def start(self, *, is_primary: bool) -> None:
+        """is_primary: it has led last and keeps all of its log; else what nobody has acknowledged is cut off after a crash."""
         if self.running:
             return
         self._end_former()
-        role = "MASTER" if leads else "SLAVE"
+        role = "MASTER" if is_primary else "SLAVE"
         with self.place.log.open("ab") as log:
             self._log_start = log.tell()
             self._process = subprocess.Popen(

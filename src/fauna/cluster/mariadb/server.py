@@ -43,12 +43,12 @@ class Server:
 
     # ── its life ──
 
-    def start(self, *, leads: bool) -> None:
+    def start(self, *, is_primary: bool) -> None:
         """It answers on return, read-only, and has applied whatever it had received before."""
         with self.hands:
             self.writable = False
             must_not_go_back(self.process)
-            self.process.start(leads=leads)
+            self.process.start(is_primary=is_primary)
             try:
                 self._wait_until_it_is_whole()
             except FaunaError:

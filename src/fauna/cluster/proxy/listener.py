@@ -198,7 +198,7 @@ class ProxyConnection(asyncio.Protocol):
         self.connection = login.connection
         self._proxy.sessions.add(self)
         return {"capabilities": login.capabilities, "connection": login.connection, "version": login.version,
-                "role": "primary" if fence_state.leads else "replica"}  # fmt: skip
+                "role": "primary" if fence_state.is_primary else "replica"}  # fmt: skip
 
     def _refuse(self, data: bytes) -> None:
         """What begins a command was not done, and that is told; what goes on with one is lost with it."""
