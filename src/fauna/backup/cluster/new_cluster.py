@@ -14,7 +14,7 @@ from fauna.backup.secrets import Secret
 from fauna.cluster.admin import wait_for_change
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.local.starting import must_run, opened
-from fauna.cluster.local.supervisor import start_keeper
+from fauna.cluster.local.supervisor import start_supervisor
 from fauna.cluster.topology import GROUP
 from fauna.errors import StartError
 
@@ -32,7 +32,7 @@ def fill(cluster: LocalCluster, source: Path, secret: Secret | None, watcher: Wa
 
 def let_others_join(cluster: LocalCluster, nodes: int) -> LocalCluster:
     """Start it, and have as many nodes as that in the end."""
-    start_keeper(cluster.directory, "")
+    start_supervisor(cluster.directory, "")
     ends_s = time.monotonic() + _MADE_S_MAX
     coordinator = opened(cluster, ends_s)
     try:

@@ -20,10 +20,10 @@ _LEFT_S_MAX: Final = 30.0
 
 def add_node(cluster: LocalCluster, coordinator: Coordinator, *, reader: bool) -> str:
     """Its name, when it has copied everything and is a member."""
-    keeper = must_run(cluster)
+    supervisor = must_run(cluster)
     larger = cluster.with_node(reader=reader)
     larger.save()
-    keeper.send(signal.SIGHUP)
+    supervisor.send(signal.SIGHUP)
     name = larger.programs[-1].name
     if not wait_for_change(coordinator, GROUP, lambda: name in group_of(coordinator).members, _JOINED_S_MAX):
         log = cluster.directory / name / LOG_NAME
@@ -33,7 +33,7 @@ def add_node(cluster: LocalCluster, coordinator: Coordinator, *, reader: bool) -
 
 def remove_node(cluster: LocalCluster, coordinator: Coordinator, name: str, *, dead: bool) -> None:
     """dead: it does not live, and never will again."""
-    keeper = must_run(cluster)
+    supervisor = must_run(cluster)
     if cluster.program(name).kind != "data":
         raise FaunaError(f"'{name}' is no data node")
     must_be_removable(group_of(coordinator), name)
@@ -44,12 +44,12 @@ def remove_node(cluster: LocalCluster, coordinator: Coordinator, name: str, *, d
         raise FaunaError(f"'{name}' does not answer the others; when it will never come back, say --dead")
     process = read_processes(cluster.directory).get(name)
     cluster.without(name).save()
-    keeper.send(signal.SIGHUP)
+    supervisor.send(signal.SIGHUP)
     try:
         if process is not None and not process.wait_end(_LEFT_S_MAX):
             raise FaunaError(f"'{name}' does not end")
         take_out(coordinator, name, cluster.certificates("query1"))
     except FaunaError:
         cluster.save()  # it goes on as a member
-        keeper.send(signal.SIGHUP)
+        supervisor.send(signal.SIGHUP)
         raise

@@ -11,7 +11,7 @@ from fauna.cluster.admin import wait_for_change
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.local.processes import Process
 from fauna.cluster.local.programs import LOG_NAME
-from fauna.cluster.local.supervisor import keeper_of, start_keeper
+from fauna.cluster.local.supervisor import supervisor_of, start_supervisor
 from fauna.cluster.topology import GROUP, Group, State, query_lease
 from fauna.coordinator.protocol import Coordinator, CoordinatorUnreachable
 from fauna.errors import StartError
@@ -25,7 +25,7 @@ Tell = Callable[[str], None]
 def start(cluster: LocalCluster, password: str, tell: Tell) -> None:
     """Start what does not run, and return when a client can write.  password: root's, for a cluster without accounts; tell: hears
     of each step."""
-    start_keeper(cluster.directory, password)
+    start_supervisor(cluster.directory, password)
     ends_s = time.monotonic() + _UP_S_MAX
     coordinator = opened(cluster, ends_s)
     try:
@@ -43,21 +43,21 @@ def start(cluster: LocalCluster, password: str, tell: Tell) -> None:
 
 def stop(cluster: LocalCluster) -> bool:
     """End all of it; False when it was not running."""
-    keeper = keeper_of(cluster.directory)
-    if keeper is None:
+    supervisor = supervisor_of(cluster.directory)
+    if supervisor is None:
         return False
-    keeper.send(signal.SIGTERM)
-    if not keeper.wait_end(_DOWN_S_MAX):
-        raise StartError(f"the cluster does not end; process {keeper.pid} is at it", f"see {cluster.directory / LOG_NAME}")
+    supervisor.send(signal.SIGTERM)
+    if not supervisor.wait_end(_DOWN_S_MAX):
+        raise StartError(f"the cluster does not end; process {supervisor.pid} is at it", f"see {cluster.directory / LOG_NAME}")
     return True
 
 
 def must_run(cluster: LocalCluster) -> Process:
     """Its keeper."""
-    keeper = keeper_of(cluster.directory)
-    if keeper is None:
+    supervisor = supervisor_of(cluster.directory)
+    if supervisor is None:
         raise StartError("the cluster is not running", f"faunadb cluster up --data {cluster.directory}")
-    return keeper
+    return supervisor
 
 
 def _must_become(coordinator: Coordinator, name: str, is_so: Callable[[], bool], ends_s: float, problem: str) -> None:
@@ -73,7 +73,7 @@ def opened(cluster: LocalCluster, ends_s: float) -> Coordinator:
             coordinator.read(GROUP)
             return coordinator
         except CoordinatorUnreachable as problem:
-            if keeper_of(cluster.directory) is None:
+            if supervisor_of(cluster.directory) is None:
                 raise StartError("the process that keeps the cluster has ended", f"see {cluster.directory / LOG_NAME}") from None
             if time.monotonic() > ends_s:
                 raise StartError(f"{problem}: {_logs(cluster, 'coordinator')}") from None

@@ -36,18 +36,18 @@ _KINDS: Final = ("query", "data", "coordinator")
 
 
 @dataclass(slots=True)
-class _Kept:
+class _Supervised:
     program: Program
     process: subprocess.Popen[bytes]
     started_s: float
     delay_s: float = _DELAY_S_MIN
 
 
-class Keeper:
+class Supervisor:
     def __init__(self, directory: Path) -> None:
         self._directory = directory
         self._password = os.environ.pop(_PASSWORD, "")  # only the query nodes' affair
-        self._kept: dict[str, _Kept] = {}
+        self._kept: dict[str, _Supervised] = {}
         self._late: dict[str, tuple[float, float]] = {}  # when to start it again, and how long that took this time
 
     def run(self) -> None:
@@ -83,7 +83,7 @@ class Keeper:
             if name not in self._kept and at_s <= now_s:
                 self._late.pop(name, None)
                 environment = {_PASSWORD: self._password} if program.kind == "query" and self._password else {}
-                self._kept[name] = _Kept(program, program.start(self._directory, environment), now_s, delay_s)
+                self._kept[name] = _Supervised(program, program.start(self._directory, environment), now_s, delay_s)
         self._late = {name: late for name, late in self._late.items() if name in wanted}
         write_processes(self._directory, {name: Process.of(kept.process.pid) for name, kept in self._kept.items()})
 
@@ -102,9 +102,9 @@ class Keeper:
                     kept.process.wait()
 
 
-def start_keeper(directory: Path, password: str) -> None:
+def start_supervisor(directory: Path, password: str) -> None:
     """Start it in the background, unless it is there.  password: root's, for a cluster that has none yet."""
-    if keeper_of(directory) is not None:
+    if supervisor_of(directory) is not None:
         return
     with open(directory / LOG_NAME, "ab") as log:
         subprocess.Popen(
@@ -113,7 +113,7 @@ def start_keeper(directory: Path, password: str) -> None:
         )  # fmt: skip
 
 
-def keeper_of(directory: Path) -> Process | None:
+def supervisor_of(directory: Path) -> Process | None:
     """Its process, if there is one: who has the lock has written its number there."""
     with contextlib.suppress(FileNotFoundError, ValueError), open(directory / _LOCK) as lock:
         try:
@@ -154,7 +154,7 @@ def _lock(directory: Path) -> IO[str]:
 
 def main(directory: Path) -> None:
     with _lock(directory):
-        Keeper(directory).run()
+        Supervisor(directory).run()
 
 
 if __name__ == "__main__":
