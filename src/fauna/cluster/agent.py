@@ -147,7 +147,7 @@ class Agent:
             self.leader_lease.give_up()
             if not self.leader_lease.take():
                 return
-        group = Group(self.node.belonging.cluster or uuid.uuid4().hex, primary=me, members={me: self.node.member})
+        group = Group(self.node.node_identity.cluster or uuid.uuid4().hex, primary=me, members={me: self.node.member})
         self._observer.publish(group)
         (self.server.process.place.directory / RESTORED).unlink(missing_ok=True)
         self.answers.admit(me)

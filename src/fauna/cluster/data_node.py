@@ -15,7 +15,7 @@ import uvloop
 from fauna.cluster.agent import Agent
 from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.observer import Node
-from fauna.cluster.identity import Belonging
+from fauna.cluster.identity import NodeIdentity
 from fauna.cluster.mariadb.process import Place
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
@@ -50,7 +50,7 @@ class NodeOptions:
 
 class DataNode:
     def __init__(self, options: NodeOptions, coordinator: Coordinator) -> None:
-        belonging = Belonging(options.data, options.name, bootstraps=options.bootstraps)
+        node_identity = NodeIdentity(options.data, options.name, bootstraps=options.bootstraps)
         if (options.data / FILE_NAME).exists():
             must_be_safe(options.data / FILE_NAME)  # before anything is copied
         fence_state = FenceState()
@@ -65,9 +65,9 @@ class DataNode:
         server = Server(place)
         member = Member(f"{options.host}:{options.port}", f"{options.host}:{options.server_port}", options.reader)
         peers = Peers(options.name, client_context(options.certificates))
-        self.agent = Agent(Node(options.name, member, options.failovers_max, belonging), server, coordinator, fence_state, peers)
+        self.agent = Agent(Node(options.name, member, options.failovers_max, node_identity), server, coordinator, fence_state, peers)
         self._options = options
-        self._belonging = belonging
+        self._identity = node_identity
         self._threads = ThreadPoolExecutor(_THREADS, "proxy")
         kill = partial(end_statement, server.sql)
         self._proxy = Proxy(fence_state, self.agent.answers, self.agent.answers.copy, kill, lambda: server.process.socket, self._threads)
@@ -89,7 +89,7 @@ class DataNode:
             self._loop.call_soon_threadsafe(self._loop.stop)
             serving.join()
             self._threads.shutdown(wait=False, cancel_futures=True)
-            self._belonging.close()
+            self._identity.close()
 
     def _call(self, do: object) -> None:
         self._loop.call_soon_threadsafe(do)  # type: ignore[arg-type]

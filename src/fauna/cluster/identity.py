@@ -19,7 +19,7 @@ _FILE: Final = "node.json"
 _LOCK: Final = "LOCK"
 
 
-class Belonging:
+class NodeIdentity:
     def __init__(self, directory: Path, name: str, *, bootstraps: bool = False) -> None:
         """StartError when the directory is another node's.  founds: a person says that its data make the group anew."""
         directory.mkdir(parents=True, exist_ok=True)

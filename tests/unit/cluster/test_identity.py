@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.cluster.identity import Belonging
+from fauna.cluster.identity import NodeIdentity
 from fauna.cluster.topology import Group, Member
 from fauna.errors import StartError
 
@@ -14,24 +14,24 @@ OURS = Group("ours", members={"a": Member("", "")})
 
 
 def test_another_node_has_another_directory(tmp_path: Path) -> None:
-    Belonging(tmp_path, "a").close()
+    NodeIdentity(tmp_path, "a").close()
     with pytest.raises(StartError, match="is the directory of node 'a', not of 'b'"):
-        Belonging(tmp_path, "b")
+        NodeIdentity(tmp_path, "b")
 
 
 def test_one_agent_at_a_time_has_it(tmp_path: Path) -> None:
-    first = Belonging(tmp_path, "a")
+    first = NodeIdentity(tmp_path, "a")
     with pytest.raises(StartError, match="another agent runs"):
-        Belonging(tmp_path, "a")
+        NodeIdentity(tmp_path, "a")
     first.close()
-    Belonging(tmp_path, "a").close()
+    NodeIdentity(tmp_path, "a").close()
 
 
-def begun(directory: Path, *, bootstraps: bool = False) -> Belonging:
+def begun(directory: Path, *, bootstraps: bool = False) -> NodeIdentity:
     """By an agent that has ended meanwhile."""
-    belonging = Belonging(directory, "a", bootstraps=bootstraps)
-    belonging.close()
-    return belonging
+    node_identity = NodeIdentity(directory, "a", bootstraps=bootstraps)
+    node_identity.close()
+    return node_identity
 
 
 def test_a_member_goes_to_no_other_cluster(tmp_path: Path) -> None:

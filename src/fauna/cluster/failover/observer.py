@@ -9,7 +9,7 @@ from fauna.cluster.failover.decide import CUT_OFF_S, View
 from fauna.cluster.failover.decide import Server as ServerView
 from fauna.cluster.failover.leader_election import LEASE_S
 from fauna.cluster.failover.topology_watcher import Seen, TopologyWatcher
-from fauna.cluster.identity import Belonging
+from fauna.cluster.identity import NodeIdentity
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.peer_handlers import Promises
 from fauna.cluster.topology import Group, Member, host_and_port
@@ -21,13 +21,13 @@ from fauna.operating_system import boottime_s
 class Node:
     """name           and how the others reach it
     failovers_max  in an hour; then nobody takes over by himself until a person has looked for the reason
-    belonging      to a cluster, once it is a member
+    node_identity      to a cluster, once it is a member
     """
 
     name: str
     member: Member
     failovers_max: int
-    belonging: Belonging
+    node_identity: NodeIdentity
 
 
 class Observer:
@@ -86,9 +86,9 @@ class Observer:
         self._seen = self._watcher.seen
         group = self.group
         if group is not None:
-            self._node.belonging.must_be_of(group)
+            self._node.node_identity.must_be_of(group)
         elif asked:
-            self._node.belonging.must_be_new()
+            self._node.node_identity.must_be_new()
         names = {host_and_port(member.replication): name for name, member in group.members.items()} if group is not None else {}
         server = self._server.look(names)
         if self._was_running and not server.running:
