@@ -11,7 +11,7 @@ import apsw
 from fauna.verification.files import open_to_read
 from fauna.verification.findings import Finding, Report, Stop
 from fauna.verification.names import Names
-from fauna.verification.work import Bench, Setup
+from fauna.verification.work import Worker, Setup
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,7 +24,7 @@ class Scope:
 
     directory: Path
     setup: Setup
-    own: Bench
+    own: Worker
     names: Names
     only: str | None
     has_one_shard: bool

@@ -27,8 +27,8 @@ from fauna.verification.rows import check_rows
 from fauna.verification.scope import Scope
 from fauna.verification.shard_findings import ShardFound, take
 from fauna.verification.tasks import tasks, weight
-from fauna.verification.work import Bench, Opened, Setup
-from fauna.verification.worker_pool import Benches, Here, Processes
+from fauna.verification.work import Worker, Opened, Setup
+from fauna.verification.worker_pool import WorkerPool, InProcessPool, Processes
 
 _BYTES_HERE_MAX: Final = 8 << 20
 
@@ -90,7 +90,7 @@ class _Verification:
         self._report = Report()
         self._files = shard_files(directory)
         self._setup = Setup(self._files, secrets.token_bytes(32), configure, at_rest)
-        self._own = Bench(self._setup, stop)
+        self._own = Worker(self._setup, stop)
         size = sum(path.stat().st_size for file in self._files.values() for path in (file, log_of(file)) if path.exists())
         if processes is None:
             processes = 0 if size < _BYTES_HERE_MAX else os.cpu_count() or 1
@@ -101,14 +101,14 @@ class _Verification:
         with closing(self._own):
             own = self._own.open()
             scope = self._scope(own)
-            benches: Benches = Here(self._own) if not self._processes else Processes(self._setup, self._processes, self._stop)
-            with closing(benches):
-                seen = [own, *benches.open()]
+            pool: WorkerPool = InProcessPool(self._own) if not self._processes else Processes(self._setup, self._processes, self._stop)
+            with closing(pool):
+                seen = [own, *pool.open()]
                 roots_at = self._request.roots_at
                 shards = [ShardFound(n, [each[n] for each in seen], roots_at.get(n, ())) for n in sorted(self._files)]
                 usable = {shard.number: shard for shard in shards if self._is_usable(scope, shard)}
                 self._logs(scope)
-                self._read(scope, usable, benches)
+                self._read(scope, usable, pool)
             for shard in usable.values():
                 self._conclude(scope, shard)
             check_across(scope, usable)
@@ -172,11 +172,11 @@ class _Verification:
 
     # -- reading and comparing
 
-    def _read(self, scope: Scope, shards: Mapping[int, ShardFound], benches: Benches) -> None:
+    def _read(self, scope: Scope, shards: Mapping[int, ShardFound], pool: WorkerPool) -> None:
         todo = [task for shard in shards.values() for task in tasks(shard, scope.only, self._processes)]
         whole = sum(weight(task) for task in todo) or 1.0
         done = 0.0
-        for task, answer in benches.run(todo):
+        for task, answer in pool.run(todo):
             take(scope, shards[task[1][0]], task, answer)
             done += weight(task)
             self._told(0.95 * done / whole, "reading")

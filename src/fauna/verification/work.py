@@ -1,6 +1,6 @@
 """What is done at once: each task reads a part of one shard, in a process of its own or in this one.
 
-A `Bench` has a read transaction open on each file, from before the first task until after the last; so what it finds is of one
+A `Worker` has a read transaction open on each file, from before the first task until after the last; so what it finds is of one
 moment, though a server goes on writing.  Other benches may have begun a moment earlier or later: each tells at which height, and
 the sums of the blocks are taken there.
 """
@@ -101,7 +101,7 @@ class Engine:
     pruned: list[Any]
 
 
-class Bench:
+class Worker:
     def __init__(self, setup: Setup, stop: Stop = never) -> None:
         """stop: tasks end with Stopped when it says so."""
         self._setup = setup

@@ -1,4 +1,4 @@
-"""A process that runs tasks of a `Bench`: requests come pickled on standard input, answers go pickled to standard output.
+"""A process that runs tasks of a `Worker`: requests come pickled on standard input, answers go pickled to standard output.
 
 It is not made by `multiprocessing`, which would run the main module of whoever embeds the database a second time.
 """
@@ -11,7 +11,7 @@ import signal
 import sys
 
 from fauna.encryption import keyring
-from fauna.verification.work import Bench
+from fauna.verification.work import Worker
 
 
 def main() -> int:
@@ -20,14 +20,14 @@ def main() -> int:
         os.dup2(2, 1)
         requests = sys.stdin.buffer
         keyring.take_over(pickle.load(requests))
-        bench = Bench(pickle.load(requests))
+        worker = Worker(pickle.load(requests))
         while True:
             try:
                 task, arguments = pickle.load(requests)
             except EOFError:
                 return 0
             try:
-                answer = (True, bench.run(task, arguments))
+                answer = (True, worker.run(task, arguments))
             except Exception as problem:  # noqa: BLE001 (it is raised over there)
                 answer = (False, f"{type(problem).__name__}: {problem}")
             pickle.dump(answer, answers)

@@ -15,7 +15,7 @@ from typing import Any, Final, Protocol
 from fauna.encryption import keyring
 from fauna.operating_system import readable
 from fauna.verification.findings import CannotVerify, Stop, Stopped, never
-from fauna.verification.work import Bench, Opened, Setup
+from fauna.verification.work import Worker, Opened, Setup
 
 Task = tuple[str, tuple[Any, ...]]
 _END_S: Final = 10.0
@@ -25,7 +25,7 @@ _SECRETS: Final = frozenset({  # which no worker needs
 })  # fmt: skip
 
 
-class Benches(Protocol):
+class WorkerPool(Protocol):
     def open(self) -> list[dict[int, Opened]]:
         """What each of them sees."""
         ...
@@ -37,18 +37,18 @@ class Benches(Protocol):
     def close(self) -> None: ...
 
 
-class Here:
+class InProcessPool:
     """A bench of this process, which is open."""
 
-    def __init__(self, bench: Bench) -> None:
-        self.bench = bench
+    def __init__(self, worker: Worker) -> None:
+        self.worker = worker
 
     def open(self) -> list[dict[int, Opened]]:
         return []
 
     def run(self, tasks: Sequence[Task]) -> Iterator[tuple[Task, Any]]:
         for task in tasks:
-            yield task, self.bench.run(*task)
+            yield task, self.worker.run(*task)
 
     def close(self) -> None:
         pass  # it is somebody else's
