@@ -106,10 +106,10 @@ def _parts(placed: GatherFrom, run: Run) -> Iterator[Rows]:
     params = gather.statement.params.build(run.args, run.supply)
     for shard in placed.shards:
         rows = run.reads(gather)(shard, gather.statement.sql, params)
-        yield rows if run.noted is None else _Noting(rows, shard, gather.shows, run.noted)
+        yield rows if run.noted is None else _MeasuredRows(rows, shard, gather.shows, run.noted)
 
 
-class _Noting:
+class _MeasuredRows:
     """A shard's rows, of which is noted how many there were and how long they took.  Implements `shard.Rows`."""
 
     ready = False

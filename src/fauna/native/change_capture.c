@@ -18,16 +18,16 @@ typedef struct {
   int64_t first, last;
   int ordered;
   Buffer change, out;
-} Noting;
+} ChangeCapture;
 
-static void clear(Noting *self) {
+static void clear(ChangeCapture *self) {
   self->out.size = 0;
   self->ordered = 1;
   self->out.failed = self->change.failed = 0;
 }
 
 /* Hand on what there is; -1 with an exception set. */
-static int hand_on(Noting *self) {
+static int hand_on(ChangeCapture *self) {
   if (self->table == NULL || PyList_Size(self->changes) == 0) return 0;
   PyObject *changes = self->changes;
   self->changes = PyList_New(0);
@@ -60,7 +60,7 @@ static int64_t number_of(PyObject *update, PyObject *name) {
   return number;
 }
 
-static int put_change(Noting *self, PyObject *update, PyObject *op, int64_t rowid) {
+static int put_change(ChangeCapture *self, PyObject *update, PyObject *op, int64_t rowid) {
   Buffer *change = &self->change;
   int kind = PyUnicode_CompareWithASCIIString(op, "UPDATE") == 0   ? UPDATE
              : PyUnicode_CompareWithASCIIString(op, "DELETE") == 0 ? DELETE
@@ -88,7 +88,7 @@ static int put_change(Noting *self, PyObject *update, PyObject *op, int64_t rowi
 }
 
 /* 1: taken; 0: it is Python's; -1: an exception is set. */
-static int note_row(Noting *self, PyObject *update) {
+static int note_row(ChangeCapture *self, PyObject *update) {
   PyObject *table = PyObject_GetAttr(update, self->name_of_table);
   int mine = table != NULL && PyUnicode_Compare(table, self->table) == 0;
   Py_XDECREF(table);
@@ -97,14 +97,14 @@ static int note_row(Noting *self, PyObject *update) {
   if (!mine || rowid != number_of(update, self->name_of_rowid_new)) return 0;
   PyObject *op = PyObject_GetAttr(update, self->name_of_op), *key = PyLong_FromLongLong(rowid), *change = NULL;
   size_t size = self->out.size;
-  int noted = 0;
+  int change_capture = 0;
   if (op != NULL && key != NULL && put_change(self, update, op, rowid))
     change = PyTuple_Pack(6, self->table, op, key, key, Py_None, Py_None);
-  if (change != NULL) noted = PyList_Append(self->changes, change) == 0;
+  if (change != NULL) change_capture = PyList_Append(self->changes, change) == 0;
   Py_XDECREF(op);
   Py_XDECREF(key);
   Py_XDECREF(change);
-  if (!noted) {
+  if (!change_capture) {
     self->out.size = size;
     PyErr_Clear(); /* Python meets the same */
     return 0;
@@ -116,11 +116,11 @@ static int note_row(Noting *self, PyObject *update) {
 }
 
 /* The pre-update hook. */
-static PyObject *Noting_note(PyObject *object, PyObject *update) {
-  Noting *self = (Noting *)object;
-  int noted = self->table == NULL ? 0 : note_row(self, update);
-  if (noted < 0) return NULL;
-  if (noted) {
+static PyObject *ChangeCapture_note(PyObject *object, PyObject *update) {
+  ChangeCapture *self = (ChangeCapture *)object;
+  int change_capture = self->table == NULL ? 0 : note_row(self, update);
+  if (change_capture < 0) return NULL;
+  if (change_capture) {
     if (self->out.size >= HANDED_ON_BYTES || PyList_Size(self->changes) >= HANDED_ON_ROWS)
       if (hand_on(self) < 0) return NULL;
     Py_RETURN_NONE;
@@ -130,8 +130,8 @@ static PyObject *Noting_note(PyObject *object, PyObject *update) {
 }
 
 /* begin(table, name): take the rows of this table, whose name is encoded, from now on. */
-static PyObject *Noting_begin(PyObject *object, PyObject *arguments) {
-  Noting *self = (Noting *)object;
+static PyObject *ChangeCapture_begin(PyObject *object, PyObject *arguments) {
+  ChangeCapture *self = (ChangeCapture *)object;
   PyObject *table;
   const char *name;
   Py_ssize_t size;
@@ -157,8 +157,8 @@ static PyObject *Noting_begin(PyObject *object, PyObject *arguments) {
 }
 
 /* end(kept): no table's from now on; what there is is handed on, or forgotten. */
-static PyObject *Noting_end(PyObject *object, PyObject *kept) {
-  Noting *self = (Noting *)object;
+static PyObject *ChangeCapture_end(PyObject *object, PyObject *kept) {
+  ChangeCapture *self = (ChangeCapture *)object;
   int failed = kept == Py_True && hand_on(self) < 0;
   Py_CLEAR(self->table);
   Py_CLEAR(self->changes);
@@ -168,11 +168,11 @@ static PyObject *Noting_end(PyObject *object, PyObject *kept) {
   Py_RETURN_NONE;
 }
 
-static int Noting_init(PyObject *object, PyObject *arguments, PyObject *named) {
-  Noting *self = (Noting *)object;
+static int ChangeCapture_init(PyObject *object, PyObject *arguments, PyObject *named) {
+  ChangeCapture *self = (ChangeCapture *)object;
   PyObject *take, *otherwise, *unchanged;
   if (named != NULL || self->take != NULL || !PyArg_ParseTuple(arguments, "OOO", &take, &otherwise, &unchanged)) {
-    if (!PyErr_Occurred()) PyErr_SetString(PyExc_TypeError, "Noting(take, otherwise, unchanged), once");
+    if (!PyErr_Occurred()) PyErr_SetString(PyExc_TypeError, "ChangeCapture(take, otherwise, unchanged), once");
     return -1;
   }
   self->take = Py_NewRef(take);
@@ -188,8 +188,8 @@ static int Noting_init(PyObject *object, PyObject *arguments, PyObject *named) {
   return PyErr_Occurred() ? -1 : 0;
 }
 
-static int Noting_traverse(PyObject *object, visitproc visit, void *arg) {
-  Noting *self = (Noting *)object;
+static int ChangeCapture_traverse(PyObject *object, visitproc visit, void *arg) {
+  ChangeCapture *self = (ChangeCapture *)object;
   Py_VISIT(Py_TYPE(object));
   Py_VISIT(self->take);
   Py_VISIT(self->otherwise);
@@ -197,8 +197,8 @@ static int Noting_traverse(PyObject *object, visitproc visit, void *arg) {
   return 0;
 }
 
-static int Noting_clear(PyObject *object) {
-  Noting *self = (Noting *)object;
+static int ChangeCapture_clear(PyObject *object) {
+  ChangeCapture *self = (ChangeCapture *)object;
   Py_CLEAR(self->take);
   Py_CLEAR(self->otherwise);
   Py_CLEAR(self->table);
@@ -206,11 +206,11 @@ static int Noting_clear(PyObject *object) {
   return 0;
 }
 
-static void Noting_dealloc(PyObject *object) {
-  Noting *self = (Noting *)object;
+static void ChangeCapture_dealloc(PyObject *object) {
+  ChangeCapture *self = (ChangeCapture *)object;
   PyTypeObject *type = Py_TYPE(object);
   PyObject_GC_UnTrack(object);
-  Noting_clear(object);
+  ChangeCapture_clear(object);
   Py_XDECREF(self->unchanged);
   Py_XDECREF(self->name_of_table);
   Py_XDECREF(self->name_of_op);
@@ -226,18 +226,18 @@ static void Noting_dealloc(PyObject *object) {
   Py_DECREF(type);
 }
 
-static PyMethodDef Noting_methods[] = {
-    {"note", Noting_note, METH_O, "The pre-update hook."},
-    {"begin", Noting_begin, METH_VARARGS, "Take the rows of a table."},
-    {"end", Noting_end, METH_O, "Hand on what there is, or forget it."},
+static PyMethodDef ChangeCapture_methods[] = {
+    {"note", ChangeCapture_note, METH_O, "The pre-update hook."},
+    {"begin", ChangeCapture_begin, METH_VARARGS, "Take the rows of a table."},
+    {"end", ChangeCapture_end, METH_O, "Hand on what there is, or forget it."},
     {NULL, NULL, 0, NULL},
 };
-static PyType_Slot Noting_slots[] = {
-    {Py_tp_init, Noting_init},         {Py_tp_dealloc, Noting_dealloc}, {Py_tp_new, PyType_GenericNew},
-    {Py_tp_traverse, Noting_traverse}, {Py_tp_clear, Noting_clear},     {Py_tp_methods, Noting_methods},
+static PyType_Slot ChangeCapture_slots[] = {
+    {Py_tp_init, ChangeCapture_init},         {Py_tp_dealloc, ChangeCapture_dealloc}, {Py_tp_new, PyType_GenericNew},
+    {Py_tp_traverse, ChangeCapture_traverse}, {Py_tp_clear, ChangeCapture_clear},     {Py_tp_methods, ChangeCapture_methods},
     {0, NULL},
 };
-static PyType_Spec Noting_spec = {"fauna.native.library.Noting", sizeof(Noting), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC,
-                                  Noting_slots};
+static PyType_Spec ChangeCapture_spec = {"fauna.native.library.ChangeCapture", sizeof(ChangeCapture), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC,
+                                  ChangeCapture_slots};
 
-int add_noting(PyObject *module) { return add_type(module, "Noting", &Noting_spec); }
+int add_change_capture(PyObject *module) { return add_type(module, "ChangeCapture", &ChangeCapture_spec); }

@@ -152,7 +152,7 @@ def read_lines(
     rows_max: int,
 ) -> tuple[list[tuple[Any, ...]], int]: ...
 
-class Noting:
+class ChangeCapture:
     def __init__(
         self, take: Callable[[str, list[Any], bytes, int, int, int], None], otherwise: Callable[[Any], None], unchanged: object
     ) -> None: ...

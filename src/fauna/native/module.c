@@ -57,7 +57,7 @@ static int (*const parts[])(PyObject *) = {
     add_inserts,
     add_lines,
     add_log_writes,
-    add_noting,
+    add_change_capture,
     add_plain_replies,
     add_progress,
     add_queries,

@@ -48,7 +48,7 @@ int add_generations(PyObject *module);
 int add_inserts(PyObject *module);
 int add_lines(PyObject *module);
 int add_log_writes(PyObject *module);
-int add_noting(PyObject *module);
+int add_change_capture(PyObject *module);
 int add_progress(PyObject *module);
 int add_queries(PyObject *module);
 int add_stored_arguments(PyObject *module);

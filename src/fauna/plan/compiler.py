@@ -22,11 +22,11 @@ class Compiler:
         text, sources = self._dialect.statement(statement)
         return ShardStatement(text, parameters(sources))
 
-    def noting(self) -> NotingCompiler:
-        return NotingCompiler(self._dialect)
+    def noting(self) -> RecordingCompiler:
+        return RecordingCompiler(self._dialect)
 
 
-class NotingCompiler(Compiler):
+class RecordingCompiler(Compiler):
     """For the planning of one statement that is explained.  written: what each text was made of"""
 
     def __init__(self, dialect: Dialect) -> None:

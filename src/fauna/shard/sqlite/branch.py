@@ -118,7 +118,7 @@ class SqliteBranch:
     @property
     def changes_count(self) -> int:
         work = self.work
-        return len(work.writer.noted.changes if work.locked or work.offered else work.changes)
+        return len(work.writer.change_capture.changes if work.locked or work.offered else work.changes)
 
     @property
     def is_large(self) -> bool:
@@ -423,15 +423,15 @@ class SqliteBranch:
         self.lock()
         shard, snapshot = self._shard, self.snapshot
         writer = shard.writer
-        if not writer.noted.knows_every_row():
+        if not writer.change_capture.knows_every_row():
             self.rollback()
             raise error("TRANS_CACHE_FULL")
-        if snapshot.mixed is not None and not snapshot.mixed.are_mine(writer.noted.changes, 0, writer.noted.whole):
+        if snapshot.mixed is not None and not snapshot.mixed.are_mine(writer.change_capture.changes, 0, writer.change_capture.whole):
             self.deadlock()
         if shard.homes is not None and not are_at_home(shard, shard.homes, self.placed, self.results):
             self.deadlock()
         self.results.detach()
-        keeps_lock = self.keeps_lock or bool(writer.noted.many)
+        keeps_lock = self.keeps_lock or bool(writer.change_capture.many)
         try:
             prepared = shard.prepared.prepare(
                 gtrid, self.rows.owner, user=self.terms.user, shards=tuple(shards), keeps_lock=keeps_lock

@@ -44,7 +44,7 @@ class ManyInserts:
         """How many were written, and what ended it: None, there are no more; `MORE`, there may be; a row that has to be written
         by itself, which may tell why."""
         branch = self._branch
-        writer, noted = branch.work.writer, branch.work.writer.noted
+        writer, change_capture = branch.work.writer, branch.work.writer.change_capture
         found: list[Any] = []
         writer.handle.guard.start(None, inline=False)
         if writer.relied_on:
@@ -56,13 +56,13 @@ class ManyInserts:
             branch.work.savepoints.written()  # computing a row has failed: the rows before it have to be undone
             raise
         finally:
-            self._connection.preupdate_hook(noted.note)
+            self._connection.preupdate_hook(change_capture.note)
         if ended is not None and ended is not MORE and not writer.in_transaction:
             branch.write_failed()  # the disk is full, or worse: the engine has undone everything
             raise translate(apsw.FullError("database or disk is full"))
         if count:
-            mark = len(noted.changes)
-            noted.note_many(self._table, found)
+            mark = len(change_capture.changes)
+            change_capture.note_many(self._table, found)
             if self._is_sealed and writer.sealer is not None:
                 writer.sealer.captured.capture_inserted(self._table, changes)
             branch.work.savepoints.written()

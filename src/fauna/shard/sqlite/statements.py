@@ -151,7 +151,7 @@ class SqliteStatements:
         branch = self.branch
         writer = branch.work.writer
         if branch.work.locked:
-            return any(change[0] in tables for change in writer.noted.changes) or not writer.noted.whole.isdisjoint(tables)
+            return any(change[0] in tables for change in writer.change_capture.changes) or not writer.change_capture.whole.isdisjoint(tables)
         return branch.work.has_written([TableAccess(table) for table in tables])
 
     # -- locking reads
@@ -365,7 +365,7 @@ class SqliteStatements:
         branch = self.branch
         work, rows, snapshot = branch.work, branch.rows, branch.snapshot
         writer = work.writer
-        mixed, mark = snapshot.mixed, len(writer.noted.changes)
+        mixed, mark = snapshot.mixed, len(writer.change_capture.changes)
         lasting = work.savepoints.wrote and not (branch.pausable and not rows.keeps_lock and mark == work.base)
         if lasting and watch is not None and work.savepoints.statements and not writer.is_defining:
             self._stop_between_rows()  # it is one of a statement's many short writes
@@ -380,7 +380,7 @@ class SqliteStatements:
                 branch.may_wait_for_rows = branch.pausable or branch.terms.alone
             raise
         work.savepoints.written()
-        if mixed is not None and not mixed.are_mine(writer.noted.changes, mark, writer.noted.whole):
+        if mixed is not None and not mixed.are_mine(writer.change_capture.changes, mark, writer.change_capture.whole):
             branch.deadlock()
         snapshot.found_rows = True
         rows.lock_written(mark, snapshot.has_changed_row)
@@ -497,8 +497,8 @@ class SqliteStatements:
             writer.defining(False)
             writer.shapes.forget()
         branch.end_statement(keep=True)
-        writer.noted.whole.add(SOMETHING)
-        writer.noted.whole.update(tables)
+        writer.change_capture.whole.add(SOMETHING)
+        writer.change_capture.whole.update(tables)
 
     def exchange(self, script: Iterable[tuple[str, Params]], tables: Iterable[str]) -> int:
         branch = self.branch

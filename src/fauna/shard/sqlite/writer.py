@@ -19,7 +19,7 @@ from fauna.shard.sqlite.chain.block_sealer import BY_ITSELF, Sealer, Stamp
 from fauna.shard.sqlite.connection import LARGE_BYTES, Handle, Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
-from fauna.shard.sqlite.mvcc.change_capture import NotedChanges, Statement
+from fauna.shard.sqlite.mvcc.change_capture import CapturedChanges, Statement
 from fauna.shard.sqlite.mvcc.matched_rows import RowsMet
 from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
 from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
@@ -41,7 +41,7 @@ _LARGE_CACHE_KIB: Final = 2 * 1024
 
 
 class Writer:
-    """noted        what the open transaction has changed
+    """change_capture        what the open transaction has changed
     showing      held from before a commit has its time until others see it
     grown        told of each commit, when others see it
     relied_on    of the running statement, by fauna_hold(table, rowid): rows that must stay as they are, for foreign keys rely on
@@ -70,14 +70,14 @@ class Writer:
         if sealer is not None:
             sealer.rows = self._rows
         self.shapes = Shapes(handle, settings.hidden_rowid, equal_key)
-        self.noted = NotedChanges(self.shapes, sealer.captured if sealer is not None else None, settings)
+        self.change_capture = CapturedChanges(self.shapes, sealer.captured if sealer is not None else None, settings)
         self.relied_on = RowsMet(answer=1)
         self.left_alone = RowsMet(answer=0)
         self.free = FreeRows(handle.connection)
-        self._noting: Any = None
+        self._change_capture: Any = None
         if library is not None and sealer is not None:
-            self._noting = library.Noting(self._take_many, self._note, apsw.no_change)
-        self._noted_here = 0  # rows of the running statement that Python has noted, less those that it must beyond the usual
+            self._change_capture = library.ChangeCapture(self._take_many, self._note, apsw.no_change)
+        self._captured_here = 0  # rows of the running statement that Python has noted, less those that it must beyond the usual
         self._overran: set[str] = set()
         self.is_defining = False
         self._has_small_cache = False
@@ -85,7 +85,7 @@ class Writer:
         self._log_written = False
         checkpointer.rest = self.rest
         self._connection.set_wal_hook(self._after_commit)
-        self._connection.preupdate_hook(self.noted.note)
+        self._connection.preupdate_hook(self.change_capture.note)
         self._connection.create_scalar_function("fauna_hold", self.relied_on.add, 2)
         self._connection.create_scalar_function("fauna_leave", self.left_alone.add, 2)
 
@@ -99,7 +99,7 @@ class Writer:
 
     def _start_anew(self, *, images: bool, every_row: bool) -> None:
         """Nothing has changed yet."""
-        self.noted.begin(images=images, every_row=every_row)
+        self.change_capture.begin(images=images, every_row=every_row)
         if self.sealer is not None:
             self.sealer.begin()
         if self._has_small_cache:
@@ -136,7 +136,7 @@ class Writer:
         guard = self.handle.guard
         guard.start(None, inline=False)
         connection = self._connection
-        self.noted.repeating = guard.replaying = True
+        self.change_capture.repeating = guard.replaying = True
         try:
             done = self._repeat_in_c(changes) if self._rows is not None else 0
             for table, _, _, _, sql, params in changes[done:] if done else changes:
@@ -148,8 +148,8 @@ class Writer:
         except apsw.Error as raised:
             raise translate(raised) from None
         finally:
-            self.noted.repeating = guard.replaying = False
-        self.noted.changes += changes
+            self.change_capture.repeating = guard.replaying = False
+        self.change_capture.changes += changes
 
     def _repeat_in_c(self, changes: Sequence[Change]) -> int:
         """Do as many of them as C knows how to; the images for their blocks are the rows themselves, so no hook is needed."""
@@ -162,7 +162,7 @@ class Writer:
         try:
             images = self._rows.write(changes, readers)
         finally:
-            connection.preupdate_hook(self.noted.note)
+            connection.preupdate_hook(self.change_capture.note)
         if sealer is not None:
             sealer.captured.add(images)
         return len(images)
@@ -182,12 +182,12 @@ class Writer:
 
     def keep_house(self, script: Iterable[Statement]) -> None:
         """Change what is the engine's own, in the open transaction: it is noted nowhere and in no block."""
-        self.noted.pretending = True
+        self.change_capture.pretending = True
         try:
             for sql, params in script:
                 self.run_own(sql, params)
         finally:
-            self.noted.pretending = False
+            self.change_capture.pretending = False
 
     def run_own(self, sql: str, params: Params) -> None:
         """Run a statement on the engine's own tables."""
@@ -201,13 +201,13 @@ class Writer:
         """Do what a large commit can do before `commit`: that is then short, and others may wait for it."""
         if self.sealer is None or not self.sealer.is_large:
             return
-        self.noted.pretending = True
+        self.change_capture.pretending = True
         try:
             self.sealer.seal_ahead()
         except apsw.Error as raised:
             raise translate(raised) from None
         finally:
-            self.noted.pretending = False
+            self.change_capture.pretending = False
 
     @property
     def is_large(self) -> bool:
@@ -219,7 +219,7 @@ class Writer:
         if self._group.failed:
             self.rollback()
             self._group.check()
-        recent_commits, sealer, noted = self.recent_commits, self.sealer, self.noted
+        recent_commits, sealer, change_capture = self.recent_commits, self.sealer, self.change_capture
         recent_commits.begin_commit()
         self._log_written = False
         try:
@@ -227,14 +227,14 @@ class Writer:
                 self.write_ahead()  # who asks what rows were waits as long as `showing` is held
             with self.showing:
                 if sealer is not None:
-                    noted.pretending = True
+                    change_capture.pretending = True
                     sealer.seal(stamp)
-                    noted.pretending = False
+                    change_capture.pretending = False
                 self._run_often("COMMIT")
                 if sealer is not None:
                     sealer.committed()  # whoever has waited for us knows of the block
         except BaseException as failed:
-            noted.pretending = False
+            change_capture.pretending = False
             recent_commits.give_up_commit()
             self.rollback()
             if isinstance(failed, apsw.Error):
@@ -250,7 +250,7 @@ class Writer:
         if not self._log_written:  # nothing has changed
             recent_commits.give_up_commit()
             return done_ticket()
-        self.noted.go_down_in(recent_commits)
+        self.change_capture.go_down_in(recent_commits)
         ticket = self._group.ticket()
         if self.grown is not None:
             self.grown()
@@ -262,7 +262,7 @@ class Writer:
         sealer, connection, guard = self.sealer, self._connection, self.handle.guard
         if self._rows is None or self.handle.has_versions or self._group.failed:
             return None
-        recent_commits, noted = self.recent_commits, self.noted
+        recent_commits, change_capture = self.recent_commits, self.change_capture
         self._start_anew(images=False, every_row=False)
         guard.start(None, inline=False)
         self._log_written = done = False
@@ -273,13 +273,13 @@ class Writer:
             with self.showing:
                 done = sealer.commit_rows(changes, stamp) if sealer is not None else self._commit_unsealed(changes)
         finally:
-            connection.preupdate_hook(noted.note)
+            connection.preupdate_hook(change_capture.note)
             guard.replaying = False
             if not done:
                 recent_commits.give_up_commit()
         if not done:
             return None
-        noted.have_committed(changes)
+        change_capture.have_committed(changes)
         return self._visible()
 
     def _commit_unsealed(self, changes: list[Change]) -> bool:
@@ -289,7 +289,7 @@ class Writer:
 
     def replaying(self, begins: bool) -> None:
         """Changes are noted nowhere, and no trigger does anything, from here on; or they are again."""
-        self.noted.pretending = self.handle.guard.replaying = begins
+        self.change_capture.pretending = self.handle.guard.replaying = begins
         self.handle.guard.start(None, inline=False)
         if begins:
             silence_triggers(self._connection)
@@ -330,14 +330,14 @@ class Writer:
     ) -> Written:  # fmt: skip
         """Run one statement.  When it fails it has changed nothing, or `in_transaction` is False.  images_max: of so many of its
         rows the values are noted, if of any."""
-        handle, noted = self.handle, self.noted
+        handle, change_capture = self.handle, self.change_capture
         if inline and mode is Mode.LATER_WRITE and sql in self._overran:
             raise MustMove
         large = not inline and has_large(params)
         if large:
             self.write_through()
         handle.guard.start(watch, inline=inline, mode=mode)
-        mark = len(noted.changes)
+        mark = len(change_capture.changes)
         sealed = self.sealer.captured.mark if self.sealer is not None else 0
         if self.relied_on.rows:
             self.relied_on.clear()
@@ -351,13 +351,13 @@ class Writer:
         try:
             if large:
                 rows = _rows_of(handle.cursor.execute(text, params, can_cache=False), is_padded)
-            elif inline or self._noting is None or sql[:1] not in _CHANGES_MANY:
+            elif inline or self._change_capture is None or sql[:1] not in _CHANGES_MANY:
                 rows = _rows_of(handle.execute(text, params), is_padded)
             else:
                 rows = self._change_many(text, params, images_max, is_padded)
         except BaseException as failed:
             handle.guard.timed = False
-            noted.undo_statement(mark)
+            change_capture.undo_statement(mark)
             if self.sealer is not None:
                 self.sealer.captured.cut_back(sealed)
             stop = handle.guard.stop
@@ -373,9 +373,9 @@ class Writer:
                 raise translate(failed) from None
             raise
         handle.guard.timed = False
-        if noted.ran_untracked:
-            noted.changes.append((STATEMENT, noted.ran_untracked, 0, 0, sql, params))
-            noted.ran_untracked = ""
+        if change_capture.ran_untracked:
+            change_capture.changes.append((STATEMENT, change_capture.ran_untracked, 0, 0, sql, params))
+            change_capture.ran_untracked = ""
         if handle.guard.overran:
             self._remember_overrun(sql)
         connection = self._connection
@@ -384,32 +384,32 @@ class Writer:
     def _change_many(self, sql: str, params: Params, images_max: int, is_padded: bool) -> list[Any]:
         """Run an UPDATE or DELETE: from some rows on their changes are noted by `fauna.native`."""
         kept = False
-        self._noted_here = min(_MANY_FROM - images_max, 0)
-        self._connection.preupdate_hook(self._noting.note)
+        self._captured_here = min(_MANY_FROM - images_max, 0)
+        self._connection.preupdate_hook(self._change_capture.note)
         try:
             rows = _rows_of(self.handle.execute(sql, params), is_padded)
             kept = True
         finally:
-            self._connection.preupdate_hook(self.noted.note)
-            self._noting.end(kept)
+            self._connection.preupdate_hook(self.change_capture.note)
+            self._change_capture.end(kept)
         return rows
 
     def _note(self, update: apsw.PreUpdate) -> None:
         """A row that `fauna.native` has not taken."""
-        self.noted.note(update)
-        self._noted_here += 1
-        if self._noted_here == _MANY_FROM:
+        self.change_capture.note(update)
+        self._captured_here += 1
+        if self._captured_here == _MANY_FROM:
             assert self.sealer is not None
             name = self.sealer.captured.plain_name(update.table_name)
             if name:
-                self._noting.begin(update.table_name, name)
-        elif self._noted_here == 2 * _MANY_FROM:
-            self._noting.end(True)  # rows of several tables change in turn
+                self._change_capture.begin(update.table_name, name)
+        elif self._captured_here == 2 * _MANY_FROM:
+            self._change_capture.end(True)  # rows of several tables change in turn
 
     def _take_many(self, table: str, changes: list[Change], encoded: bytes, first: int, last: int, ordered: int) -> None:
         """Changes that `fauna.native` has noted."""
         assert self.sealer is not None
-        self.noted.note_many(table, changes)
+        self.change_capture.note_many(table, changes)
         self.sealer.captured.capture_many(table, encoded, first, last, ordered=bool(ordered))
 
     def write_through(self) -> None:
@@ -430,11 +430,11 @@ class Writer:
         self._run(f"SAVEPOINT {name}")
         if self.sealer is not None:
             self.sealer.captured.savepoint(name)
-        return len(self.noted.changes)
+        return len(self.change_capture.changes)
 
     def rollback_to(self, name: str, mark: int) -> None:
         self._run(f"ROLLBACK TO {name}")
-        del self.noted.changes[mark:]
+        del self.change_capture.changes[mark:]
         if self.sealer is not None:
             self.sealer.captured.rollback_to(name)
 
@@ -482,26 +482,26 @@ class Writer:
         except (apsw.Error, FaunaError):
             pass  # it fails for another reason as well: nobody is known to stand in the way
         finally:
-            self._connection.preupdate_hook(self.noted.note)
-            self.rollback_to(_TRIAL, len(self.noted.changes))
+            self._connection.preupdate_hook(self.change_capture.note)
+            self.rollback_to(_TRIAL, len(self.change_capture.changes))
             self.release(_TRIAL)
         return found
 
     def give_new_rowid(self, table: str, index: int, rowid: int) -> None:
         """The row inserted by change number `index` gets another rowid, which nobody sees."""
-        name, op, old_rowid, _, _, new = self.noted.changes[index]
+        name, op, old_rowid, _, _, new = self.change_capture.changes[index]
         shape = self.shapes.of(table)
         self.handle.guard.start(None, inline=False)
-        self.noted.repeating = True
+        self.change_capture.repeating = True
         try:
             self.handle.execute(f'UPDATE "{table}" SET rowid = ? WHERE rowid = ?', (rowid, old_rowid))
         except apsw.Error as raised:
             raise translate(raised) from None
         finally:
-            self.noted.repeating = False
+            self.change_capture.repeating = False
         if new is not None:
             new = (*new[: shape.rowid], rowid, *new[shape.rowid + 1 :])
-        self.noted.changes[index] = (name, op, rowid, rowid, None, new)
+        self.change_capture.changes[index] = (name, op, rowid, rowid, None, new)
 
 
 def _rows_of(cursor: apsw.Cursor, is_padded: bool) -> list[Any]:

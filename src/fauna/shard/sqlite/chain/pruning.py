@@ -202,20 +202,20 @@ class Pruning:
 
     def _write(self, batch: _Batch, heights: Mapping[str, int], watch: Watch | None, *, finished: bool) -> None:
         """In one transaction: the blocks, and what is known of them.  That nothing was found is noted at the end alone."""
-        noted: dict[str, Pruned] = {}
+        change_capture: dict[str, Pruned] = {}
         for name, height in heights.items():
             known = self._known.get(name, Pruned())
             count, at, time_us = batch.found.get(name, (0, known.height, known.until_us))
             looked = max(known.looked, min(batch.last, height))
             if count or finished:
-                noted[name] = Pruned(max(known.until_us, time_us), max(known.height, at), looked, known.changes + count)
+                change_capture[name] = Pruned(max(known.until_us, time_us), max(known.height, at), looked, known.changes + count)
             else:
                 known.looked = looked
                 self._known[name] = known
         if not batch.script and not finished:
             return
         puts: list[tuple[str, Sequence[Stored]]] = [
-            (_PUT, (name, known.until_us, known.height, known.looked, known.changes)) for name, known in noted.items()
+            (_PUT, (name, known.until_us, known.height, known.looked, known.changes)) for name, known in change_capture.items()
         ]
         branch = self._shard.begin(Terms(Isolation.READ_COMMITTED, lock_wait_timeout_s=LOCK_WAIT_S, watch=watch, alone=True))
         try:
@@ -226,7 +226,7 @@ class Pruning:
             branch.rollback()
             raise
         # Nobody may rely on what is gone, not even if the machine should bring it back by losing this commit.
-        self._known |= noted
+        self._known |= change_capture
         ticket.wait()
 
 

@@ -22,7 +22,7 @@ from fauna.shard.sqlite.settings import EngineSettings
 Statement = tuple[str, Params]
 
 
-class NotedChanges:
+class CapturedChanges:
     """changes     in order, up to a limit
     whole       tables any row of which may have changed: beyond the limit, and by DDL
     many        rowids that were changed beyond the limit, by table, for a transaction that must know every row; after something

@@ -101,12 +101,12 @@ class MixedMode:
         rows_max = self._shard.settings.mixed_read_rows_max
         if any(rowids is None or len(rowids) > rows_max for rowids in (self._changed[table] for table in tables)):
             return None
-        if not writer.noted.whole.isdisjoint(tables):
+        if not writer.change_capture.whole.isdisjoint(tables):
             return None  # its own rows are too many to tell from those of others
         connection = writer.handle.connection
         self._reader.guard.start(None, inline=False)
         writer.savepoint(_PRETEND)
-        writer.noted.pretending = True
+        writer.change_capture.pretending = True
         writer.handle.guard.replaying = True
         silence_triggers(connection)
         try:
@@ -120,11 +120,11 @@ class MixedMode:
         except apsw.Error as raised:
             raise translate(raised) from None
         finally:
-            writer.rollback_to(_PRETEND, len(writer.noted.changes))
+            writer.rollback_to(_PRETEND, len(writer.change_capture.changes))
             writer.release(_PRETEND)
             connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1)
             writer.handle.guard.replaying = False
-            writer.noted.pretending = False
+            writer.change_capture.pretending = False
 
     @staticmethod
     def _run(handle: Handle, sql: str, params: Params) -> apsw.Cursor:
@@ -139,7 +139,7 @@ class MixedMode:
         """Restore the rows that others have changed, except those that this transaction has overwritten since."""
         changed, writer = self._changed[table], self._shard.writer
         assert changed is not None
-        written = changed & {rowid for change in writer.noted.changes if change[0] == table for rowid in change[2:4]}
+        written = changed & {rowid for change in writer.change_capture.changes if change[0] == table for rowid in change[2:4]}
         unwritten = changed - written
         overwritten = self._snapshot_rowids(table, written) if written else written
         connection = writer.handle.connection

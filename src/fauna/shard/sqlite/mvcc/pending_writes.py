@@ -64,12 +64,12 @@ class Work:
             self._repeated_s = time.monotonic()
         self.savepoints.begin(self.changes, images=self._pausable or self._every_row, every_row=self._every_row)
         self.changes = []
-        self.base = len(self.writer.noted.changes)
+        self.base = len(self.writer.change_capture.changes)
 
     def begin_statement(self) -> None:
         """One begins here, unless it is part of another."""
         if not self.savepoints.statements:
-            self.base = len(self.writer.noted.changes)
+            self.base = len(self.writer.change_capture.changes)
 
     def rollback_to(self, name: str) -> None:
         """Go back to a savepoint."""
@@ -97,7 +97,7 @@ class Work:
 
     def offer(self) -> None:
         """A statement is over: others may write."""
-        self.base = len(self.writer.noted.changes)
+        self.base = len(self.writer.change_capture.changes)
         self.locked = False
         self.offered = True
         grace_s = self._grace_s() if self._repeated_s or self._grace_ends_s else 0.0
@@ -130,15 +130,15 @@ class Work:
     def undo_statement(self) -> None:
         """Undo all in the engine; the changes of earlier statements stay as the write set."""
         writer = self.writer
-        del writer.noted.changes[self.base :]
-        self.changes = writer.noted.freeze() if self._pausable else []
+        del writer.change_capture.changes[self.base :]
+        self.changes = writer.change_capture.freeze() if self._pausable else []
         writer.rollback()
         self.savepoints.give_up(len(self.changes))
 
     def frozen(self) -> list[Change]:
         """The write set of a transaction that has not the write lock.  What is in the engine, on offer, stays there."""
         if self.offered:
-            changes = self._queue.while_offered(self._give_up, lambda: self.writer.noted.freeze().copy())
+            changes = self._queue.while_offered(self._give_up, lambda: self.writer.change_capture.freeze().copy())
             if changes is not None:
                 return changes
         return self.changes
@@ -146,10 +146,10 @@ class Work:
     def can_be_repeated(self) -> bool:
         """Whether the write set is enough to do everything again, and not too much."""
         writer, settings = self.writer, self._settings
-        if writer.noted.whole or not writer.noted.complete or len(writer.noted.changes) > self.rows_max:
+        if writer.change_capture.whole or not writer.change_capture.complete or len(writer.change_capture.changes) > self.rows_max:
             return False
         bytes_max = settings.write_set_bytes_max * (_BATCH_BYTES_TIMES if self.has_room_for_many else 1)
-        return size_of(writer.noted.changes[self.base :]) <= bytes_max
+        return size_of(writer.change_capture.changes[self.base :]) <= bytes_max
 
     # -- rows written at the end alone
 
@@ -176,10 +176,10 @@ class Work:
     def is_empty(self) -> bool:
         writer = self.writer
         if self.offered:
-            written = self._queue.while_offered(self._give_up, lambda: bool(writer.noted.changes or writer.noted.whole))
+            written = self._queue.while_offered(self._give_up, lambda: bool(writer.change_capture.changes or writer.change_capture.whole))
             if written is not None:
                 return not written
-        return not (self.changes or self.locked and (writer.noted.changes or writer.noted.whole))
+        return not (self.changes or self.locked and (writer.change_capture.changes or writer.change_capture.whole))
 
     @property
     def is_large(self) -> bool:
@@ -190,7 +190,7 @@ class Work:
         """Whether it may have written what is read; not asked while it has the write lock."""
         changes: Sequence[Change] | None = None
         if self.offered:
-            changes = self._queue.while_offered(self._give_up, self.writer.noted.changes.copy)
+            changes = self._queue.while_offered(self._give_up, self.writer.change_capture.changes.copy)
         if changes is None:
             changes = self.changes
         if not changes:

@@ -123,9 +123,9 @@ class TransactionRowLocks:
 
         was_used: whether a rowid belonged to a row that others have deleted since the snapshot."""
         writer = self._writer
-        if writer.noted.whole:  # first: of these no row has to be locked by itself
-            self.have_whole(writer.noted.whole)
-        tables = {change[0] for change in writer.noted.changes[mark:]}
+        if writer.change_capture.whole:  # first: of these no row has to be locked by itself
+            self.have_whole(writer.change_capture.whole)
+        tables = {change[0] for change in writer.change_capture.changes[mark:]}
         if self._must_lock(tables):
             self.lock(self._keys_written(mark, was_used))
         if writer.left_alone:
@@ -166,7 +166,7 @@ class TransactionRowLocks:
     def _keys_written(self, mark: int, was_used: Callable[[str, int], bool]) -> list[Key]:
         """The rows that have changed from `mark` on, and what they have in unique keys."""
         locks, writer = self.locks, self._writer
-        changes = writer.noted.changes
+        changes = writer.change_capture.changes
         keys: list[Key] = []
         for index in range(mark, len(changes)):
             change = changes[index]
@@ -197,7 +197,7 @@ class TransactionRowLocks:
     def _find_free_rowid(self, index: int, was_used: Callable[[str, int], bool]) -> None:
         """Renumber a new row whose hidden rowid identifies another row: an uncommitted one, or one in the snapshot."""
         locks, writer = self.locks, self._writer
-        table, _, given = writer.noted.changes[index][:3]
+        table, _, given = writer.change_capture.changes[index][:3]
         if not writer.shapes.of(table).hidden:
             return
         rowid = given

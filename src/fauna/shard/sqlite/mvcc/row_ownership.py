@@ -18,7 +18,7 @@ def are_at_home(shard: ShardParts, homes: Homes, placed: int, results: OpenResul
     if homes.version == placed:
         return True
     writer = shard.writer
-    if not writer.noted.whole <= {SOMETHING, *writer.noted.many}:
+    if not writer.change_capture.whole <= {SOMETHING, *writer.change_capture.many}:
         return False  # which rows, nobody knows
 
     def is_at_home(table: str, rowid: int) -> bool:
@@ -29,7 +29,7 @@ def are_at_home(shard: ShardParts, homes: Homes, placed: int, results: OpenResul
         rows = results.query(writer.handle, sql, (rowid,), inline=False).fetch(1)
         return not rows or shard_of(rows[0]) == shard.number
 
-    for change in writer.noted.changes:
+    for change in writer.change_capture.changes:
         if change[0] != STATEMENT and change[1] != "DELETE" and not is_at_home(change[0], change[3]):
             return False
-    return all(is_at_home(table, rowid) for table, rowids in writer.noted.many.items() for rowid in rowids)
+    return all(is_at_home(table, rowid) for table, rowids in writer.change_capture.many.items() for rowid in rowids)

@@ -70,7 +70,7 @@ class Savepoints:
     def note_images(self) -> None:
         """Nothing has changed yet: of what does the values are noted."""
         self._images = True
-        self._writer.noted.begin(images=True, every_row=self._every_row)
+        self._writer.change_capture.begin(images=True, every_row=self._every_row)
 
     def written(self) -> None:
         self._dirty = self.wrote = True

@@ -283,7 +283,7 @@ class Snapshot:
         if not changed:
             return None
         writer = self._shard.writer
-        written = {change[0] for change in writer.noted.changes} | writer.noted.whole
+        written = {change[0] for change in writer.change_capture.changes} | writer.change_capture.whole
         tables = [access.table for access in reads]
         if place_of(tables, written, changed) is Place.BOTH:
             # Moving is cheaper than restoring rows, but InnoDB never moves, and OFF asks for its behaviour.
@@ -328,7 +328,7 @@ class Snapshot:
         if not changed:
             return
         writer = self._shard.writer
-        for change in writer.noted.changes[mark:]:
+        for change in writer.change_capture.changes[mark:]:
             if is_changed(change[0], change[2], changed) or is_changed(change[0], change[3], changed):
                 self.must_move()
                 return
@@ -336,7 +336,7 @@ class Snapshot:
         if any(is_changed(table, rowid, changed) for table, rowid in left.rows) or not left.tables.isdisjoint(changed):
             self.must_move()
             return
-        if not writer.noted.whole.isdisjoint(changed):
+        if not writer.change_capture.whole.isdisjoint(changed):
             self.must_move()
 
 

@@ -18,7 +18,7 @@ from fauna.shard.spool import Spool
 from fauna.shard.sqlite.connection import LARGE_BYTES
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
-from fauna.shard.sqlite.mvcc.change_capture import NotedChanges, Statement
+from fauna.shard.sqlite.mvcc.change_capture import CapturedChanges, Statement
 from fauna.shard.sqlite.mvcc.recent_commits import SOMETHING
 from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Shapes
 from fauna.shard.sqlite.two_phase.prepared_records import (
@@ -39,10 +39,10 @@ _FIRST_PART_ROWS: Final = 16
 _PART_BYTES: Final = 1 << 20
 
 
-def effects(noted: NotedChanges, shapes: Shapes) -> Iterator[RowEffect]:
+def effects(change_capture: CapturedChanges, shapes: Shapes) -> Iterator[RowEffect]:
     """What the open transaction has done: each row that it touched, as it is now."""
     touched: dict[str, dict[int, None]] = {}
-    for table, _, rowid, rowid_new, _, _ in noted.changes:
+    for table, _, rowid, rowid_new, _, _ in change_capture.changes:
         if table != STATEMENT:
             rowids = touched.setdefault(table, {})
             rowids[rowid] = rowids[rowid_new] = None
@@ -52,10 +52,10 @@ def effects(noted: NotedChanges, shapes: Shapes) -> Iterator[RowEffect]:
             yield from _as_they_are(shapes, table, part)
 
 
-def many_effects(noted: NotedChanges, shapes: Shapes) -> Spool:
+def many_effects(change_capture: CapturedChanges, shapes: Shapes) -> Spool:
     """What `effects` gives, for very many rows: as records, encoded, to be stored and done part by part."""
-    touched = {table: array("q", rowids) for table, rowids in noted.many.items()}
-    for table, _, rowid, rowid_new, _, _ in noted.changes:
+    touched = {table: array("q", rowids) for table, rowids in change_capture.many.items()}
+    for table, _, rowid, rowid_new, _, _ in change_capture.changes:
         if table != STATEMENT:
             touched.setdefault(table, array("q")).extend((rowid, rowid_new))
     spool = Spool()
@@ -103,7 +103,7 @@ class PreparedWrites:
 
     def _commit_own(self, script: Iterable[Statement]) -> OneShot:
         writer = self._writer
-        writer.noted.repeating = True
+        writer.change_capture.repeating = True
         try:
             for sql, params in script:
                 writer.run_own(sql, params)
@@ -111,17 +111,17 @@ class PreparedWrites:
             writer.rollback()
             raise
         finally:
-            writer.noted.repeating = False
+            writer.change_capture.repeating = False
         return writer.commit()
 
     def redo(self, gtrid: str, prepared: PreparedRecord) -> None:
         """Begin a transaction that does what was prepared and forgets the record.  The engine refusing it would be a fault of
         ours: whoever relied on these rows and keys has kept everybody else from them."""
-        writer, noted = self._writer, self._writer.noted
+        writer, change_capture = self._writer, self._writer.change_capture
         writer.begin()
         guard = writer.handle.guard
         guard.start(None, inline=False)
-        noted.repeating = guard.replaying = True
+        change_capture.repeating = guard.replaying = True
         try:
             if prepared.parts:
                 self._redo_parts(gtrid, prepared)
@@ -140,11 +140,11 @@ class PreparedWrites:
                 raise translate(failed) from None
             raise
         finally:
-            noted.repeating = guard.replaying = False
-        noted.changes = [(*change, None, None) for change in prepared.changes]
-        noted.whole.update(prepared.tables)
+            change_capture.repeating = guard.replaying = False
+        change_capture.changes = [(*change, None, None) for change in prepared.changes]
+        change_capture.whole.update(prepared.tables)
         if prepared.statements:
-            noted.whole.add(SOMETHING)
+            change_capture.whole.add(SOMETHING)
 
     def _redo_parts(self, gtrid: str, prepared: PreparedRecord) -> None:
         """Very many rows, in the open transaction, which has the records.  Each is changed where it is: to remove it and make it
