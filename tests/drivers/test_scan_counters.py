@@ -10,8 +10,8 @@ from tests.drivers.test_status_counters import gained, status
 from tests.harness import faunadb
 
 ROWS = 30_000
-EFFORTS = ("Select_scan", "Handler_read_rnd_next", "Sort_scan", "Sort_range", "Select_full_join", "Created_tmp_disk_tables")
-NONE = dict.fromkeys(EFFORTS, 0)
+STATS = ("Select_scan", "Handler_read_rnd_next", "Sort_scan", "Sort_range", "Select_full_join", "Created_tmp_disk_tables")
+NONE = dict.fromkeys(STATS, 0)
 
 
 @pytest.fixture(scope="module", params=[("--native", "on"), ("--native", "off"), ("--shards", "3")], ids=" ".join)
@@ -32,16 +32,16 @@ def cursor(running):
         yield cursor
 
 
-def effort(cursor, *statements, scope="SESSION"):
+def stats(cursor, *statements, scope="SESSION"):
     before = status(cursor, scope)
     for sql in statements:
         cursor.execute(sql)
-    return dict(zip(EFFORTS, gained(before, status(cursor, scope), *EFFORTS), strict=True))
+    return dict(zip(STATS, gained(before, status(cursor, scope), *STATS), strict=True))
 
 
 def test_rows_that_are_found_by_their_keys_take_none(cursor):
     asked = ("SELECT n FROM large WHERE id = 5", "UPDATE large SET n = 0 WHERE id = 7", "SELECT n FROM large WHERE id < 9")
-    assert effort(cursor, *asked) == NONE
+    assert stats(cursor, *asked) == NONE
 
 
 @pytest.mark.parametrize("begin", ["DO 1", "BEGIN"])
@@ -49,29 +49,29 @@ def test_rows_that_are_found_by_their_keys_take_none(cursor):
 @pytest.mark.parametrize("asked", ["SELECT id FROM {}", "SELECT SUM(n) FROM {}", "SELECT id FROM {} WHERE n = 9"])
 def test_a_scan_counts_once(cursor, begin, asked, table, rows):
     """Also one that is begun on the event loop, and again beside it."""
-    found = effort(cursor, begin, asked.format(table), asked.format(table), "COMMIT")
+    found = stats(cursor, begin, asked.format(table), asked.format(table), "COMMIT")
     assert found == {**NONE, "Select_scan": 2, "Handler_read_rnd_next": 2 * rows}
 
 
 def test_writes_and_prepared_statements(cursor):
     cursor.execute("PREPARE p FROM 'SELECT id FROM middle WHERE n > ?'")
     for sql in ("EXECUTE p USING 9", "UPDATE middle SET n = 1 WHERE n = 9", "DELETE FROM middle WHERE n = 9"):
-        found = effort(cursor, sql)
+        found = stats(cursor, sql)
         assert found["Select_scan"] == 1 and found["Handler_read_rnd_next"] >= 900, sql
 
 
 def test_sorts(cursor):
-    assert effort(cursor, "SELECT name FROM large WHERE id < 20 ORDER BY name") == {**NONE, "Sort_range": 1}
+    assert stats(cursor, "SELECT name FROM large WHERE id < 20 ORDER BY name") == {**NONE, "Sort_range": 1}
     scanned = {**NONE, "Select_scan": 1, "Sort_scan": 1}
-    assert effort(cursor, "SELECT name FROM small ORDER BY name") == {**scanned, "Handler_read_rnd_next": 50}
-    assert effort(cursor, "SELECT n, COUNT(*) FROM small GROUP BY n") == {**scanned, "Handler_read_rnd_next": 50}
-    spilled = effort(cursor, "SELECT CONCAT(name, name, name, name, name, name) FROM large ORDER BY n")
+    assert stats(cursor, "SELECT name FROM small ORDER BY name") == {**scanned, "Handler_read_rnd_next": 50}
+    assert stats(cursor, "SELECT n, COUNT(*) FROM small GROUP BY n") == {**scanned, "Handler_read_rnd_next": 50}
+    spilled = stats(cursor, "SELECT CONCAT(name, name, name, name, name, name) FROM large ORDER BY n")
     assert spilled == {**scanned, "Handler_read_rnd_next": ROWS, "Created_tmp_disk_tables": 1}
 
 
 def test_a_join_without_an_index(cursor):
-    assert effort(cursor, "SELECT COUNT(*) FROM middle a JOIN middle b ON a.n = b.n + 1")["Select_full_join"] == 1
-    assert effort(cursor, "SELECT COUNT(*) FROM middle a JOIN middle b ON a.n = b.id")["Select_full_join"] == 0
+    assert stats(cursor, "SELECT COUNT(*) FROM middle a JOIN middle b ON a.n = b.n + 1")["Select_full_join"] == 1
+    assert stats(cursor, "SELECT COUNT(*) FROM middle a JOIN middle b ON a.n = b.id")["Select_full_join"] == 0
 
 
 def test_the_server_counts_a_sessions_last_statement(running, cursor):
@@ -85,7 +85,7 @@ def test_the_server_counts_a_sessions_last_statement(running, cursor):
 
 def test_what_a_reader_thread_answers(running, cursor):
     times = STREAK_MAX // 2 + 50 if running.options == ("--native", "on") else 20
-    found = effort(cursor, *["SELECT n FROM small ORDER BY n", "SELECT n FROM small WHERE id = 1"] * times)
+    found = stats(cursor, *["SELECT n FROM small ORDER BY n", "SELECT n FROM small WHERE id = 1"] * times)
     assert found == {**NONE, "Select_scan": times, "Sort_scan": times, "Handler_read_rnd_next": 50 * times}
     is_offloaded = running.options == ("--native", "on") and native.compiled() is not None
     assert (status(cursor)["Fauna_reader_thread_selects"] != "0") == is_offloaded

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 
-class Effort(NamedTuple):
+class StatementStats(NamedTuple):
     """Of a statement, beyond finding rows by their keys.
 
     rows_scanned  in tables and indexes that were read from one end
@@ -19,11 +19,11 @@ class Effort(NamedTuple):
     rows_indexed: int = 0
     spills: int = 0
 
-    def plus(self, other: Effort) -> Effort:
-        return Effort(*map(sum, zip(self, other, strict=True)))
+    def plus(self, other: StatementStats) -> StatementStats:
+        return StatementStats(*map(sum, zip(self, other, strict=True)))
 
 
-SORTED: Final = Effort(sorts=1)
+SORTED: Final = StatementStats(sorts=1)
 
 
 class Paging(NamedTuple):

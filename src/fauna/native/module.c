@@ -51,7 +51,7 @@ static int (*const parts[])(PyObject *) = {
     add_conversions,
     add_database_sync,
     add_digests,
-    add_efforts,
+    add_statement_stats,
     add_first_rows,
     add_generations,
     add_inserts,

@@ -42,7 +42,7 @@ int add_collations(PyObject *module);
 int add_conversions(PyObject *module);
 int add_database_sync(PyObject *module);
 int add_digests(PyObject *module);
-int add_efforts(PyObject *module);
+int add_statement_stats(PyObject *module);
 int add_first_rows(PyObject *module);
 int add_generations(PyObject *module);
 int add_inserts(PyObject *module);

@@ -52,16 +52,16 @@ static int is_prepared(OffloadedRead *read, sqlite3 *database) {
   return sqlite3_bind_parameter_count(read->statement) == read->parameters && has_columns(read->statement, &read->wanted);
 }
 
-static void count_effort(OffloadedRead *read, Effort effort) {
-  effort.sorts += read->wanted.sort != NULL;
-  if (!is_any(effort)) return;
-  read->rows_scanned += effort.rows_scanned;
-  read->sorts += effort.sorts;
-  read->rows_indexed += effort.rows_indexed;
+static void count_stats(OffloadedRead *read, StatementStats stats) {
+  stats.sorts += read->wanted.sort != NULL;
+  if (!is_any(stats)) return;
+  read->rows_scanned += stats.rows_scanned;
+  read->sorts += stats.sorts;
+  read->rows_indexed += stats.rows_indexed;
   read->runs++;
 }
 
-PyObject *take_efforts(OffloadedRead *read) {
+PyObject *take_all_stats(OffloadedRead *read) {
   long long runs = atomic_exchange(&read->runs, 0);
   if (!runs) return Py_BuildValue("iiii", 0, 0, 0, 0);
   return Py_BuildValue("LLLL", runs, atomic_exchange(&read->rows_scanned, 0), atomic_exchange(&read->sorts, 0),
@@ -73,7 +73,7 @@ int write_reply(OffloadedRead *read, sqlite3 *database, const unsigned char *byt
   int done = is_bound(read, (const char *)bytes + HEADER_BYTES, size - HEADER_BYTES) &&
              read_result(result, read->statement, &read->wanted);
   sqlite3_reset(read->statement);
-  Effort effort = take_effort(read->statement);
+  StatementStats stats = take_stats(read->statement);
   reply->size = 0;
   reply->failed = 0;
   if (done) {
@@ -83,7 +83,7 @@ int write_reply(OffloadedRead *read, sqlite3 *database, const unsigned char *byt
   }
   short_result_done(result);
   if (!done || reply->failed) return 0;
-  count_effort(read, effort);
+  count_stats(read, stats);
   reply->data[reply->size - (size_t)read->end_size + SEQUENCE_AT] = (unsigned char)(read->wanted.sequence + result->count);
   return 1;
 }

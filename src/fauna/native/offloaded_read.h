@@ -25,6 +25,6 @@ int is_asked_for(const OffloadedRead *read, const unsigned char *payload, size_t
 int write_reply(OffloadedRead *read, sqlite3 *database, const unsigned char *bytes, size_t size, ShortResult *result, Buffer *reply);
 
 /* Since it was asked last: how many answers took an effort, and the sum of it; NULL with an exception set. */
-PyObject *take_efforts(OffloadedRead *read);
+PyObject *take_all_stats(OffloadedRead *read);
 
 #endif

@@ -131,12 +131,12 @@ static PyObject *ReadOffload_take_count(PyObject *object, PyObject *nothing) {
   return Py_BuildValue("LLL", queried + executed, executed, (long long)self->found_rows);
 }
 
-static PyObject *ReadOffload_take_efforts(PyObject *object, PyObject *nothing) {
+static PyObject *ReadOffload_take_all_stats(PyObject *object, PyObject *nothing) {
   (void)nothing;
   ReadOffload *self = (ReadOffload *)object;
   PyObject *all = PyList_New(self->read_count);
   for (Py_ssize_t i = 0; all != NULL && i < self->read_count; i++) {
-    PyObject *one = take_efforts(&self->reads[i]);
+    PyObject *one = take_all_stats(&self->reads[i]);
     if (one == NULL || PyList_SetItem(all, i, one) < 0) Py_CLEAR(all);
   }
   return all;
@@ -150,7 +150,7 @@ static void ReadOffload_dealloc(PyObject *object) {
 static PyMethodDef ReadOffload_methods[] = {
     {"is_over", Offload_is_over, METH_NOARGS, "Whether the thread has left the socket to the loop."},
     {"take_count", ReadOffload_take_count, METH_NOARGS, "Since the last call: statements, prepared ones of them, and the last one's rows."},
-    {"take_efforts", ReadOffload_take_efforts, METH_NOARGS, "Since the last call, of each read: answers that took an effort, and its sum."},
+    {"take_all_stats", ReadOffload_take_all_stats, METH_NOARGS, "Since the last call, of each read: answers that took an effort, and its sum."},
     {"take_back", ReadOffload_take_back, METH_NOARGS, "The socket is the loop's again: what is yet to be sent, and to be answered."},
     {NULL, NULL, 0, NULL},
 };

@@ -5,9 +5,9 @@
 
 enum { FULLSCAN_STEP = 1, SORT = 2, AUTOINDEX = 3, TRACE_PROFILE = 2 };
 
-Effort take_effort(sqlite3_stmt *statement) {
+StatementStats take_stats(sqlite3_stmt *statement) {
   long long steps = (uint32_t)sqlite3_stmt_status(statement, FULLSCAN_STEP, 1); /* from one row to the next */
-  return (Effort){steps + (steps > 0), (uint32_t)sqlite3_stmt_status(statement, SORT, 1),
+  return (StatementStats){steps + (steps > 0), (uint32_t)sqlite3_stmt_status(statement, SORT, 1),
                   (uint32_t)sqlite3_stmt_status(statement, AUTOINDEX, 1)};
 }
 
@@ -15,11 +15,11 @@ Effort take_effort(sqlite3_stmt *statement) {
 static int has_ended(unsigned event, void *told, void *statement, void *nanoseconds) {
   (void)event;
   (void)nanoseconds;
-  Effort effort = take_effort(statement);
-  if (!is_any(effort)) return 0;
+  StatementStats stats = take_stats(statement);
+  if (!is_any(stats)) return 0;
   PyGILState_STATE state = PyGILState_Ensure();
   if (!PyErr_Occurred()) { /* else that has stopped it */
-    Py_XDECREF(PyObject_CallFunction(told, "LLL", effort.rows_scanned, effort.sorts, effort.rows_indexed));
+    Py_XDECREF(PyObject_CallFunction(told, "LLL", stats.rows_scanned, stats.sorts, stats.rows_indexed));
     if (PyErr_Occurred() && PyErr_ExceptionMatches(PyExc_KeyboardInterrupt)) PyErr_SetInterrupt();
     PyErr_Clear();
   }
@@ -27,7 +27,7 @@ static int has_ended(unsigned event, void *told, void *statement, void *nanoseco
   return 0;
 }
 
-static PyObject *tell_efforts(PyObject *module, PyObject *arguments) {
+static PyObject *report_all_stats(PyObject *module, PyObject *arguments) {
   (void)module;
   PyObject *connection, *told;
   sqlite3 *database = PyArg_ParseTuple(arguments, "OO", &connection, &told) ? database_of(connection) : NULL;
@@ -39,8 +39,8 @@ static PyObject *tell_efforts(PyObject *module, PyObject *arguments) {
 }
 
 static PyMethodDef methods[] = {
-    {"tell_efforts", tell_efforts, METH_VARARGS, "Once, of a new connection: told(rows_scanned, sorts, rows_indexed) as statements end."},
+    {"report_all_stats", report_all_stats, METH_VARARGS, "Once, of a new connection: told(rows_scanned, sorts, rows_indexed) as statements end."},
     {NULL, NULL, 0, NULL},
 };
 
-int add_efforts(PyObject *module) { return PyModule_AddFunctions(module, methods); }
+int add_statement_stats(PyObject *module) { return PyModule_AddFunctions(module, methods); }

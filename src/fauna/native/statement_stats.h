@@ -1,16 +1,16 @@
 /* What SQLite has counted of a statement's run: see `fauna.metrics.engine_counters`. */
-#ifndef FAUNA_EFFORT_H
-#define FAUNA_EFFORT_H
+#ifndef FAUNA_STATS_H
+#define FAUNA_STATS_H
 
 #include "module.h"
 
 typedef struct {
   long long rows_scanned, sorts, rows_indexed;
-} Effort;
+} StatementStats;
 
 /* Since it was asked last.  The caller has the connection's mutex. */
-Effort take_effort(sqlite3_stmt *statement);
+StatementStats take_stats(sqlite3_stmt *statement);
 
-static inline int is_any(Effort effort) { return effort.rows_scanned || effort.sorts || effort.rows_indexed; }
+static inline int is_any(StatementStats stats) { return stats.rows_scanned || stats.sorts || stats.rows_indexed; }
 
 #endif

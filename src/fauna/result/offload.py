@@ -65,8 +65,8 @@ class ReadOffload(Offload, Protocol):
         """What was `OffloadedCounts` since the last call, and the rows of the last one."""
         ...
 
-    def take_efforts(self) -> list[tuple[int, int, int, int]]:
-        """Of each read since the last call: how many answers took an `Effort`, and the first fields of its sum."""
+    def take_all_stats(self) -> list[tuple[int, int, int, int]]:
+        """Of each read since the last call: how many answers took an `StatementStats`, and the first fields of its sum."""
         ...
 
 

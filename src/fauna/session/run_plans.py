@@ -209,7 +209,7 @@ def _result(
         listed = list(rows)
         if sort is not None:
             listed = short_sort.in_order(listed, sort)
-            session.watch.add_effort(SORTED)
+            session.watch.add_stats(SORTED)
         if plan.count is None:
             session.diagnostics.found_rows = plan.found_rows(len(listed), args, session.supply)
         if context.insert_id is not None:

@@ -13,7 +13,7 @@ from fauna.errors import SqlError, error
 from fauna.execute.bulk_insert import ListedRows
 from fauna.execute.executor import RowsMoved
 from fauna.execute.run import Counts
-from fauna.metrics.engine_counters import Effort
+from fauna.metrics.engine_counters import StatementStats
 from fauna.parser import Parsed, ast, parse
 from fauna.parser.long_literals import Charset, LongText, take_out
 from fauna.parser.multi_statements import split_statements
@@ -159,7 +159,7 @@ class Session(State):
         self.hashes.goes_on = self.hashes.used
         self.called_again = self.statement.retried = True
         self.statement.note = None
-        self.watch.effort = None
+        self.watch.stats = None
 
     def besides_left(self, *, committed: bool) -> None:
         done = PREPARED if self.transactions.is_xa else DONE
@@ -355,8 +355,8 @@ class Session(State):
         """Have a reader thread answer these on the client's socket.  None: it stays with the loop."""
         return offload_socket(self, reads, socket)
 
-    def count_offloaded(self, answered: OffloadedCounts, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
-        count_offloaded(self, answered, rows, efforts)
+    def count_offloaded(self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]) -> None:
+        count_offloaded(self, answered, rows, all_stats)
 
     def packet_write(self, statement_id: int, types: bytes, codes: bytes) -> KeyedWrite | None:
         """What `write` takes, for a statement that has just run; None: it cannot be run so."""

@@ -184,7 +184,7 @@ class State:
             functions=FunctionSettings(values["lc_time_names"], values["default_regex_flags"], values["default_week_format"]),
             max_allowed_packet=values["max_allowed_packet"],
         )
-        self.watch.counts_effort = settings.reader is None or settings.reader.holds_everything
+        self.watch.counts_stats = settings.reader is None or settings.reader.holds_everything
         transaction = self.transactions.current
         if transaction is not None and not transaction.spans_shards and self.storage.gate is not None:
             self._left_alone()

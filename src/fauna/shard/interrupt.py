@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Final
 
 from fauna.errors import SqlError, error
-from fauna.metrics.engine_counters import Effort
+from fauna.metrics.engine_counters import StatementStats
 from fauna.shard.process_memory import used_bytes
 
 _MEASURED_BYTES: Final = 4 << 20  # handled between two measurements of the process
@@ -20,12 +20,12 @@ class Watch:
 
     functions: how many stored functions the engine has called, which are not over: see `Postponed`
     waited: told for how many seconds a row's lock was waited for
-    effort: of the running statement, or the last; `worked` is told when the next one starts
-    counts_effort: else it would tell of rows that the session may not see
+    stats: of the running statement, or the last; `worked` is told when the next one starts
+    counts_stats: else it would tell of rows that the session may not see
     memory_max: max_statement_memory, in bytes; 0: none"""
 
     __slots__ = (
-        "_adding", "counts_effort", "deadline_s", "effort", "functions", "interrupted", "stop_waiting", "waited", "worked",
+        "_adding", "counts_stats", "deadline_s", "stats", "functions", "interrupted", "stop_waiting", "waited", "worked",
         "_held", "_unmeasured", "_used", "memory_max",
     )  # fmt: skip
 
@@ -40,9 +40,9 @@ class Watch:
         self.stop_waiting: Callable[[], None] | None = None  # while a lock is waited for
         self.waited: Callable[[float], None] | None = None
         self._adding = threading.RLock()  # the collector may close a forgotten result in a thread that has it
-        self.counts_effort = True
-        self.effort: Effort | None = None
-        self.worked: Callable[[Effort], None] | None = None
+        self.counts_stats = True
+        self.stats: StatementStats | None = None
+        self.worked: Callable[[StatementStats], None] | None = None
 
     def interrupt(self) -> None:
         """Stop the running statement, or its wait for a lock, with error 1317.  Any thread may call it."""
@@ -53,25 +53,25 @@ class Watch:
 
     def clear(self, *, max_statement_time_s: float = 0.0) -> None:
         """A new statement starts."""
-        if self.effort is not None:
-            self.tell_effort()
+        if self.stats is not None:
+            self.report_stats()
         self.interrupted = False
         self.stop_waiting = None
         self._held = self._unmeasured = self._used = 0
         self.deadline_s = time.monotonic() + max_statement_time_s if max_statement_time_s else 0.0
 
-    def add_effort(self, more: Effort) -> None:
+    def add_stats(self, more: StatementStats) -> None:
         """From any thread: shards are read at the same time."""
-        if not self.counts_effort:
+        if not self.counts_stats:
             return
         with self._adding:
-            effort = self.effort
-            self.effort = more if effort is None else effort.plus(more)
+            stats = self.stats
+            self.stats = more if stats is None else stats.plus(more)
 
-    def tell_effort(self) -> None:
-        effort, self.effort = self.effort, None
-        if effort is not None and self.worked is not None:
-            self.worked(effort)
+    def report_stats(self) -> None:
+        stats, self.stats = self.stats, None
+        if stats is not None and self.worked is not None:
+            self.worked(stats)
 
     def stop_reason(self) -> SqlError | None:
         if self.interrupted:

@@ -10,7 +10,7 @@ from typing import Any, Protocol
 
 from fauna.errors import SqlError
 from fauna.execute.run import Counts
-from fauna.metrics.engine_counters import Effort
+from fauna.metrics.engine_counters import StatementStats
 from fauna.result import LocalInfile, Result
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketForms, PacketQuery, Packets
@@ -106,7 +106,7 @@ class Session(Protocol):
         """Have a reader thread answer these on the client's socket, each with what `answer` takes.  None: it stays here."""
         ...
 
-    def count_offloaded(self, answered: OffloadedCounts, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
+    def count_offloaded(self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]) -> None:
         """That thread has answered so many more, the last one with so many rows."""
         ...
 

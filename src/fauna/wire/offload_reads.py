@@ -6,7 +6,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from fauna.metrics.engine_counters import Effort
+from fauna.metrics.engine_counters import StatementStats
 from fauna.result.offload import OffloadedCounts, OffloadedRead, ReadOffload
 from fauna.result.packets import PacketForm, PacketQuery
 from fauna.sqltypes import ResultColumn
@@ -64,8 +64,8 @@ class ReadOffloader:
     def _count(self, offload: ReadOffload) -> int:
         statements, prepared, rows = offload.take_count()
         if statements:
-            efforts = [(Effort(*effort), times) for times, *effort in offload.take_efforts() if times]
-            self._session.count_offloaded(OffloadedCounts(statements, prepared), rows, efforts)
+            all_stats = [(StatementStats(*stats), times) for times, *stats in offload.take_all_stats() if times]
+            self._session.count_offloaded(OffloadedCounts(statements, prepared), rows, all_stats)
         return statements
 
     def _of_prepared(self, statement: PreparedStatement) -> _Found | None:

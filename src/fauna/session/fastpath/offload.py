@@ -7,7 +7,7 @@ from time import time
 from typing import TYPE_CHECKING
 
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.metrics.engine_counters import Effort
+from fauna.metrics.engine_counters import StatementStats
 from fauna.parser.normalize import lift
 from fauna.parser.text_template import text_template
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
@@ -49,10 +49,10 @@ def offload_socket(session: State, reads: Sequence[tuple[PacketRead, OffloadedRe
     return storage.shards[SINGLE_SHARD].offload_socket(socket, offloaded, generations) if offloaded else None
 
 
-def count_offloaded(session: State, answered: OffloadedCounts, rows: int, efforts: Sequence[tuple[Effort, int]]) -> None:
+def count_offloaded(session: State, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]) -> None:
     """A reader thread has answered so many more, the last one with so many rows.  efforts: each of so many statements."""
-    for effort, statements in efforts:
-        session.tally.worked(effort, statements)
+    for stats, statements in all_stats:
+        session.tally.worked(stats, statements)
     session.tally.add_offloaded(answered)
     session.diagnostics.found_rows = rows
     session.statement.started_s = time()

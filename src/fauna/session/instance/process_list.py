@@ -85,7 +85,7 @@ class Sessions:
         with self._changing:
             if self._by_id.get(session.client.connection_id) is session:
                 del self._by_id[session.client.connection_id]
-                session.watch.tell_effort()
+                session.watch.report_stats()
                 self._gone.add(session.tally)
 
     def begin_anew(self, tally: Tally) -> None:
@@ -100,9 +100,9 @@ class Sessions:
         with self._changing:
             untold = Tally()
             for session in self._by_id.values():
-                effort = session.watch.effort
-                if effort is not None and not session.statement.runs:
-                    untold.worked(effort)
+                stats = session.watch.stats
+                if stats is not None and not session.statement.runs:
+                    untold.worked(stats)
             return [self._gone, untold, *[session.tally for session in self._by_id.values()]]
 
     def listed(self) -> list[Connected]:

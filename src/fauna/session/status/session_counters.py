@@ -15,7 +15,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 from fauna.execute.run import Counts
-from fauna.metrics.engine_counters import Effort
+from fauna.metrics.engine_counters import StatementStats
 from fauna.parser import ast
 from fauna.parser.ast import accounts as account_ast
 from fauna.parser.ast import events as event_ast
@@ -65,20 +65,20 @@ class Tally(defaultdict[str, int]):
         self["Innodb_row_lock_waits"] += 1
         self["Innodb_row_lock_time"] += round(waited_s * 1000)
 
-    def worked(self, effort: Effort, statements: int = 1) -> None:
+    def worked(self, stats: StatementStats, statements: int = 1) -> None:
         """So many statements of one plan have taken that together."""
-        if effort.rows_scanned:
-            self["Handler_read_rnd_next"] += effort.rows_scanned
+        if stats.rows_scanned:
+            self["Handler_read_rnd_next"] += stats.rows_scanned
             self["Select_scan"] += statements
-        if effort.sorts:
-            self["Sort_scan" if effort.rows_scanned else "Sort_range"] += statements
-        if effort.rows_indexed:
+        if stats.sorts:
+            self["Sort_scan" if stats.rows_scanned else "Sort_range"] += statements
+        if stats.rows_indexed:
             self["Select_full_join"] += statements
-        if effort.sorts or effort.rows_indexed:
+        if stats.sorts or stats.rows_indexed:
             self["Created_tmp_tables"] += statements
-        if effort.spills:
+        if stats.spills:
             self["Created_tmp_disk_tables"] += statements
-            self["Sort_merge_passes"] += effort.spills
+            self["Sort_merge_passes"] += stats.spills
 
     def inserted(self, plan: InsertPlan, counts: Counts) -> None:
         """An INSERT or REPLACE, of which `duplicates` have met a row that was there; to replace it is to update it."""
@@ -177,7 +177,7 @@ _OF_PLANS: Final = (
 )  # fmt: skip
 _OF_TABLES: Final = ("Com_analyze", "Com_check", "Com_checksum", "Com_optimize", "Com_repair", "Com_rollback_to_savepoint")
 _OF_SERVER: Final = ("Slow_queries", "Innodb_deadlocks", "Innodb_row_lock_time", "Innodb_row_lock_waits", RELAYED)
-_OF_EFFORTS: Final = (
+_OF_STATS: Final = (
     "Handler_read_rnd_next", "Select_scan", "Select_full_join", "Sort_scan", "Sort_range", "Sort_merge_passes",
     "Created_tmp_tables", "Created_tmp_disk_tables",
 )  # fmt: skip
@@ -186,7 +186,7 @@ _OF_ROWS: Final = {
 }
 """Each is also what MariaDB asks its engines for."""
 _NAMES: Final = frozenset(
-    {*_OF_PLANS, *_OF_TABLES, *_OF_EFFORTS, *_OF_ROWS, *_COUNTED.values(), *_OF_FUNCTIONS.values(), *_SHOWN.values(), *_OF_SERVER}
+    {*_OF_PLANS, *_OF_TABLES, *_OF_STATS, *_OF_ROWS, *_COUNTED.values(), *_OF_FUNCTIONS.values(), *_SHOWN.values(), *_OF_SERVER}
 )
 
 

@@ -21,8 +21,8 @@ def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
     rows, of_primary = _counted_here(session, scope), session.node.sessions.counters.of_primary
     if of_primary is None:
         return rows
-    sees_efforts = scope != "SESSION" and session.watch.counts_effort
-    told = [row for row in of_primary.items() if sees_efforts or row[0].startswith("Innodb_")]
+    sees_stats = scope != "SESSION" and session.watch.counts_stats
+    told = [row for row in of_primary.items() if sees_stats or row[0].startswith("Innodb_")]
     return [row for row in rows if not row[0].startswith(OF_ENGINE)] + told
 
 

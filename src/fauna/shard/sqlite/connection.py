@@ -13,14 +13,14 @@ import apsw
 
 from fauna import native
 from fauna.catalog.sqlite.row_versions import SCHEMA
-from fauna.metrics.engine_counters import Effort
+from fauna.metrics.engine_counters import StatementStats
 from fauna.operating_system import SQLITE_FULL_SYNC
 from fauna.shard.interrupt import Watch
 from fauna.shard.sqlite.fastpath_reader import PacketReader
 from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
 from fauna.shard.sqlite.page_caches import PageCache
 from fauna.shard.sqlite.settings import EngineSettings
-from fauna.shard.sqlite.statement_stats import tell_efforts
+from fauna.shard.sqlite.statement_stats import report_all_stats
 from fauna.shard.sqlite_files import connect, spill_to_files
 from fauna.shard.work_meter import Pace, pace_of
 from fauna.sqltypes import MustMove
@@ -153,14 +153,14 @@ class Guard:
             self.looks_left -= 1
         return not self.looks_left
 
-    def worked(self, effort: Effort) -> None:
+    def worked(self, stats: StatementStats) -> None:
         if self.watch is not None:
-            self.watch.add_effort(effort)
+            self.watch.add_stats(stats)
 
-    def forget_effort(self) -> None:
+    def forget_stats(self) -> None:
         """The statement is run again another way."""
         if self.watch is not None:
-            self.watch.effort = None
+            self.watch.stats = None
 
     def tick(self, *arguments: object) -> int:
         """fauna_tick(): 1, or the error that stops the statement."""
@@ -284,7 +284,7 @@ def open_connection(
         guard.install(connection, settings.inline_steps)
         if not writer:
             connection.execute("PRAGMA query_only = ON")
-        tell_efforts(connection, guard.worked)
+        report_all_stats(connection, guard.worked)
         handle = Handle(connection, guard, versions, cache_kib)
         library = native.library(connection)
         if library is not None and writer:

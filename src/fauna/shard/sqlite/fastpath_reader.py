@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import apsw
 
-from fauna.metrics.engine_counters import SORTED, Effort
+from fauna.metrics.engine_counters import SORTED, StatementStats
 from fauna.result.packets import PacketForm, PacketQuery, Packets
 
 if TYPE_CHECKING:
@@ -17,11 +17,11 @@ PACKETS_BYTES_MAX: Final = 256 * 1024
 """Of one result: a longer one is read in pieces."""
 
 
-class EffortCounter(Protocol):
+class StatsCounter(Protocol):
     """Of the statement that runs on a connection."""
 
-    def worked(self, effort: Effort) -> None: ...
-    def forget_effort(self) -> None: ...
+    def worked(self, stats: StatementStats) -> None: ...
+    def forget_stats(self) -> None: ...
 
 
 class PacketReader:
@@ -30,7 +30,7 @@ class PacketReader:
     __slots__ = ("_connection", "_counter", "_kept_max", "_library", "_queries", "_rows_max")
 
     def __init__(
-        self, library: Any, connection: apsw.Connection, counter: EffortCounter, *, kept_max: int, rows_max: int
+        self, library: Any, connection: apsw.Connection, counter: StatsCounter, *, kept_max: int, rows_max: int
     ) -> None:
         """library: `fauna.native`'s.  kept_max: so many queries stay prepared."""
         self._library = library
@@ -61,7 +61,7 @@ class PacketReader:
 
     def _answered(self, data: bytes | None, query: Query, form: PacketForm) -> Packets | None:
         if data is None:
-            self._counter.forget_effort()
+            self._counter.forget_stats()
             return None
         if form.sort is not None:
             self._counter.worked(SORTED)

@@ -15,7 +15,7 @@ from fauna.shard.sqlite.connection import Configure, Guard, Handle
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
 from fauna.shard.sqlite.reader_pool import AnyRows, StreamRows, run_streamed
-from fauna.shard.sqlite.statement_stats import tell_efforts
+from fauna.shard.sqlite.statement_stats import report_all_stats
 from fauna.shard.sqlite_files import connect_to_scratch
 from fauna.sqltypes import Row
 
@@ -40,7 +40,7 @@ class SqliteScratch:
         FreeRows(connection)
         configure(connection)
         guard.install(connection, _STEPS)
-        tell_efforts(connection, lambda effort: guard.worked(effort._replace(rows_scanned=0)))  # those are the shards' rows
+        report_all_stats(connection, lambda stats: guard.worked(stats._replace(rows_scanned=0)))  # those are the shards' rows
         self._handle = Handle(connection, guard)
         self._lock = threading.Lock()
         self._tables: list[str] = []

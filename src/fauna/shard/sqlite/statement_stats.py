@@ -8,17 +8,17 @@ from typing import Any, Final
 import apsw
 
 from fauna import native
-from fauna.metrics.engine_counters import Effort
+from fauna.metrics.engine_counters import StatementStats
 
 _COUNTED: Final = ("SQLITE_STMTSTATUS_FULLSCAN_STEP", "SQLITE_STMTSTATUS_SORT", "SQLITE_STMTSTATUS_AUTOINDEX")
 
 
-def tell_efforts(connection: apsw.Connection, told: Callable[[Effort], None]) -> None:
+def report_all_stats(connection: apsw.Connection, told: Callable[[StatementStats], None]) -> None:
     """Of each statement on a new connection that has taken any, when it ends."""
 
     def ended(rows_scanned: int, sorts: int, rows_indexed: int) -> None:
         spilled_bytes = connection.status(apsw.SQLITE_DBSTATUS_TEMPBUF_SPILL, True)[0]
-        told(Effort(rows_scanned, sorts, rows_indexed, int(bool(spilled_bytes and (sorts or rows_indexed)))))
+        told(StatementStats(rows_scanned, sorts, rows_indexed, int(bool(spilled_bytes and (sorts or rows_indexed)))))
 
     def traced(event: dict[str, Any]) -> None:
         steps, sorts, indexed = [event["stmt_status"][name] for name in _COUNTED]
@@ -27,6 +27,6 @@ def tell_efforts(connection: apsw.Connection, told: Callable[[Effort], None]) ->
 
     library = native.library(connection)
     if library is not None:
-        library.tell_efforts(connection, ended)
+        library.report_all_stats(connection, ended)
     else:
         connection.trace_v2(apsw.SQLITE_TRACE_PROFILE, traced)
