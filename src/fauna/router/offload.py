@@ -133,7 +133,7 @@ class _Offload:
         for place, times in enumerate(counts):
             if times:
                 self._count(place, times)
-        self._statements.session.tally[RELAYED] += sum(counts)
+        self._statements.session.status_counters[RELAYED] += sum(counts)
         return sum(counts)
 
     def _count(self, place: int, times: int) -> None:

@@ -282,11 +282,11 @@ class ClientStatements:
     def count(self, route: Route, times: int = 1) -> None:
         """For SHOW STATUS: it is sent there."""
         for name in route.counted:
-            self.session.tally[name] += times
+            self.session.status_counters[name] += times
 
     def asked(self, counter: str, times: int = 1) -> None:
         """Likewise a client's commands.  counter: `ASKED` for texts, else that of executions."""
-        self.session.tally[counter] += times
+        self.session.status_counters[counter] += times
         self.session.node.sessions.counters.questions += times
 
     def go_there(self) -> None:

@@ -65,7 +65,7 @@ def failed(
         if problem.errno in STOPPED:
             problem = session.watch.stop_reason() or problem  # which may be that its time was up while it waited
         if problem.errno == _DEADLOCK and undoes:
-            session.tally["Innodb_deadlocks"] += 1
+            session.status_counters["Innodb_deadlocks"] += 1
         if problem.errno in _INTERRUPTED and explicit and not session.transactions.explicit:
             problem = error("STOPPED_WITH_TRANSACTION", problem.message)  # the client must not go on as if it were open
         problem = with_arguments(problem, args, types)

@@ -53,7 +53,7 @@ def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None
     """Run `plan` once.  forms: the answer of a query may be given in packets."""
     if isinstance(plan, QueryPlan):
         result = query(session, plan, args, forms) if not plan.requirements.hashes else _with_known_hashes(session, plan, args)
-        session.tally["Com_select"] += 1
+        session.status_counters["Com_select"] += 1
         return result
     if isinstance(plan, InsertPlan):
         return insert(session, [(plan, (args,))])
@@ -341,7 +341,7 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     tail = first[0] if isinstance(first, (list, tuple)) else ()
     done = insert_alone(session, plan, tail) if not many and not plan.requirements.calls else None
     if done is not None:
-        session.tally.changed("INSERT", 1)
+        session.status_counters.changed("INSERT", 1)
         return done
     transaction = writable(session)
     named = not many and plan.point is not None and session.transactions.explicit
@@ -370,7 +370,7 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
         session.diagnostics.last_insert_id = counts.generated_id
     elif context.insert_id is not None:
         session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
-    session.tally.inserted(plan, counts)
+    session.status_counters.inserted(plan, counts)
     session.variables.values["insert_id"] = 0
     info = ""
     if many or context.warnings_count and session.variables.values["sql_warnings"]:
@@ -424,7 +424,7 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
         if plan.locks:
             run = locking_reads.with_parts_locked(session, run, plan.locks, args)
         counts = written(session, plan, run, lambda run: session.executor.change(run, plan, args, on_shards))
-    session.tally.changed(change_of(plan), counts.changed if updates else counts.affected)
+    session.status_counters.changed(change_of(plan), counts.changed if updates else counts.affected)
     if not updates:
         return finished(session, counts, "", plan.returning if isinstance(plan, (DeletePlan, RowwiseDeletePlan)) else None)
     info = f"Rows matched: {counts.matched}  Changed: {counts.changed}  Warnings: {context.warnings_count}"

@@ -36,7 +36,7 @@ from fauna.session.privileges.visibility import must_see
 from fauna.session.routines.cache import KeptBodies
 from fauna.session.sequences import SessionSequences
 from fauna.session.statement import Params, Statement
-from fauna.session.status.session_counters import Tally
+from fauna.session.status.session_counters import StatusCounters
 from fauna.session.system_tables import SYSTEM_SCHEMAS
 from fauna.session.temporary_tables import TemporaryTables
 from fauna.session.transactions import Transactions
@@ -80,7 +80,7 @@ class State:
     temporaries  the session's own tables, by schema and lower-case name
     executor     what carries out its plans
     hashes       what the running statement has had hashed
-    tally        what it has done so far, for SHOW STATUS
+    status_counters        what it has done so far, for SHOW STATUS
     bodies       of routines and triggers, as it runs them
     """
 
@@ -94,9 +94,9 @@ class State:
         )
         self.asked: native.Generation = native.generation()
         self.watch = Watch(node.settings.max_statement_memory)
-        self.tally: Tally = Tally()
-        self.watch.waited = self.tally.waited_for_row
-        self.watch.worked = self.tally.worked
+        self.status_counters: StatusCounters = StatusCounters()
+        self.watch.waited = self.status_counters.waited_for_row
+        self.watch.worked = self.status_counters.worked
         self.hashes: Hashes = Hashes(node.means.hashing, leave_the_event_loop)
         self.killed = False
         self.database: str | None = None
@@ -119,7 +119,7 @@ class State:
     def timed(self) -> None:
         """A statement that took its time is over."""
         if time.time() - self.statement.started_s >= self.variables.values["long_query_time"]:
-            self.tally["Slow_queries"] += 1
+            self.status_counters["Slow_queries"] += 1
 
     def forget(self) -> None:
         """What a client can set is as it is at the start; its transaction must be over."""

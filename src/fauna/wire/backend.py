@@ -72,7 +72,7 @@ class Session(Protocol):
     @property
     def status(self) -> int: ...
     @property
-    def tally(self) -> dict[str, int]:
+    def status_counters(self) -> dict[str, int]:
         """What it has done, by the names of SHOW STATUS; zero where nothing is."""
         ...
 

@@ -80,7 +80,7 @@ class PreparedStatements:
     def com_stmt_prepare(self, payload: bytes) -> None:
         """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_prepare.html"""
         text = self._charsets.decoded(payload[1:])
-        self._session.tally["Com_stmt_prepare"] += 1
+        self._session.status_counters["Com_stmt_prepare"] += 1
         self._last = None
         prepare, prepared = partial(self._session.prepare, text), partial(self._prepared, may_set(text))
         if len(payload) > PREPARED_INLINE_BYTES_MAX:
@@ -114,7 +114,7 @@ class PreparedStatements:
     def com_stmt_execute(self, payload: bytes) -> None:
         """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_execute.html"""
         self._counters.questions += 1
-        self._session.tally["Com_stmt_execute"] += 1
+        self._session.status_counters["Com_stmt_execute"] += 1
         statement_id, flags = commands.execute_head(payload)
         statement = self._must_get(statement_id, "mysqld_stmt_execute")
         if not flags:
@@ -229,7 +229,7 @@ class PreparedStatements:
     def com_stmt_bulk_execute(self, payload: bytes) -> None:
         """MariaDB's: the statement with many sets of arguments."""
         self._counters.questions += 1
-        self._session.tally["Com_stmt_execute"] += 1
+        self._session.status_counters["Com_stmt_execute"] += 1
         statement_id, flags = commands.bulk_head(payload)
         statement = self._must_get(statement_id, "mysqld_stmt_execute")
         sends_types = flags == protocol.STMT_BULK_FLAG_CLIENT_SEND_TYPES
@@ -277,7 +277,7 @@ class PreparedStatements:
         statement = self._find(commands.ComStmtClose.parse(payload).statement_id)
         if statement is None:
             return
-        self._session.tally["Com_stmt_close"] += 1
+        self._session.status_counters["Com_stmt_close"] += 1
         if statement is self._last:
             self._last = None
         statement.reset()

@@ -33,7 +33,7 @@ class TextStatements:
     def com_query(self, payload: bytes) -> None:
         """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_query.html"""
         self._counters.questions += 1
-        self._session.tally[ASKED] += 1
+        self._session.status_counters[ASKED] += 1
         self.answer(payload)
 
     def answer(self, payload: bytes) -> None:

@@ -128,7 +128,7 @@ class MemorySession:
         self.connection_id = client.connection_id
         self.database = client.database
         self.killed = False
-        self.tally: Counter[str] = Counter()
+        self.status_counters: Counter[str] = Counter()
         self.status = AUTOCOMMIT
         charset = charset_of_collation(client.charset_collation_id).name
         self.variables: dict[str, object] = {

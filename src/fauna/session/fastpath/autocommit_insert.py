@@ -82,7 +82,7 @@ def _insert(session: State, kept: KeyedWrite, rowid: int, row: Sequence[Stored],
         return None  # the usual way meets the same, and says it
     if durable is not None:
         session.diagnostics.row_count = 1
-        session.tally.changed("INSERT", 1)
+        session.status_counters.changed("INSERT", 1)
         session.transactions.stood_alone_writing()
     return durable
 

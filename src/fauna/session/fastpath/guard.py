@@ -52,7 +52,7 @@ def begin(session: State, text: str) -> Statement:
 
 def selected(session: State, context: StatementContext, rows: int) -> None:
     """It was a query, which has found so many."""
-    session.tally["Com_select"] += 1
+    session.status_counters["Com_select"] += 1
     diagnostics = session.diagnostics
     diagnostics.row_count = -1
     diagnostics.found_rows = rows

@@ -52,7 +52,7 @@ def offload_socket(session: State, reads: Sequence[tuple[PacketRead, OffloadedRe
 def count_offloaded(session: State, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]) -> None:
     """A reader thread has answered so many more, the last one with so many rows.  efforts: each of so many statements."""
     for stats, statements in all_stats:
-        session.tally.worked(stats, statements)
-    session.tally.add_offloaded(answered)
+        session.status_counters.worked(stats, statements)
+    session.status_counters.add_offloaded(answered)
     session.diagnostics.found_rows = rows
     session.statement.started_s = time()

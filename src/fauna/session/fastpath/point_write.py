@@ -163,7 +163,7 @@ def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
     if outcome == LEFT:
         return None
     counts = _counts(session, kept, outcome, rowid)
-    session.tally.changed(kept.change.op, counts.changed if kept.updates else counts.affected)
+    session.status_counters.changed(kept.change.op, counts.changed if kept.updates else counts.affected)
     session.diagnostics.row_count = counts.affected
     return counts
 

@@ -17,7 +17,7 @@ from fauna.session.privileges.admission import Admission
 from fauna.session.privileges.security_context import SecurityContext
 from fauna.session.statement import Statement
 from fauna.session.status.global_counters import Counters, PreparedCount
-from fauna.session.status.session_counters import Tally
+from fauna.session.status.session_counters import StatusCounters
 from fauna.session.temporary_tables import TemporaryTables
 from fauna.session.transactions import Transactions
 from fauna.session.variables import SessionVariables
@@ -34,7 +34,7 @@ class Connected(Protocol):
     scope: PlanScope
     security: SecurityContext
     statement: Statement
-    tally: Tally
+    status_counters: StatusCounters
     temporaries: TemporaryTables
     transactions: Transactions
     variables: SessionVariables
@@ -63,7 +63,7 @@ class Sessions:
         self.counters = Counters()
         self.admission = Admission()
         self.prepared_count = PreparedCount()
-        self._gone = Tally()  # what sessions have done that are over
+        self._gone = StatusCounters()  # what sessions have done that are over
         self.temporaries_left: list[Table] = []  # of sessions that are over
         self.started = self.flushed = time.monotonic()
         self._changing = threading.Lock()
@@ -86,24 +86,24 @@ class Sessions:
             if self._by_id.get(session.client.connection_id) is session:
                 del self._by_id[session.client.connection_id]
                 session.watch.report_stats()
-                self._gone.add(session.tally)
+                self._gone.add(session.status_counters)
 
-    def begin_anew(self, tally: Tally) -> None:
+    def begin_anew(self, status_counters: StatusCounters) -> None:
         """FLUSH STATUS: what a session has done counts on for the server alone."""
         with self._changing:
-            self._gone.add(tally)
-            tally.clear()
+            self._gone.add(status_counters)
+            status_counters.clear()
             self.flushed = time.monotonic()
 
-    def tallies(self) -> list[Tally]:
+    def all_status_counters(self) -> list[StatusCounters]:
         """Of all sessions since the start."""
         with self._changing:
-            untold = Tally()
+            untold = StatusCounters()
             for session in self._by_id.values():
                 stats = session.watch.stats
                 if stats is not None and not session.statement.runs:
                     untold.worked(stats)
-            return [self._gone, untold, *[session.tally for session in self._by_id.values()]]
+            return [self._gone, untold, *[session.status_counters for session in self._by_id.values()]]
 
     def listed(self) -> list[Connected]:
         return list(self._by_id.values())
@@ -146,7 +146,7 @@ class Sessions:
         questions = self.counters.questions + self.counters.offloaded_count().selects
         return (
             f"Uptime: {uptime}  Threads: {len(self._by_id)}  Questions: {questions}  "
-            f"Slow queries: {sum(each.get('Slow_queries', 0) for each in self.tallies())}  Opens: 0  Open tables: 0  "
+            f"Slow queries: {sum(each.get('Slow_queries', 0) for each in self.all_status_counters())}  Opens: 0  Open tables: 0  "
             f"Queries per second avg: {questions / max(uptime, 1):.3f}"
         )
 

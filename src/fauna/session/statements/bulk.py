@@ -202,10 +202,10 @@ def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
 
 def _count(session: State, plan: Plan, total: Counts) -> None:
     if isinstance(plan, InsertPlan):
-        session.tally.inserted(plan, total)
+        session.status_counters.inserted(plan, total)
     else:
         deletes = isinstance(plan, (DeletePlan, RowwiseDeletePlan))
-        session.tally.changed(change_of(plan), total.affected if deletes else total.changed)
+        session.status_counters.changed(change_of(plan), total.affected if deletes else total.changed)
 
 
 def _change(executor: Executor, plan: Plan, args: Args, run_: Run) -> Counts:

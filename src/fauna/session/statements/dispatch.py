@@ -83,7 +83,7 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     result = kind.run(session, statement)
     name = counted(statement)
     if name is not None:
-        session.tally[name] += 1
+        session.status_counters[name] += 1
     if isinstance(result, Result) and result.columns:
         session.diagnostics.row_count = -1  # whichever statement the rows are from
     return result

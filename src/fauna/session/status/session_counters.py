@@ -1,6 +1,6 @@
 """What a session has done since it began, as SHOW STATUS counts it: statements by their kind, and rows.
 
-For: `Tally`, which every session has and only its own thread writes; `counted`, the name under which a statement counts;
+For: `StatusCounters`, which every session has and only its own thread writes; `counted`, the name under which a statement counts;
 `shown`, all counters with their values.
 Not for: what the server as a whole counts (see `counters`).
 
@@ -33,7 +33,7 @@ ASKED: Final = "texts that were sent"
 _PREPARED_OFFLOADED: Final = "of these prepared"
 
 
-class Tally(defaultdict[str, int]):
+class StatusCounters(defaultdict[str, int]):
     """Counters by the names that SHOW STATUS gives them; what never happened is not there."""
 
     def __init__(self) -> None:
@@ -99,7 +99,7 @@ _CHANGES: Final = {
 
 
 def change_of(plan: Plan) -> str:
-    """The word for `Tally.changed`, of an UPDATE or a DELETE."""
+    """The word for `StatusCounters.changed`, of an UPDATE or a DELETE."""
     word = "UPDATE" if isinstance(plan, (UpdatePlan, RowwiseUpdatePlan)) else "DELETE"
     return f"{word} MULTI" if isinstance(plan, (RowwiseUpdatePlan, RowwiseDeletePlan)) and plan.is_multi else word
 
@@ -190,10 +190,10 @@ _NAMES: Final = frozenset(
 )
 
 
-def shown(tallies: Iterable[Mapping[str, int]], offloaded_count: OffloadedCounts) -> list[tuple[str, str]]:
+def shown(all_status_counters: Iterable[Mapping[str, int]], offloaded_count: OffloadedCounts) -> list[tuple[str, str]]:
     """Each counter there is, summed up.  offloaded_count: the statements of these sessions that reader threads have answered."""
-    total = Tally()
-    for each in tallies:
+    total = StatusCounters()
+    for each in all_status_counters:
         total.add(each)
     total.add({"Com_select": offloaded_count.selects, "Com_stmt_execute": offloaded_count.prepared})
     rows = [(name, str(total.get(name, 0))) for name in _NAMES]

@@ -33,10 +33,10 @@ def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
     offloaded_count = counters.offloaded_count()
     queries = counters.questions + offloaded_count.selects
     if scope == "SESSION":
-        own = session.tally
+        own = session.status_counters
         counted, questions, (received, sent) = shown([own], own.offloaded_count), own.questions, session.client.traffic()
     else:
-        counted, questions = shown(sessions.tallies(), offloaded_count), queries
+        counted, questions = shown(sessions.all_status_counters(), offloaded_count), queries
         received, sent = counters.traffic()
     return [
         *counted,
