@@ -23,7 +23,7 @@ from pathlib import Path
 
 from fauna.errors import SqlError
 from fauna.parser import lexer, parse
-from fauna.parser.normalize import lift
+from fauna.parser.normalize import normalize
 from fauna.result import Result
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
@@ -142,12 +142,12 @@ def _contrast(actual: object, expected: object) -> str:
 
 def _cache_plan(session: Session, twin: str) -> None:
     """Plan the twin without running it; one that cannot be planned leaves the cache empty."""
-    lifted = lift(twin, session.current_scope().flags)
+    normalized = normalize(twin, session.current_scope().flags)
     with contextlib.suppress(SqlError, TogetherOnly, ListOutOfPlace, UnicodeEncodeError):
-        if lifted is not None and (lifted.rows > 1 or lifted.more):
-            insert_plans(session, lifted)
-        elif lifted is not None:
-            plan_of(session, lifted, None)
+        if normalized is not None and (normalized.rows > 1 or normalized.more):
+            insert_plans(session, normalized)
+        elif normalized is not None:
+            plan_of(session, normalized, None)
 
 
 class Databases:

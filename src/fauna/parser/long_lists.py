@@ -19,7 +19,7 @@ _SIGN: Final = re.compile("[\x01-\x08\x0e\x11]")
 
 
 class Shortened(NamedTuple):
-    """What `parser.normalize.Lifted` says, with lists as tuples among the literals; text has the first constant of each."""
+    """What `parser.normalize.Normalized` says, with lists as tuples among the literals; text has the first constant of each."""
 
     shape: str
     literals: tuple[object, ...]

@@ -10,7 +10,7 @@ the shape, so a trace id does not defeat the cache.
 `INSERT … VALUES (…), (…), …` whose rows have one shape has the shape of its first row alone, and `rows` says how many
 there are; rows of several shapes come as several segments (`more`), in order.
 
-What a lexer would need to think about (executable comments, @'a') is not lifted: `lift` returns None and the
+What a lexer would need to think about (executable comments, @'a') is not lifted: `normalize` returns None and the
 caller parses the text.  Lexer and lift number the literals alike; a property test holds them to it.
 """
 
@@ -61,7 +61,7 @@ ROW_SHAPES_MAX: Final = 64  # row shapes of one INSERT
 _DIGITS_BASE: Final = 0x100  # digit counts are written as characters from here on
 
 
-class Lifted(NamedTuple):
+class Normalized(NamedTuple):
     """shape    what to look a plan up by
     literals  the values, as the lexer numbers them; a long list of an IN is one, a tuple; of an INSERT of several rows, those
               of its rows one after another
@@ -76,7 +76,7 @@ class Lifted(NamedTuple):
     text: str
     rows: int = 1
     tail: tuple[LiteralValue, ...] = ()
-    more: tuple[Lifted, ...] = ()
+    more: tuple[Normalized, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -165,34 +165,34 @@ _SCAN_FLAGS: Final = ANSI_QUOTES | NO_BACKSLASH_ESCAPES
 _LEADING_COMMENTS: Final = re.compile(GAP)
 
 
-def lift(text: str, flags: int = 0) -> Lifted | None:
+def normalize(text: str, flags: int = 0) -> Normalized | None:
     """The text's shape and literals; None when it has to be parsed each time."""
     flags &= _SCAN_FLAGS
     if type(text) is LongText:
-        lifted = lift(str(text), flags)
-        return _with_long_literals(lifted, text) if lifted is not None else None
+        normalized = normalize(str(text), flags)
+        return _with_long_literals(normalized, text) if normalized is not None else None
     text = text.strip(" \t\r\n;")
     if text[:1] in "/-#":
         text = _LEADING_COMMENTS.sub("", text, 1)
     try:
         if text[:1] in "iIrR" and _SEVERAL_ROWS.search(text):
-            lifted = _lift_rows(text, flags)
-            if lifted is not None:
-                return lifted
-        lifted = _lift_plain(text, flags) or _lift_with_bytes(text, flags)
-        if lifted is not None and len(lifted.literals) >= LISTED_MIN:
-            lifted = _with_lists(lifted, flags)
-        return lifted if lifted is not None and len(lifted.shape) <= SHAPE_CHARACTERS_MAX else None
+            normalized = _normalize_rows(text, flags)
+            if normalized is not None:
+                return normalized
+        normalized = _normalize_plain(text, flags) or _normalize_with_bytes(text, flags)
+        if normalized is not None and len(normalized.literals) >= LISTED_MIN:
+            normalized = _with_lists(normalized, flags)
+        return normalized if normalized is not None and len(normalized.shape) <= SHAPE_CHARACTERS_MAX else None
     except SqlError:  # a number beyond DOUBLE: the parser tells
         return None
 
 
-def _with_long_literals(lifted: Lifted, text: LongText) -> Lifted:
-    return lifted._replace(
-        literals=text.with_values(lifted.literals),
-        text=LongText.of(lifted.text, text.values),
-        tail=text.with_values(lifted.tail),
-        more=tuple([_with_long_literals(segment, text) for segment in lifted.more]),
+def _with_long_literals(normalized: Normalized, text: LongText) -> Normalized:
+    return normalized._replace(
+        literals=text.with_values(normalized.literals),
+        text=LongText.of(normalized.text, text.values),
+        tail=text.with_values(normalized.tail),
+        more=tuple([_with_long_literals(segment, text) for segment in normalized.more]),
     )
 
 
@@ -200,7 +200,7 @@ def _with_long_literals(lifted: Lifted, text: LongText) -> Lifted:
 _SKIPS_CACHE: Final = re.compile(r"\A(SELECT) /\*!40001 (SQL_NO_CACHE) \*/", re.I)
 
 
-def _lift_plain(text: str, flags: int, split: _Splitter | None = None) -> Lifted | None:
+def _normalize_plain(text: str, flags: int, split: _Splitter | None = None) -> Normalized | None:
     quiet, full = _SPLITTERS.get(flags) or _splitters(flags)
     if len(text) > PIECE:
         quiet = full = _long_splitter(flags)
@@ -247,13 +247,13 @@ def _lift_plain(text: str, flags: int, split: _Splitter | None = None) -> Lifted
             add(value_)
         else:
             return None
-    return Lifted("".join(parts), tuple(literals), text)
+    return Normalized("".join(parts), tuple(literals), text)
 
 
-def _with_lists(lifted: Lifted, flags: int) -> Lifted:
+def _with_lists(normalized: Normalized, flags: int) -> Normalized:
     """Long lists of constants as one literal each."""
-    short = shorten(lifted.shape, lifted.literals, partial(pieces, lifted.text, flags))
-    return Lifted(short.shape, short.literals, short.text) if short is not None else lifted  # type: ignore[arg-type]
+    short = shorten(normalized.shape, normalized.literals, partial(pieces, normalized.text, flags))
+    return Normalized(short.shape, short.literals, short.text) if short is not None else normalized  # type: ignore[arg-type]
 
 
 def _split(text: str, flags: int) -> list[str]:
@@ -285,11 +285,11 @@ def pieces(text: str, flags: int) -> tuple[list[str], list[int]]:
     return parts, [place for place in range(1, len(parts), 2) if parts[place][0] not in stay]
 
 
-def _lift_with_bytes(text: str, flags: int) -> Lifted | None:
+def _normalize_with_bytes(text: str, flags: int) -> Normalized | None:
     """The same for a text that may have x'41' or b'101' in it."""
     if "/*!" in text or "/*M!" in text or not _QUOTED_BYTES.search(text):
         return None
-    return _lift_plain(text, flags, _bytes_splitter(flags))
+    return _normalize_plain(text, flags, _bytes_splitter(flags))
 
 
 _CLOSED: Final[dict[int, re.Pattern[str]]] = {}
@@ -450,7 +450,7 @@ class _Segment:
         self.rows += rows
 
 
-def _lift_rows(text: str, flags: int) -> Lifted | None:
+def _normalize_rows(text: str, flags: int) -> Normalized | None:
     """An INSERT of several rows; None when it does not look like one that can be cut into rows."""
     grammar = _grammar(flags)
     head = grammar.head.match(text)
@@ -463,15 +463,15 @@ def _lift_rows(text: str, flags: int) -> Lifted | None:
         row = grammar.row.match(text, position)
         if row is None:
             return None
-        lifted = _lift_plain(row[0], flags) or _lift_with_bytes(row[0], flags)
-        if lifted is None:
+        normalized = _normalize_plain(row[0], flags) or _normalize_with_bytes(row[0], flags)
+        if normalized is None:
             return None
-        row_shape = known.get(lifted.shape)
+        row_shape = known.get(normalized.shape)
         if row_shape is None:
-            if len(known) == ROW_SHAPES_MAX or "ROWNUM" in lifted.shape.upper():  # which differs between rows of one shape
+            if len(known) == ROW_SHAPES_MAX or "ROWNUM" in normalized.shape.upper():  # which differs between rows of one shape
                 return None
-            row_shape = known[lifted.shape] = _RowShape(lifted.shape, row[0], flags)
-        _segment(segments, row_shape).add(lifted.literals, 1)
+            row_shape = known[normalized.shape] = _RowShape(normalized.shape, row[0], flags)
+        _segment(segments, row_shape).add(normalized.literals, 1)
         position = _read_known_rows(text, row.end(), segments, known)
         comma = _COMMA.match(text, position)
         if comma is None:
@@ -482,11 +482,11 @@ def _lift_rows(text: str, flags: int) -> Lifted | None:
 class FirstRow(NamedTuple):
     """Of an INSERT of several rows.
 
-    lifted  the statement as if it had that row alone
+    normalized  the statement as if it had that row alone
     head    the text up to the rows, which begin at `start`, in bytes of UTF-8
     """
 
-    lifted: Lifted
+    normalized: Normalized
     head: str
     start: int
 
@@ -500,8 +500,8 @@ def first_row(text: str, flags: int = 0) -> FirstRow | None:
     row = grammar.row.match(text, head.end()) if head is not None else None
     if head is None or row is None or _COMMA.match(text, row.end()) is None or "/*!" in row[0]:
         return None
-    lifted = lift(head[0] + row[0], flags)
-    return FirstRow(lifted, head[0], len(text[: head.end()].encode())) if lifted is not None else None
+    normalized = normalize(head[0] + row[0], flags)
+    return FirstRow(normalized, head[0], len(text[: head.end()].encode())) if normalized is not None else None
 
 
 def _segment(segments: list[_Segment], row_shape: _RowShape) -> _Segment:
@@ -541,23 +541,23 @@ def _read_rows(text: str, position: int, segment: _Segment) -> int:
     return last.end()
 
 
-def _assembled(head: str, segments: list[_Segment], tail_text: str, flags: int) -> Lifted | None:
+def _assembled(head: str, segments: list[_Segment], tail_text: str, flags: int) -> Normalized | None:
     if not _TAIL.match(tail_text):
         return None
-    tail = _lift_plain(tail_text, flags) if tail_text else Lifted("", (), "")
+    tail = _normalize_plain(tail_text, flags) if tail_text else Normalized("", (), "")
     if tail is None:
         return None
     texts: dict[str, tuple[str, str]] = {}
-    found: list[Lifted] = []
+    found: list[Normalized] = []
     for segment in segments:
         row = segment.row_shape
         if row.shape not in texts:
             texts[row.shape] = head + row.shape + tail.shape, head + row.sample + tail_text
         shape, text = texts[row.shape]
         if segment.rows == 1:  # then the tail's literals simply follow the row's
-            found.append(Lifted(shape, (*segment.literals, *tail.literals), text))
+            found.append(Normalized(shape, (*segment.literals, *tail.literals), text))
         else:
-            found.append(Lifted(shape, tuple(segment.literals), text, segment.rows, tail.literals))
+            found.append(Normalized(shape, tuple(segment.literals), text, segment.rows, tail.literals))
     if len(found[0].shape) > SHAPE_CHARACTERS_MAX:
         return None
     return found[0]._replace(more=tuple(found[1:])) if len(found) > 1 else found[0]

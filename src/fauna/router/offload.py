@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
-from fauna.parser.normalize import lift
+from fauna.parser.normalize import normalize
 from fauna.parser.text_template import text_template
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.session import READ, Command
@@ -108,10 +108,10 @@ class CommandOffloader:
 
 def _template(text: str, flags: int) -> str | None:
     """Of one statement, with a hole for each literal."""
-    lifted = lift(text, flags)
-    if lifted is None or not lifted.shape or ";" in lifted.shape or lifted.rows > 1 or lifted.more:
+    normalized = normalize(text, flags)
+    if normalized is None or not normalized.shape or ";" in normalized.shape or normalized.rows > 1 or normalized.more:
         return None
-    return text_template(text, lifted, len(lifted.literals), flags)
+    return text_template(text, normalized, len(normalized.literals), flags)
 
 
 class _Offload:

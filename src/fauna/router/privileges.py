@@ -14,7 +14,7 @@ from fauna.errors import error, unsupported
 from fauna.parser import ast, parse, parse_expression
 from fauna.parser.ast.events import AlterEvent, CreateEvent
 from fauna.parser.ast.triggers import CreateTrigger
-from fauna.parser.normalize import lift
+from fauna.parser.normalize import normalize
 from fauna.parser.trees import walk
 from fauna.plan.plan import Plan
 from fauna.plan.required_privileges import RequiredPrivileges
@@ -74,8 +74,8 @@ class Permission:
             self._known = known
         found = self._allowed.get((text, flags, session.database))
         if found is None:
-            lifted = lift(text, flags)
-            shape = lifted.shape if lifted is not None else text
+            normalized = normalize(text, flags)
+            shape = normalized.shape if normalized is not None else text
             found = self._allowed.get((shape, flags, session.database))
             if found is None:
                 found = on_one_catalog(session, lambda: self._ask(text, flags))

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.parser import parse_full
-from fauna.parser.normalize import lift
+from fauna.parser.normalize import normalize
 from fauna.router.classify import Route, Way, route_of
 from fauna.router.rewrite.dialect import Dialect
 from fauna.router.rewrite.view_locks import locked_by
@@ -42,13 +42,13 @@ class Routes:
         return route
 
     def _by_its_shape(self, text: str, flags: int, system: str) -> Route:
-        lifted = lift(text, flags)
-        if lifted is None:
+        normalized = normalize(text, flags)
+        if normalized is None:
             return _route(text, flags, system)
-        key = (lifted.shape, flags, system)
+        key = (normalized.shape, flags, system)
         route = self._by_shape.get(key)
         if route is None:
-            route = _route(lifted.text, flags, system)
+            route = _route(normalized.text, flags, system)
             if len(self._by_shape) >= ROUTES_MAX:
                 self._by_shape.pop(next(iter(self._by_shape)), None)
             self._by_shape[key] = route

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fauna.errors import SqlError, error
 from fauna.parser import Parsed, ast
-from fauna.parser.normalize import Lifted, spelling_of
+from fauna.parser.normalize import Normalized, spelling_of
 from fauna.plan.plan import CachedPlan, Plan, width_of
 from fauna.plan.writing import InsertPlan
 from fauna.session import system_time
@@ -35,33 +35,33 @@ def plan_key(session: State) -> int:
     return -key if session.statement.constants_by_row else key
 
 
-def plan_of(session: State, lifted: Lifted, parsed: Parsed | None) -> Plan:
+def plan_of(session: State, normalized: Normalized, parsed: Parsed | None) -> Plan:
     """A kept one, if one serves the text.  parsed: its syntax tree, if it is known already."""
     plan: Plan | None = None
     plans, key = session.node.plans, plan_key(session)
     if not session.statement.wide:  # else it needs a plan of its own kind
-        plan = plans.find(lifted.shape, key, lifted)
+        plan = plans.find(normalized.shape, key, normalized)
         if plan is not None:
             return plan
-        kept = plans.find_past(lifted.shape, key)
-        plan = system_time.kept_plan(session, kept, lifted.literals, lifted.text) if kept else None
-        variables = plans.variables.get((lifted.shape, key))
+        kept = plans.find_past(normalized.shape, key)
+        plan = system_time.kept_plan(session, kept, normalized.literals, normalized.text) if kept else None
+        variables = plans.variables.get((normalized.shape, key))
         if variables is not None:
             values = [session.system_variable(name, scope) for name, scope in variables]
-            plan = plans.find(with_variables(lifted.shape, values), key, lifted)
-    return plan if plan is not None else _bound(session, lifted, parsed)
+            plan = plans.find(with_variables(normalized.shape, values), key, normalized)
+    return plan if plan is not None else _bound(session, normalized, parsed)
 
 
-def _bound(session: State, lifted: Lifted, parsed: Parsed | None = None) -> Plan:
+def _bound(session: State, normalized: Normalized, parsed: Parsed | None = None) -> Plan:
     plans, key = session.node.plans, plan_key(session)
     if parsed is None:
-        parsed = scanned(session, plans.texts.parse, lifted.text, session.scope.flags)
-    literals = lifted.literals if lifted.rows == 1 and not lifted.more else _rows(lifted)[0]
+        parsed = scanned(session, plans.texts.parse, normalized.text, session.scope.flags)
+    literals = normalized.literals if normalized.rows == 1 and not normalized.more else _rows(normalized)[0]
     lists = frozenset([i for i, value in enumerate(literals) if type(value) is tuple])
     if not lists.isdisjoint(parsed.naming):
         raise ListOutOfPlace
     exposed = bound(session, exposed_literals, parsed.statement)
-    context = bind_context(session, SlotTypes(lifted=True, lists=lists, exposed=exposed), literals)
+    context = bind_context(session, SlotTypes(normalized=True, lists=lists, exposed=exposed), literals)
     statement = parsed.statement
     free: set[int] = set()
     if isinstance(statement, ast.SetForStatement):
@@ -72,7 +72,7 @@ def _bound(session: State, lifted: Lifted, parsed: Parsed | None = None) -> Plan
     context.volatile = False  # see `plan_key`
     plan = planned(session, context, statement)
     if not context.volatile:
-        shape = lifted.shape
+        shape = normalized.shape
         if held:
             plans.keep_variables(shape, key, tuple(held))
             shape = with_variables(shape, list(held.values()))
@@ -83,7 +83,7 @@ def _bound(session: State, lifted: Lifted, parsed: Parsed | None = None) -> Plan
             tuple([(i, literals[i]) for i in sorted(pinned)]),
             tuple(context.times.moments),
             tuple([(i, width_of(literals[i])) for i in sorted(exposed - pinned)]),
-            spelling_of(lifted.text, session.scope.flags, parsed.naming_spans),
+            spelling_of(normalized.text, session.scope.flags, parsed.naming_spans),
         )
         plans.add(shape, key, cached)
     return plan
@@ -92,9 +92,9 @@ def _bound(session: State, lifted: Lifted, parsed: Parsed | None = None) -> Plan
 # ── INSERT … VALUES of many rows ─────────────────────────────────────────────────────────────────────────────────
 
 
-def insert_plans(session: State, lifted: Lifted) -> list[tuple[InsertPlan, list[tuple[Any, ...]]]]:
+def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPlan, list[tuple[Any, ...]]]]:
     """Rows of one shape share a plan.  Raises TogetherOnly when the rows do not go by plans of their own."""
-    segments = [lifted, *lifted.more]
+    segments = [normalized, *normalized.more]
     found: list[tuple[InsertPlan, list[tuple[Any, ...]]]] = []
     statement, plans, key = session.statement, session.node.plans, session.scope.key
     statement.times = []
@@ -118,20 +118,20 @@ def insert_plans(session: State, lifted: Lifted) -> list[tuple[InsertPlan, list[
     return found
 
 
-def _rows(lifted: Lifted) -> list[tuple[Any, ...]]:
+def _rows(normalized: Normalized) -> list[tuple[Any, ...]]:
     """The arguments of each row."""
-    literals, tail = lifted.literals, lifted.tail
-    if lifted.rows == 1:
+    literals, tail = normalized.literals, normalized.tail
+    if normalized.rows == 1:
         return [(*literals, *tail)]
-    width = len(literals) // lifted.rows
-    return [(*literals[i : i + width], *tail) for i in range(0, len(literals), width)] if width else [tail] * lifted.rows
+    width = len(literals) // normalized.rows
+    return [(*literals[i : i + width], *tail) for i in range(0, len(literals), width)] if width else [tail] * normalized.rows
 
 
-def literals_at(lifted: Lifted | None, row: int) -> Sequence[Stored]:
+def literals_at(normalized: Normalized | None, row: int) -> Sequence[Stored]:
     """Those of the row that the statement is at."""
-    if lifted is None:
+    if normalized is None:
         return ()
-    if lifted.rows == 1 and not lifted.more:
-        return lifted.literals
-    rows = [row for segment in (lifted, *lifted.more) for row in _rows(segment)]
+    if normalized.rows == 1 and not normalized.more:
+        return normalized.literals
+    rows = [row for segment in (normalized, *normalized.more) for row in _rows(segment)]
     return rows[min(row, len(rows)) - 1]

@@ -6,7 +6,7 @@ from collections.abc import Hashable, Sequence
 from typing import Final
 
 from fauna.parser import ast
-from fauna.parser.normalize import Lifted, Spelling
+from fauna.parser.normalize import Normalized, Spelling
 from fauna.plan.plan import CachedPlan, Plan
 from fauna.session.parse_cache import ParsedTexts
 from fauna.sql.bind.used_variables import VariableRead
@@ -57,17 +57,17 @@ class PlanCache:
         self.variables.clear()
         self._long.clear()
 
-    def find(self, shape: str, scope: int, lifted: Lifted) -> Plan | None:
+    def find(self, shape: str, scope: int, normalized: Normalized) -> Plan | None:
         """Find the plan that is cached under `shape` and valid for this text."""
-        cached = self.kept(shape, scope, lifted)
+        cached = self.kept(shape, scope, normalized)
         return cached.plan if cached is not None else None
 
-    def kept(self, shape: str, scope: int, lifted: Lifted) -> CachedPlan | None:
+    def kept(self, shape: str, scope: int, normalized: Normalized) -> CachedPlan | None:
         """The same with what it depends on."""
         variants = self._plans.get((shape, scope))
         if variants is not None:
             for cached in variants:
-                if cached.serves(lifted.literals, lifted.text):
+                if cached.serves(normalized.literals, normalized.text):
                     return cached
         return None
 
@@ -75,11 +75,11 @@ class PlanCache:
         """The plans of a shape that names times: which of them serves a text depends on those, too."""
         return tuple(self._past.get((shape, scope), ()))
 
-    def serves(self, lifted: Lifted, scope: int, plan: Plan, rows: Sequence[Sequence[object]]) -> bool:
+    def serves(self, normalized: Normalized, scope: int, plan: Plan, rows: Sequence[Sequence[object]]) -> bool:
         """Check whether `plan` is also valid for further rows of an INSERT; an uncached plan is valid only for its own."""
-        for cached in self._plans.get((lifted.shape, scope), ()):
+        for cached in self._plans.get((normalized.shape, scope), ()):
             if cached.plan is plan:
-                return all(cached.serves(row, lifted.text) for row in rows)
+                return all(cached.serves(row, normalized.text) for row in rows)
         return not rows
 
     def keep_variables(self, shape: str, scope: int, variables: tuple[VariableRead, ...]) -> None:

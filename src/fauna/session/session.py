@@ -17,7 +17,7 @@ from fauna.metrics.engine_counters import StatementStats
 from fauna.parser import Parsed, ast, parse
 from fauna.parser.long_literals import Charset, LongText, take_out
 from fauna.parser.multi_statements import split_statements
-from fauna.parser.normalize import Lifted, lift
+from fauna.parser.normalize import Normalized, normalize
 from fauna.plan.parameters import ConstantRefused
 from fauna.plan.plan import CachedPlan, Plan
 from fauna.plan.query import QueryPlan
@@ -80,7 +80,7 @@ ANEW = (
 CACHED = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
 
 
-_LIFTED = ("select", "insert", "update", "delete", "replace", "with", "(")
+_NORMALIZED = ("select", "insert", "update", "delete", "replace", "with", "(")
 
 
 class Session(State):
@@ -115,7 +115,7 @@ class Session(State):
     def execute(self, text: str, *, inline: bool) -> Result | LocalInfile:
         """Run one statement.  MustWait and MustMove: nothing was done, call again."""
         self._begin(text, (), inline)
-        lifted: Lifted | None = None
+        normalized: Normalized | None = None
         try:
             scope = self.scope
             if self.scope_is_old or scope.catalog is not self.storage.catalog:
@@ -130,14 +130,14 @@ class Session(State):
                 listed = plain_rows(self, text)
                 if listed is not None:
                     return self._run_listed(*listed)
-            lifted = lift(text, scope.flags) if len(text) <= LONG_CHARACTERS else scanned(self, lift, text, scope.flags)
+            normalized = normalize(text, scope.flags) if len(text) <= LONG_CHARACTERS else scanned(self, normalize, text, scope.flags)
             try:
-                plan = self.node.plans.find(lifted.shape, scope.key, lifted) if lifted is not None else None
-                if lifted is not None and plan is not None:
-                    return self._run_lifted(lifted, None, plan)
-                if lifted is not None and self.node.plans.find_past(lifted.shape, scope.key):
-                    return self._run_lifted(lifted)
-                return self._run_text(text, lifted)
+                plan = self.node.plans.find(normalized.shape, scope.key, normalized) if normalized is not None else None
+                if normalized is not None and plan is not None:
+                    return self._run_normalized(normalized, None, plan)
+                if normalized is not None and self.node.plans.find_past(normalized.shape, scope.key):
+                    return self._run_normalized(normalized)
+                return self._run_text(text, normalized)
             except UnicodeEncodeError:  # a string holds bytes that are no characters: it is a byte string then, in no kept plan
                 self.transactions.statement_failed()
                 return self._run_unlifted()
@@ -145,7 +145,7 @@ class Session(State):
             self._put_off()
             raise
         except BaseException as problem:  # noqa: BLE001
-            raise failed(self, problem, partial(literals_at, lifted, self.diagnostics.context.row)) from None
+            raise failed(self, problem, partial(literals_at, normalized, self.diagnostics.context.row)) from None
         finally:
             if self.statement.note is not None:
                 hooks.ended(self)
@@ -184,15 +184,15 @@ class Session(State):
         else:
             watch.clear()
 
-    def _run_lifted(self, lifted: Lifted, parsed: Parsed | None = None, plan: Plan | None = None) -> Result:
+    def _run_normalized(self, normalized: Normalized, parsed: Parsed | None = None, plan: Plan | None = None) -> Result:
         """parsed, plan: its syntax tree, and the kept plan that serves it, if they are known already."""
-        if lifted.rows > 1 or lifted.more:
-            return self._run_rows(lifted)
+        if normalized.rows > 1 or normalized.more:
+            return self._run_rows(normalized)
         known = [plan] if plan is not None else []  # for the first attempt
 
         def run() -> Result:
-            chosen = known.pop() if known else plan_of(self, lifted, parsed)
-            return run_plans.run(self, chosen, lifted.literals, self.packet_forms)
+            chosen = known.pop() if known else plan_of(self, normalized, parsed)
+            return run_plans.run(self, chosen, normalized.literals, self.packet_forms)
 
         try:
             return self.guarded(run)
@@ -200,16 +200,16 @@ class Session(State):
             self.transactions.statement_failed()
             return self._run_unlifted()
 
-    def _run_rows(self, lifted: Lifted) -> Result:
+    def _run_rows(self, normalized: Normalized) -> Result:
         """INSERT … VALUES of many rows."""
-        if self.statement.inline and lifted.rows > INLINE_ROWS_MAX:
+        if self.statement.inline and normalized.rows > INLINE_ROWS_MAX:
             raise MustMove
         try:
-            return self.guarded(lambda: run_plans.insert(self, insert_plans(self, lifted)))
+            return self.guarded(lambda: run_plans.insert(self, insert_plans(self, normalized)))
         except TogetherOnly:
             return self._run_unlifted()
 
-    def _run_listed(self, first: Lifted, rows: ListedRows) -> Result:
+    def _run_listed(self, first: Normalized, rows: ListedRows) -> Result:
         """INSERT … VALUES of many rows, all of them plain."""
         if self.statement.inline and len(rows) > INLINE_ROWS_MAX:
             raise MustMove
@@ -229,26 +229,26 @@ class Session(State):
         assert isinstance(result, Result)
         return result
 
-    def _run_text(self, text: str, lifted: Lifted | None) -> Result | LocalInfile:
+    def _run_text(self, text: str, normalized: Normalized | None) -> Result | LocalInfile:
         inline = self.statement.inline
         if inline and len(text) > PLANNED_INLINE_CHARACTERS_MAX:
             raise MustMove
         texts, flags = self.node.plans.texts, self.scope.flags
-        if lifted is not None and lifted.text[:7].lower().startswith(_LIFTED):
-            if lifted.rows > 1 or lifted.more:
-                return self._run_rows(lifted)
+        if normalized is not None and normalized.text[:7].lower().startswith(_NORMALIZED):
+            if normalized.rows > 1 or normalized.more:
+                return self._run_rows(normalized)
             try:
-                parsed = scanned(self, texts.parse, lifted.text, flags)
+                parsed = scanned(self, texts.parse, normalized.text, flags)
             except SqlError:
                 parsed = scanned(self, texts.parse, text, flags)  # whose error quotes the text as it is
             if isinstance(parsed.statement, CACHED):
-                return self._run_lifted(lifted, parsed)
-        if lifted is not None and lifted.text[:3].lower() == "set":
-            settings = set_statement_for.settings_of(self, lifted)
+                return self._run_normalized(normalized, parsed)
+        if normalized is not None and normalized.text[:3].lower() == "set":
+            settings = set_statement_for.settings_of(self, normalized)
             if settings is not None:
                 self.new_context(storing=False)
                 with set_statement.holding(self, settings):
-                    return self._run_lifted(set_statement_for.shape_for(lifted))
+                    return self._run_normalized(set_statement_for.shape_for(normalized))
         return self.run_statement(scanned(self, texts.parse, text, flags).statement, (), inline)
 
     # ── running ──

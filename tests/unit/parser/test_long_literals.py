@@ -12,7 +12,7 @@ from fauna.parser import lexer, long_literals, parse
 from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES, tokenize
 from fauna.parser.long_literals import LongText, take_out
 from fauna.parser.multi_statements import split_statements
-from fauna.parser.normalize import lift
+from fauna.parser.normalize import normalize
 from fauna.session.charset import CHARSETS
 
 UTF8 = CHARSETS["utf8mb4"]
@@ -53,18 +53,18 @@ def test_reads_the_same_literals(flags: int) -> None:
 
 
 @pytest.mark.usefixtures("short_pieces")
-def test_lifted_literals_are_the_long_ones() -> None:
+def test_normalized_literals_are_the_long_ones() -> None:
     blob = bytes(range(256))
     escaped = blob.replace(b"\\", b"\\\\").replace(b"'", b"\\'").replace(b"\0", b"\\0")
     text = b"insert into t values (1, _binary'" + escaped + b"', 'x'), (2, x'" + blob.hex().encode() + b"', 'y')"
-    found = lift(take_out(text, 0, 0, UTF8))
+    found = normalize(take_out(text, 0, 0, UTF8))
     assert found is not None
     assert [value for part in (found, *found.more) for value in part.literals] == [1, blob, "x", 2, blob, "y"]
 
 
 @pytest.mark.usefixtures("short_pieces")
 def test_bytes_that_are_no_text_are_a_byte_string() -> None:
-    found = lift(take_out(b"select '" + b"\xff\xfe" * 40 + b"' as x", 0, 0, UTF8))
+    found = normalize(take_out(b"select '" + b"\xff\xfe" * 40 + b"' as x", 0, 0, UTF8))
     assert found is not None and found.literals == (b"\xff\xfe" * 40,)
 
 
@@ -91,14 +91,14 @@ _ESCAPED = "some text, " + r"it\'s \n"
 @pytest.mark.parametrize("written", ["x'{}'", "0x{}", "_binary'{}'", "'{}'", '"{}"'])
 def test_memory_is_a_few_times_the_value(written: str) -> None:
     data = written.format("41" * 2_000_000 if "x" in written else _ESCAPED * 200_000).encode()
-    assert peak_bytes(lambda: lift(take_out(b"insert into t values (1, " + data + b")", 0, 0, UTF8))) < 4 * len(data)
+    assert peak_bytes(lambda: normalize(take_out(b"insert into t values (1, " + data + b")", 0, 0, UTF8))) < 4 * len(data)
 
 
 @pytest.mark.parametrize("written", ["'{}'", "x'{}'", '"{}"'])
 def test_memory_for_a_text_that_is_read_whole(written: str) -> None:
     text = "select " + written.format("41" * 400_000 if "x" in written else _ESCAPED * 40_000)
     assert peak_bytes(lambda: tokenize(text)) < 16 * len(text)
-    assert peak_bytes(lambda: lift(text)) < 16 * len(text)
+    assert peak_bytes(lambda: normalize(text)) < 16 * len(text)
 
 
 def peak_bytes(work: Callable[[], object]) -> int:

@@ -10,7 +10,7 @@ import pytest
 from fauna.parser import lexer, parse_full
 from fauna.parser.lexer import ANSI_QUOTES, LITERALS, NO_BACKSLASH_ESCAPES, tokenize
 from fauna.parser.multi_statements import split_statements
-from fauna.parser.normalize import lift
+from fauna.parser.normalize import normalize
 
 _FRAGMENTS = (
     "select", "a", "t1", "`x 1'2`", "`b``c`", "from", "(", ")", ",", "=", "+", "-", "--1", "/", "*", ".", "t.5", "t2.c3", "a1.b2c",
@@ -28,22 +28,22 @@ def random_text(rng: random.Random) -> str:
 @pytest.mark.parametrize("flags", [0, ANSI_QUOTES, NO_BACKSLASH_ESCAPES, ANSI_QUOTES | NO_BACKSLASH_ESCAPES])
 def test_lifts_what_the_lexer_numbers(flags: int) -> None:
     rng = random.Random(flags)
-    lifted_texts = 0
+    normalized_texts = 0
     for _ in range(4000):
         text = random_text(rng)
-        lifted = lift(text, flags)
+        normalized = normalize(text, flags)
         tokens = tokenize(text, flags)
-        if lifted is None or any(token.kind == lexer.ERROR for token in tokens):
+        if normalized is None or any(token.kind == lexer.ERROR for token in tokens):
             continue
-        lifted_texts += 1
-        assert list(lifted.literals) == [token.value for token in tokens if token.kind in LITERALS], text
-    assert lifted_texts > 2000
+        normalized_texts += 1
+        assert list(normalized.literals) == [token.value for token in tokens if token.kind in LITERALS], text
+    assert normalized_texts > 2000
 
 
 def shape(text: str) -> str:
-    lifted = lift(text)
-    assert lifted is not None
-    return lifted.shape
+    normalized = normalize(text)
+    assert normalized is not None
+    return normalized.shape
 
 
 @pytest.mark.parametrize(
@@ -99,27 +99,27 @@ def test_different_shape(one: str, other: str) -> None:
         "select b'2'", "set @'a' = 1", "select \x01", "grant x to 'a'@'b'",
     ],
 )  # fmt: skip
-def test_not_lifted(text: str) -> None:
-    assert lift(text) is None
+def test_not_normalized(text: str) -> None:
+    assert normalize(text) is None
 
 
 def test_rows_of_an_insert() -> None:
-    lifted = lift("INSERT INTO `t` (`a`, b) VALUES (1, 'x'), (2, 'it''s'),\n(3, 'a\\nb') ON DUPLICATE KEY UPDATE a = 9;")
-    assert lifted is not None
-    assert (lifted.rows, lifted.literals, lifted.tail) == (3, (1, "x", 2, "it's", 3, "a\nb"), (9,))
-    assert lifted.text == "INSERT INTO `t` (`a`, b) VALUES (1, 'x') ON DUPLICATE KEY UPDATE a = 9"
+    normalized = normalize("INSERT INTO `t` (`a`, b) VALUES (1, 'x'), (2, 'it''s'),\n(3, 'a\\nb') ON DUPLICATE KEY UPDATE a = 9;")
+    assert normalized is not None
+    assert (normalized.rows, normalized.literals, normalized.tail) == (3, (1, "x", 2, "it's", 3, "a\nb"), (9,))
+    assert normalized.text == "INSERT INTO `t` (`a`, b) VALUES (1, 'x') ON DUPLICATE KEY UPDATE a = 9"
 
 
 def test_rows_of_several_shapes_come_in_segments() -> None:
-    lifted = lift("insert into t values (1, null), (2, 'b'), (3, 'c'), (4, null), (now(), 'd')")
-    assert lifted is not None
-    segments = [lifted, *lifted.more]
+    normalized = normalize("insert into t values (1, null), (2, 'b'), (3, 'c'), (4, null), (now(), 'd')")
+    assert normalized is not None
+    segments = [normalized, *normalized.more]
     assert [(s.rows, s.literals) for s in segments] == [(1, (1,)), (2, (2, "b", 3, "c")), (1, (4,)), (1, ("d",))]
     assert segments[0].shape == segments[2].shape == shape("insert into t values (7, null)")
     assert all(s.shape == shape(s.text) for s in segments)
 
 
-def test_collapsed_rows_equal_rows_lifted_one_by_one() -> None:
+def test_collapsed_rows_equal_rows_normalized_one_by_one() -> None:
     rng = random.Random(5)
     values = (
         "1",
@@ -141,19 +141,19 @@ def test_collapsed_rows_equal_rows_lifted_one_by_one() -> None:
     for _ in range(300):
         columns = [rng.sample(values, rng.randint(1, 2)) for _ in range(rng.randint(1, 4))]
         rows = [f"({', '.join(rng.choice(column) for column in columns)})" for _ in range(rng.randint(2, 8))]
-        lifted = lift("insert into t values " + ", ".join(rows))
-        assert lifted is not None
-        singles = [lift("insert into t values " + row) for row in rows]
-        segments = [lifted, *lifted.more]
+        normalized = normalize("insert into t values " + ", ".join(rows))
+        assert normalized is not None
+        singles = [normalize("insert into t values " + row) for row in rows]
+        segments = [normalized, *normalized.more]
         assert [s.shape for s in segments for _ in range(s.rows)] == [s.shape for s in singles if s is not None]
         assert [v for s in segments for v in s.literals] == [v for s in singles if s is not None for v in s.literals]
 
 
 def test_the_given_text_parses_to_slots_for_the_literals() -> None:
-    lifted = lift("insert into t (a, b) values (1, 'x'), (2, 'y') on duplicate key update b = 'z'")
-    assert lifted is not None
-    parsed = parse_full(lifted.text)
-    assert parsed.literals == len(lifted.literals) // lifted.rows + len(lifted.tail) == 3
+    normalized = normalize("insert into t (a, b) values (1, 'x'), (2, 'y') on duplicate key update b = 'z'")
+    assert normalized is not None
+    parsed = parse_full(normalized.text)
+    assert parsed.literals == len(normalized.literals) // normalized.rows + len(normalized.tail) == 3
     assert parsed.structural == ()
 
 
@@ -173,13 +173,13 @@ def test_literals_a_shared_plan_must_agree_on(text: str, structural: tuple[int, 
     assert (parsed.structural, parsed.naming) == (structural, naming)
 
 
-def test_a_large_insert_is_lifted_in_linear_time() -> None:
+def test_a_large_insert_is_normalized_in_linear_time() -> None:
     rows = ",".join(f"({i},'name {i}','some text {i}',{i * 7},NULL)" for i in range(40_000))
     text = f"INSERT INTO t (a,b,c,d,e) VALUES {rows}"
     started = time.process_time()
-    lifted = lift(text)
+    normalized = normalize(text)
     taken_s = time.process_time() - started
-    assert lifted is not None and lifted.rows == 40_000 and lifted.more == ()
+    assert normalized is not None and normalized.rows == 40_000 and normalized.more == ()
     assert len(text) / taken_s > 5_000_000, "bytes per second; about 40 million on an idle machine"
 
 
@@ -188,24 +188,24 @@ def test_a_large_insert_is_lifted_in_linear_time() -> None:
 def test_text_that_never_closes_takes_linear_time(piece: str, head: str) -> None:
     text = head + piece * 50_000
     started = time.process_time()
-    lift(text)
+    normalize(text)
     tokenize(text)
     split_statements(text + ";")
     assert time.process_time() - started < 5, "about 0.1 s on an idle machine"
 
 
-def test_a_shape_too_long_for_a_cache_is_not_lifted() -> None:
-    assert lift("select a from t where " + " or ".join(["b = 1"] * 10_000)) is None
+def test_a_shape_too_long_for_a_cache_is_not_normalized() -> None:
+    assert normalize("select a from t where " + " or ".join(["b = 1"] * 10_000)) is None
 
 
 def test_a_long_list_is_one_literal() -> None:
-    lifted = lift(
+    normalized = normalize(
         f"select 'a', `b` from t where c = 5 and d in ({', '.join(map(str, range(200)))}) and e in ( {'0,' * 99} 1 ) or f = 'x'"
     )
-    assert lifted is not None
-    assert lifted.literals == ("a", 5, tuple(range(200)), (*[0] * 99, 1), "x")
-    assert lifted.text == "select 'a', `b` from t where c = 5 and d in (0) and e in ( 0 ) or f = 'x'"
-    assert parse_full(lifted.text).literals == len(lifted.literals)
+    assert normalized is not None
+    assert normalized.literals == ("a", 5, tuple(range(200)), (*[0] * 99, 1), "x")
+    assert normalized.text == "select 'a', `b` from t where c = 5 and d in (0) and e in ( 0 ) or f = 'x'"
+    assert parse_full(normalized.text).literals == len(normalized.literals)
 
 
 @pytest.mark.parametrize("item", ["1", "3000000000", "'a'", "'it''s'", '"b"'])
@@ -216,8 +216,8 @@ def test_lists_of_any_length_share_a_shape(item: str) -> None:
 
 @pytest.mark.parametrize("other", ["null", "'a'", "1.5", "b", "-1", "/* c */ 1", "(1)"])
 def test_a_list_of_several_kinds_stays(other: str) -> None:
-    lifted = lift(f"select a from t where b in ({'1, ' * 150} {other})")
-    assert lifted is not None and len(lifted.literals) >= 150
+    normalized = normalize(f"select a from t where b in ({'1, ' * 150} {other})")
+    assert normalized is not None and len(normalized.literals) >= 150
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from fauna.parser.deparse import deparse_query
 from fauna.parser.keywords import RESERVED
 from fauna.parser.lexer import tokenize
 from fauna.parser.multi_statements import split_statements
-from fauna.parser.normalize import lift
+from fauna.parser.normalize import normalize
 
 VALID = (Path(__file__).parent / "statements" / "valid.sql").read_text().splitlines()
 _WORDS = (
@@ -63,7 +63,7 @@ def test_damaged_statements() -> None:
     rng = random.Random(1)
     for _ in range(15_000):
         text = mutate(rng, rng.choice(VALID))
-        lift(text)
+        normalize(text)
         split_statements(text)
         try:
             statement = parse(text)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fauna.parser.normalize import Lifted
+from fauna.parser.normalize import Normalized
 from fauna.plan.parameters import ShardStatement, parameters
 from fauna.plan.plan import CachedPlan, Plan
 from fauna.plan.query import QueryPlan
@@ -19,13 +19,13 @@ def test_long_shapes_push_out_long_shapes_alone() -> None:
     shapes = [f"{i}" + "x" * 50_000 for i in range(100)]
     for shape in shapes:
         cache.add(shape, 1, CachedPlan(plan()))
-    kept = [shape for shape in shapes if cache.find(shape, 1, Lifted(shape, (), shape)) is not None]
+    kept = [shape for shape in shapes if cache.find(shape, 1, Normalized(shape, (), shape)) is not None]
     assert kept == shapes[-len(kept) :]
     assert LONG_CHARACTERS_MAX // 2 < sum(map(len, kept)) <= LONG_CHARACTERS_MAX
-    assert cache.find("short", 1, Lifted("short", (), "short")) is not None
+    assert cache.find("short", 1, Normalized("short", (), "short")) is not None
 
 
 def test_a_plan_for_a_long_value_is_not_kept() -> None:
     cache = PlanCache(10)
     cache.add("select ?", 1, CachedPlan(plan(), ((0, "x" * 1_000_000),)))
-    assert cache.find("select ?", 1, Lifted("select ?", ("x" * 1_000_000,), "")) is None
+    assert cache.find("select ?", 1, Normalized("select ?", ("x" * 1_000_000,), "")) is None

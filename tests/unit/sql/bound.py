@@ -8,7 +8,7 @@ from typing import Any
 
 from fauna.ir.expressions import BoundQuery
 from fauna.parser import ast, parse
-from fauna.parser.normalize import Lifted, lift
+from fauna.parser.normalize import Normalized, normalize
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.session.binding import bind, bind_context
@@ -69,11 +69,11 @@ class Bench:
             found = found.replace(f"{table.physical} AS", f"{table.name} AS")
         return found
 
-    def lifted(self, text: str) -> tuple[Lifted, Plan | None]:
+    def normalized(self, text: str) -> tuple[Normalized, Plan | None]:
         """The shape of a text and the plan that is kept for it, if one serves it."""
-        lifted = lift(text, 0)
-        assert lifted is not None
-        return lifted, self.node.plans.find(lifted.shape, self.session.scope.key, lifted)
+        normalized = normalize(text, 0)
+        assert normalized is not None
+        return normalized, self.node.plans.find(normalized.shape, self.session.scope.key, normalized)
 
     def decimal(self, expression: str, table: str = "item") -> tuple[Decimal | None, SqlType]:
         """A DECIMAL or integer value as the client would see it, and its type."""

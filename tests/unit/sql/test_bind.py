@@ -121,14 +121,14 @@ def test_every_mention_of_a_table_is_read(bench: Bench) -> None:
 )
 def test_plans_are_shared_unless_a_literal_decides(bench: Bench, first: str, second: str, shared: bool) -> None:
     bench.run(first)
-    one, plan = bench.lifted(first)
-    other, before = bench.lifted(second)
+    one, plan = bench.normalized(first)
+    other, before = bench.normalized(second)
     assert one.shape == other.shape
     assert plan is not None
     assert (before is plan) == shared
     bench.run(second)
-    assert (bench.lifted(second)[1] is plan) == shared
-    assert bench.lifted(first)[1] is plan  # it was not pushed out by the second
+    assert (bench.normalized(second)[1] is plan) == shared
+    assert bench.normalized(first)[1] is plan  # it was not pushed out by the second
 
 
 # ── collations ──

@@ -14,7 +14,7 @@ from fauna.errors import SqlError
 from fauna.execute.bulk_insert import ListedRows
 from fauna.ir.expressions import Const, SessionValue
 from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
-from fauna.parser.normalize import Lifted, first_row
+from fauna.parser.normalize import Normalized, first_row
 from fauna.plan.parameters import BuildOne, value_of
 from fauna.plan.writing import InsertPlan
 from fauna.session.digest_plans import plan_of
@@ -32,7 +32,7 @@ _LASTING: Final = frozenset({"now", "utc_now", "timestamp"})
 _NAMED: Final = re.compile(r"\(([^()]*)\)\s*VALUES?\s*\Z", re.I)
 
 
-def plain_rows(session: State, text: str) -> tuple[Lifted, ListedRows] | None:
+def plain_rows(session: State, text: str) -> tuple[Normalized, ListedRows] | None:
     """What the plan of the rows is looked up by, and the rows; None: it is something else, or Python's."""
     try:
         return _plain_rows(session, text)
@@ -40,7 +40,7 @@ def plain_rows(session: State, text: str) -> tuple[Lifted, ListedRows] | None:
         return None
 
 
-def _plain_rows(session: State, text: str) -> tuple[Lifted, ListedRows] | None:
+def _plain_rows(session: State, text: str) -> tuple[Normalized, ListedRows] | None:
     library = native.compiled()
     first = first_row(text, session.scope.flags) if library is not None else None
     if first is None:
@@ -49,7 +49,7 @@ def _plain_rows(session: State, text: str) -> tuple[Lifted, ListedRows] | None:
     if session.statement.inline and len(text) > INLINE_CHARACTERS_MAX:
         raise MustMove
     try:
-        plan = plan_of(session, first.lifted, None)
+        plan = plan_of(session, first.normalized, None)
     except SqlError:
         return None  # it is told with the whole statement in sight
     if not isinstance(plan, InsertPlan) or session.statement.times:
@@ -66,7 +66,7 @@ def _plain_rows(session: State, text: str) -> tuple[Lifted, ListedRows] | None:
         first.start,
         (1 if flags & NO_BACKSLASH_ESCAPES else 0) | (2 if flags & ANSI_QUOTES else 0),
     )  # fmt: skip
-    return (first.lifted, rows) if rows.are_plain() else None
+    return (first.normalized, rows) if rows.are_plain() else None
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.metrics.engine_counters import StatementStats
-from fauna.parser.normalize import lift
+from fauna.parser.normalize import normalize
 from fauna.parser.text_template import text_template
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketQuery
@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[PacketRead, str] | None:
     """For texts that differ from this one only in literals which its plan takes as they are; and their template."""
     scope = session.scope
-    lifted = lift(text, scope.flags)
-    cached = session.node.plans.kept(lifted.shape, scope.key, lifted) if lifted is not None else None
-    if lifted is None or cached is None:
+    normalized = normalize(text, scope.flags)
+    cached = session.node.plans.kept(normalized.shape, scope.key, normalized) if normalized is not None else None
+    if normalized is None or cached is None:
         return None
     plan = plain_query(session, cached.plan)
     if plan is None or plan.columns is not columns:
@@ -33,7 +33,7 @@ def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], quer
     holes = run_by(plan, query)
     if holes < 0 or any(cached.depends_on(place) for place in range(holes)):
         return None
-    template = text_template(text, lifted, holes, scope.flags)
+    template = text_template(text, normalized, holes, scope.flags)
     return (PacketRead(text, plan, scope.key, query), template) if template is not None else None
 
 

@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, cast
 
 from fauna.parser import Parsed, ast, parse_full
-from fauna.parser.normalize import Lifted, LiteralValue
+from fauna.parser.normalize import Normalized, LiteralValue
 from fauna.parser.trees import replaced
 
 if TYPE_CHECKING:
@@ -22,19 +22,19 @@ Settings = tuple[ast.SetSystemVariable, ...]
 _SHAPE: Final = "FOR "  # no statement begins with it
 
 
-def settings_of(session: State, lifted: Lifted) -> Settings | None:
+def settings_of(session: State, normalized: Normalized) -> Settings | None:
     """What a text sets; None: it is no SET STATEMENT … FOR a query, or one whose plan is not kept."""
     flags, plans = session.current_scope().flags, session.node.plans
-    key = (lifted.shape, flags)
+    key = (normalized.shape, flags)
     if key not in plans.settings:
-        plans.keep_settings(key, _kept(parse_full(lifted.text, flags, markers=False)))
+        plans.keep_settings(key, _kept(parse_full(normalized.text, flags, markers=False)))
     found = plans.settings.get(key)
-    return None if found is None else tuple([_with_literals(item, lifted.literals) for item in found])
+    return None if found is None else tuple([_with_literals(item, normalized.literals) for item in found])
 
 
-def shape_for(lifted: Lifted) -> Lifted:
+def shape_for(normalized: Normalized) -> Normalized:
     """Under which the plan of the query is kept."""
-    return lifted._replace(shape=_SHAPE + lifted.shape)
+    return normalized._replace(shape=_SHAPE + normalized.shape)
 
 
 def _kept(parsed: Parsed) -> Settings | None:

@@ -58,12 +58,12 @@ class SlotTypes:
     __slots__ = ("exposed", "lists", "literals", "markers", "pinned", "used")
 
     def __init__(
-        self, markers: Sequence[SqlType] = (), *, lifted: bool = False, lists: frozenset[int] = frozenset(),
+        self, markers: Sequence[SqlType] = (), *, normalized: bool = False, lists: frozenset[int] = frozenset(),
         exposed: frozenset[int] = frozenset(),
     ) -> None:  # fmt: skip
         self.exposed = exposed
         self.markers = tuple(markers)
-        self.literals = lifted
+        self.literals = normalized
         self.lists = lists
         self.pinned: set[int] = set()
         self.used: set[int] = set()

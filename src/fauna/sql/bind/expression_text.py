@@ -112,13 +112,13 @@ def call_text(node: ast.Call, slots: SlotTypes) -> str:
     """As errors name the value of a stored function.  It has no literal of the text that was planned, which may be another
     session's: one that is an argument is marked for `with_values`, one inside of an argument is a `?`."""
 
-    def is_lifted(part: object) -> bool:
+    def is_normalized(part: object) -> bool:
         return isinstance(part, ast.Literal) and part.index is not None and bool(slots.literals)
 
     def shown(place: int, arg: ast.Expr) -> str:
-        if is_lifted(arg.operand if isinstance(arg, ast.Unary) and arg.op == "-" else arg):
+        if is_normalized(arg.operand if isinstance(arg, ast.Unary) and arg.op == "-" else arg):
             return f"\x01{_MARKER}:{place}\x02"
-        without: Any = replaced(arg, lambda part: ast.Marker(0) if is_lifted(part) else None)
+        without: Any = replaced(arg, lambda part: ast.Marker(0) if is_normalized(part) else None)
         return deparse(without)[:CALL_LENGTH_MAX]
 
     return f"{node.written or node.name}({', '.join([shown(*each) for each in enumerate(node.args)])})".replace("`", "")

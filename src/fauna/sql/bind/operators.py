@@ -527,7 +527,7 @@ def in_list(b: BindContext, operand: Typed, items: list[Typed], negate: bool) ->
     return Op(BOOL_TYPE, nullable, word, (operand, *items), among)
 
 
-def in_lifted_list(b: BindContext, operand: Typed, sample: Slot, negate: bool) -> Typed:
+def in_normalized_list(b: BindContext, operand: Typed, sample: Slot, negate: bool) -> Typed:
     """operand IN (…), where the argument of `sample` is all the constants of the list, which are of its kind."""
     if is_comparable(operand):
         raise ListOutOfPlace

@@ -34,9 +34,9 @@ def returned_columns(
     binder = ExpressionBinder(context, scope, queries.subquery)
     # Its text is part of every row's statement, whose parameters are the row: literals are constants in it.
     pin_all(tuple(item.expr for item in items), binder)
-    lifted, context.slots.literals = context.slots.literals, False
+    normalized, context.slots.literals = context.slots.literals, False
     try:
         outputs = queries._outputs(items, scope, binder)
     finally:
-        context.slots.literals = lifted
+        context.slots.literals = normalized
     return result_columns(tuple(outputs)), tuple([output.expr for output in outputs])

@@ -16,7 +16,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.instants import with_instants
 from fauna.sql.bind.literal_widths import widest_type
 from fauna.sql.bind.literals import literal_convert, literal_value
-from fauna.sql.bind.operators import all_of, any_of, compare, in_lifted_list, in_list, not_, rows_in_list
+from fauna.sql.bind.operators import all_of, any_of, compare, in_normalized_list, in_list, not_, rows_in_list
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.subqueries import columns_of, row_of, value_over
 from fauna.sql.bind.volatile import all_evaluated_once, evaluated_once
@@ -126,7 +126,7 @@ def in_list_node(binder: Binder, node: ast.InList) -> Typed:
             return _in_list(binder.context, operand, [row for row in rows if isinstance(row, Typed)], node.negated)
         return _row_in_list(binder.context, operand, rows, node.negated)
     if len(node.items) == 1 and isinstance(node.items[0], ast.Literal) and node.items[0].index in binder.context.slots.lists:
-        return _in_lifted_list(binder, node, node.items[0])
+        return _in_normalized_list(binder, node, node.items[0])
     return _in_list(binder.context, binder.scalar(node.operand), [binder.scalar(i) for i in node.items], node.negated)
 
 
@@ -138,7 +138,7 @@ def _in_list(context: BindContext, operand: Typed, items: list[Typed], negated: 
     return evaluated_once(context, operand, lambda value: in_list(context, value, items, negated))
 
 
-def _in_lifted_list(binder: Binder, node: ast.InList, first: ast.Literal) -> Typed:
+def _in_normalized_list(binder: Binder, node: ast.InList, first: ast.Literal) -> Typed:
     """first: of the list, for its kind; an integer may be any."""
     assert first.index is not None
     binder.context.slots.used.add(first.index)
@@ -148,7 +148,7 @@ def _in_lifted_list(binder: Binder, node: ast.InList, first: ast.Literal) -> Typ
         sample = Slot(BIGINT_TYPE, False, first.index)
     else:
         sample = Slot(sql_type, False, first.index, literal_convert(first, sql_type, scope))
-    return in_lifted_list(binder.context, binder.scalar(node.operand), sample, node.negated)
+    return in_normalized_list(binder.context, binder.scalar(node.operand), sample, node.negated)
 
 
 def _rows_in_list(binder: Binder, node: ast.InList, operand: ast.RowExpr) -> Typed | None:

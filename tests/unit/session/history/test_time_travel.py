@@ -9,7 +9,7 @@ import pytest
 
 from fauna.errors import SqlError
 from fauna.parser import parse
-from fauna.parser.normalize import lift
+from fauna.parser.normalize import normalize
 from fauna.plan.query import QueryPlan
 from fauna.session.binding import bind
 from fauna.session.instance.instance import Node
@@ -416,9 +416,9 @@ def test_one_plan_serves_all_times_of_one_catalog(past: Past) -> None:
         return list(past.session.execute(text(time, key), inline=False).rows)  # type: ignore[union-attr]
 
     def plans() -> list[object]:
-        lifted = lift(text("00:00:00"), 0)
-        assert lifted is not None
-        return [kept.plan for kept in past.node.plans.find_past(lifted.shape, past.session.scope.key)]
+        normalized = normalize(text("00:00:00"), 0)
+        assert normalized is not None
+        return [kept.plan for kept in past.node.plans.find_past(normalized.shape, past.session.scope.key)]
 
     assert read("11:30:00") == [(1, 10, "lamp", 20)]
     of_then = plans()
