@@ -16,8 +16,8 @@ from fauna.link.placeholders import arrange, statement_of
 from fauna.link.stored_values import TYPE_CODES, Bound, Decode, bind, decoder
 from fauna.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.serving.blocking_calls import BlockingCalls
-from fauna.session.fastpath.autocommit_insert import insert_again, kept_insert
-from fauna.session.fastpath.embedded_select import KeptSelect, kept_select, select_again
+from fauna.session.fastpath.autocommit_insert import insert_again, cached_insert
+from fauna.session.fastpath.embedded_select import CachedSelect, cached_select, select_again
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.session import Session
 from fauna.sqltypes import MustWait, ResultColumn, Row
@@ -47,7 +47,7 @@ class EmbeddedStatements:
         self._guard = Guard()
         self._decodings: dict[int, _Decoding] = {}
         self._inserts: dict[str, KeyedWrite] = {}  # by text, of rows that can be written as they are given
-        self._selects: dict[str, KeptSelect] = {}  # likewise
+        self._selects: dict[str, CachedSelect] = {}  # likewise
         self._local_infile = local_infile
         self._multi_statements = multi_statements
         self._calls = BlockingCalls()
@@ -77,7 +77,7 @@ class EmbeddedStatements:
                 if result.columns is None:
                     self._keep_insert(sql, statement)
                 elif values is params and (kept is None or kept.plan is not statement.last_plan):
-                    self._keep_select(sql, kept_select(session, statement, values, bound))
+                    self._keep_select(sql, cached_select(session, statement, values, bound))
             if result.then is None and not texts:
                 return self._text_answer(result, stream, None) if as_text else self._answer(result, stream, None)
             read = self._text_answer if as_text else self._answer
@@ -91,7 +91,7 @@ class EmbeddedStatements:
 
     def _keep_insert(self, sql: str, statement: PreparedStatement) -> None:
         """After a run without rows: the next one may need no more than the values."""
-        kept = kept_insert(self._session, statement)
+        kept = cached_insert(self._session, statement)
         if kept is not None:
             if len(self._inserts) >= INSERTS_MAX:
                 self._inserts.clear()
@@ -107,13 +107,13 @@ class EmbeddedStatements:
         durable.wait()
         return Answer(None, [], 1, insert_id, 0)
 
-    def _keep_select(self, sql: str, kept: KeptSelect | None) -> None:
+    def _keep_select(self, sql: str, kept: CachedSelect | None) -> None:
         if kept is not None:
             if len(self._selects) >= SELECTS_MAX:
                 self._selects.clear()
             self._selects[sql] = kept
 
-    def _selected_again(self, kept: KeptSelect, params: Any) -> Answer | None:
+    def _selected_again(self, kept: CachedSelect, params: Any) -> Answer | None:
         """None: it is not done."""
         rows: Any = select_again(self._session, kept, params) if type(params) is tuple or type(params) is list else None
         if rows is None:

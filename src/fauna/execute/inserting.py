@@ -14,7 +14,7 @@ from fauna.errors import SqlError
 from fauna.execute.bulk_insert import ListedRows
 from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents
-from fauna.execute.row_buffer import RowsKept
+from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_numbering import RowNumbering
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
 from fauna.execute.run import Args, Counts, Run, assignments, replaced, row_if_there, whole_row
@@ -147,7 +147,7 @@ class Inserter:
         """All rows, and what ON DUPLICATE KEY UPDATE sets beside each, before the first one is written."""
         upsert = self.plan.upsert
         with hashes.ahead():
-            kept = RowsKept(lambda count: [tuple(row) for row in islice(rows, count)])
+            kept = RowBuffer(lambda count: [tuple(row) for row in islice(rows, count)])
             if upsert is not None:
                 for row in kept:
                     self.run.context.row_values = row

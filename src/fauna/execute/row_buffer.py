@@ -13,7 +13,7 @@ _IN_MEMORY_MAX: Final = 1_000
 _AT_ONCE: Final = 64
 
 
-class RowsKept:
+class RowBuffer:
     """All rows of a result; may be gone through more than once, one time after the other.
 
     fetch  gives the next ones, as many as asked for; none at the end

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from hashlib import blake2b
 
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.execute.row_buffer import RowsKept
+from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.run import Args, Run
 from fauna.plan.writing import InsertPlan, SelectedRows
 from fauna.shard.shard import Rows, TableAccess
@@ -34,16 +34,16 @@ def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args
     guards = guards_target(run, plan, reads)
     if guards and run.transaction.writer(SINGLE_SHARD).branch.snapshot.is_binding:
         if not selected.is_repeatable:
-            return RowsKept(read(False).fetch)
-        latest = RowsKept(read(True).fetch)
+            return RowBuffer(read(False).fetch)
+        latest = RowBuffer(read(True).fetch)
         _check_against_snapshot(run, reads, latest, lambda: read(False))
         return latest
     rows = read(guards)
     buffered = selected.reads_target or plan.place or plan.upsert or plan.replacement or plan.ignore or plan.triggered
-    return RowsKept(rows.fetch) if buffered else rows
+    return RowBuffer(rows.fetch) if buffered else rows
 
 
-def _check_against_snapshot(run: Run, reads: Sequence[TableAccess], latest: RowsKept, read_snapshot: Callable[[], Rows]) -> None:
+def _check_against_snapshot(run: Run, reads: Sequence[TableAccess], latest: RowBuffer, read_snapshot: Callable[[], Rows]) -> None:
     """Raise error 1213 if the snapshot gives other rows than `latest`.  It is read only if others have changed its tables."""
     tables = [access.table for access in reads]
     snapshots = [run.transaction.writer(shard).branch.snapshot for shard in range(run.shards)]

@@ -11,7 +11,7 @@ from fauna.catalog.schema import Index, Table
 from fauna.errors import SqlError
 from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents, parents_changed, parents_went
-from fauna.execute.row_buffer import RowsKept
+from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_moves import move_row
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
 from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, whole_row
@@ -166,26 +166,26 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
     return Counts(matched if run.found_rows else changed, matched, changed)
 
 
-def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowsKept:
+def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowBuffer:
     """What a rowwise plan has found, all of it; with what it stores in HASHED columns."""
     if plan.ignore:
         run.context.scratch[IGNORING] = None
     if plan.found_alone and plan.match is None and (not plan.reads_others or _is_worker(run)):
-        rows = RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), LATEST).fetch)
+        rows = RowBuffer(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), LATEST).fetch)
         _lock_found(run, plan, args, rows)
         return rows
     hashes, lock = run.context.session.hashes, True if plan.match is None else _matching(run, plan, plan.match, args)
     if not plan.requirements.hashes or hashes is None:
-        return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
+        return RowBuffer(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
     with hashes.ahead():
-        return RowsKept(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
+        return RowBuffer(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), lock).fetch)
 
 
 def _is_worker(run: Run) -> bool:
     return any(run.transaction.writer(shard).branch.is_worker for shard in range(run.shards))
 
 
-def _lock_found(run: Run, plan: RowwisePlan, args: Args, rows: RowsKept) -> None:
+def _lock_found(run: Run, plan: RowwisePlan, args: Args, rows: RowBuffer) -> None:
     """Before any of them meets a trigger.  Those beyond a limit are locked as they are written."""
     target = plan.targets[0]
     table, at = target.table.physical, target.first if isinstance(target, TargetUpdate) else target.position

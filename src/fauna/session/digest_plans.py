@@ -44,7 +44,7 @@ def plan_of(session: State, normalized: Normalized, parsed: Parsed | None) -> Pl
         if plan is not None:
             return plan
         kept = plans.find_past(normalized.shape, key)
-        plan = system_time.kept_plan(session, kept, normalized.literals, normalized.text) if kept else None
+        plan = system_time.cached_plan(session, kept, normalized.literals, normalized.text) if kept else None
         variables = plans.variables.get((normalized.shape, key))
         if variables is not None:
             values = [session.system_variable(name, scope) for name, scope in variables]

@@ -21,7 +21,7 @@ PAST_PLANS_MAX: Final = 16  # for one of these, of those that differ in the cata
 
 
 class KeyedWrite:
-    """What changes a row by its key with plain arguments, see `packet_write` and `lone_insert`.
+    """What changes a row by its key with plain arguments, see `fastpath_write` and `lone_insert`.
 
     text       of the statement
     requirements      of the plan that it was made for

@@ -39,8 +39,8 @@ from fauna.session.embedded_shards import EmbeddedShards
 from fauna.session.failures import discreet, failed
 from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, plain_rows
 from fauna.session.fastpath.offload import count_offloaded, offload_socket, text_read
-from fauna.session.fastpath.point_write import packet_write, write
-from fauna.session.fastpath.select import ArgumentsOf, PacketRead, answer, packet_read
+from fauna.session.fastpath.point_write import fastpath_write, write
+from fauna.session.fastpath.select import ArgumentsOf, FastPathSelect, answer, fastpath_select
 from fauna.session.fastpath.transaction_control import WORDS_CHARACTERS_MAX, of_words
 from fauna.session.long_planning import LONG_CHARACTERS, preparing, scanned
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
@@ -339,28 +339,28 @@ class Session(State):
     def execute_prepared(self, statement_id: int, params: Params, *, inline: bool) -> Result | LocalInfile:
         return self.run_prepared(self.prepared.must_get(statement_id, "mysqld_stmt_execute"), params, inline=inline)
 
-    def packet_read(self, statement_id: int, query: PacketQuery, arguments_of: ArgumentsOf) -> PacketRead | None:
+    def fastpath_select(self, statement_id: int, query: PacketQuery, arguments_of: ArgumentsOf) -> FastPathSelect | None:
         """What `answer` takes, for a statement that has just run; None: it cannot be answered so."""
-        return packet_read(self, self.prepared.must_get(statement_id, "mysqld_stmt_execute"), query, arguments_of)
+        return fastpath_select(self, self.prepared.must_get(statement_id, "mysqld_stmt_execute"), query, arguments_of)
 
-    def answer(self, read: PacketRead, packet: bytes) -> Packets | None:
+    def answer(self, read: FastPathSelect, packet: bytes) -> Packets | None:
         """Run a query with the arguments in a COM_STMT_EXECUTE.  None: nothing was done, `execute_prepared` is to be called."""
         return answer(self, read, packet)
 
-    def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[PacketRead, str] | None:
+    def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[FastPathSelect, str] | None:
         """What `offload_socket` takes for texts like this one, which was answered with these columns, and their template."""
         return text_read(self, text, columns, query)
 
-    def offload_socket(self, reads: Sequence[tuple[PacketRead, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
+    def offload_socket(self, reads: Sequence[tuple[FastPathSelect, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
         """Have a reader thread answer these on the client's socket.  None: it stays with the loop."""
         return offload_socket(self, reads, socket)
 
     def count_offloaded(self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]) -> None:
         count_offloaded(self, answered, rows, all_stats)
 
-    def packet_write(self, statement_id: int, types: bytes, codes: bytes) -> KeyedWrite | None:
+    def fastpath_write(self, statement_id: int, types: bytes, codes: bytes) -> KeyedWrite | None:
         """What `write` takes, for a statement that has just run; None: it cannot be run so."""
-        return packet_write(self, self.prepared.must_get(statement_id, "mysqld_stmt_execute"), types, codes)
+        return fastpath_write(self, self.prepared.must_get(statement_id, "mysqld_stmt_execute"), types, codes)
 
     def write(self, kept: KeyedWrite, packet: bytes) -> Counts | None:
         """Change a row with the arguments in a COM_STMT_EXECUTE.  None: it is not done, `execute_prepared` is to be called."""
@@ -405,11 +405,11 @@ class Session(State):
             if statement.home is not None and statement.home != home:
                 with self.prepared.at_home(statement.home):
                     if isinstance(statement.statement, CACHED):
-                        return self.run_kept(statement, params, self.packet_forms)
+                        return self.run_cached(statement, params, self.packet_forms)
                     return self.run_statement(statement.statement, params, inline)
             if isinstance(statement.statement, CACHED):
                 result = self._run_again(statement, params)
-                return result if result is not None else self.run_kept(statement, params, self.packet_forms)
+                return result if result is not None else self.run_cached(statement, params, self.packet_forms)
             return self.run_statement(statement.statement, params, inline)
         except (MustWait, MustMove):
             self._put_off()
@@ -426,7 +426,7 @@ class Session(State):
         """A statement that is a part of the running one; its plan is kept as long as the syntax tree of that is."""
         running = self.statement
         if isinstance(statement, CACHED):
-            return self.run_kept(self.prepared.inner(statement), running.params)
+            return self.run_cached(self.prepared.inner(statement), running.params)
         return self.run_statement(statement, running.params, running.inline)
 
     def _run_again(self, statement: PreparedStatement, params: Params) -> Result | None:
@@ -454,7 +454,7 @@ class Session(State):
             self.transactions.statement_failed()
             return None
 
-    def run_kept(self, statement: PreparedStatement, params: Params, forms: PacketForms | None = None) -> Result:
+    def run_cached(self, statement: PreparedStatement, params: Params, forms: PacketForms | None = None) -> Result:
         types = tuple([sql_type for sql_type, _ in params])
         args = [value for _, value in params]
         return self.guarded(lambda: run_plans.run(self, self.plan_prepared(statement, types, args), args, forms))
@@ -462,12 +462,12 @@ class Session(State):
     def plan_prepared(self, statement: PreparedStatement, types: tuple[SqlType, ...], args: Sequence[Stored]) -> Plan:
         """The plan for parameters of these types, which may be kept."""
         running, scope = self.statement, plan_key(self)
-        kept_serve = not running.wide
+        cached_serve = not running.wide
         plan = statement.last_plan
-        if kept_serve and plan is not None and statement.last_scope == scope and statement.last_types == types:
+        if cached_serve and plan is not None and statement.last_scope == scope and statement.last_types == types:
             return plan
         key = (scope, types)
-        plan = statement.plans.get(key) if kept_serve else None
+        plan = statement.plans.get(key) if cached_serve else None
         if plan is not None:
             if not running.constants_by_row:
                 statement.last_plan, statement.last_scope, statement.last_types = plan, scope, types
@@ -476,8 +476,8 @@ class Session(State):
             raise MustMove
         if statement.deciding:
             return self.plan_prepared(statement.with_values(types, args), types, args)
-        kept = statement.past_plans.get(key, ()) if kept_serve else ()
-        plan = system_time.kept_plan(self, kept, args) if kept else None
+        kept = statement.past_plans.get(key, ()) if cached_serve else ()
+        plan = system_time.cached_plan(self, kept, args) if kept else None
         if plan is not None:
             return plan
         context = bind_context(self, SlotTypes(types), args)

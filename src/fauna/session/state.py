@@ -33,7 +33,7 @@ from fauna.session.plan_scope import PlanScope
 from fauna.session.prepared_statement import Home, PreparedStatement
 from fauna.session.privileges.security_context import SecurityContext
 from fauna.session.privileges.visibility import must_see
-from fauna.session.routines.cache import KeptBodies
+from fauna.session.routines.cache import RoutineCache
 from fauna.session.sequences import SessionSequences
 from fauna.session.statement import Params, Statement
 from fauna.session.status.session_counters import StatusCounters
@@ -102,7 +102,7 @@ class State:
         self.database: str | None = None
         self.temporaries = TemporaryTables()
         self.calls = UnfinishedCalls()
-        self.bodies = KeptBodies()
+        self.bodies = RoutineCache()
         self.dump: LoadedDump = LoadedDump()
         self.named: NamedStatements
         self.executor: Executor
@@ -382,7 +382,7 @@ class State:
         """A statement that is a part of the running one; its plan is kept as long as the syntax tree of that is."""
         raise NotImplementedError
 
-    def run_kept(self, statement: PreparedStatement, params: Params) -> Result:
+    def run_cached(self, statement: PreparedStatement, params: Params) -> Result:
         """Likewise of one whose plans are kept with it."""
         raise NotImplementedError
 

@@ -85,7 +85,7 @@ def fate_of(session: State, then: Table, present: Catalog) -> Fate:
     return Fate(fate.table, fate.level or "DATABASE") if is_reused else fate
 
 
-def kept_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Stored], text: str = "") -> Plan | None:
+def cached_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Stored], text: str = "") -> Plan | None:
     """The plan among these that was made for the catalogs of the times that the arguments come to."""
     past = session.node.past
     if past is None:

@@ -51,7 +51,7 @@ class Prepared(Protocol):
     def columns(self) -> tuple[ResultColumn, ...] | None: ...
 
 
-class PacketChange(Protocol):
+class FastPathWrite(Protocol):
     """What changes a row with the arguments in a packet.  updates: it is an UPDATE: the client is told how many rows matched."""
 
     @property
@@ -90,7 +90,7 @@ class Session(Protocol):
     def prepare(self, text: str) -> Prepared: ...
     def execute_prepared(self, statement_id: int, params: Sequence[Param], *, inline: bool) -> Result | LocalInfile: ...
     def execute_bulk(self, statement_id: int, rows: Sequence[BulkRow], *, inline: bool) -> Result: ...
-    def packet_read(self, statement_id: int, query: PacketQuery, arguments_of: Callable[[bytes], Sequence[Stored]]) -> object:
+    def fastpath_select(self, statement_id: int, query: PacketQuery, arguments_of: Callable[[bytes], Sequence[Stored]]) -> object:
         """What `answer` takes, for a statement that has just run; None: it cannot be answered so."""
         ...
 
@@ -99,7 +99,7 @@ class Session(Protocol):
         ...
 
     def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[object, str] | None:
-        """The same as `packet_read` for a text that was answered with these columns, and the `text_template` of those like it."""
+        """The same as `fastpath_select` for a text that was answered with these columns, and the `text_template` of those like it."""
         ...
 
     def offload_socket(self, reads: Sequence[tuple[Any, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
@@ -110,7 +110,7 @@ class Session(Protocol):
         """That thread has answered so many more, the last one with so many rows."""
         ...
 
-    def packet_write(self, statement_id: int, types: bytes, codes: bytes) -> PacketChange | None:
+    def fastpath_write(self, statement_id: int, types: bytes, codes: bytes) -> FastPathWrite | None:
         """What `write` takes, for a statement that has just run; None: it cannot be run so."""
         ...
 

@@ -7,14 +7,14 @@ from fauna.result.packets import PacketQuery
 from fauna.session.charset import Charset
 from fauna.sqltypes import ResultColumn, Stored
 from fauna.wire import commands
-from fauna.wire.backend import PacketChange, Prepared
+from fauna.wire.backend import FastPathWrite, Prepared
 from fauna.wire.framing import malformed
 from fauna.wire.replies import Formats
 from fauna.wire.row_codec import Param, ParamDecoder, param_decoder
 from fauna.wire.rows import Cursor
 
 
-class KeptAnswer:
+class CachedRead:
     """read     the session's part
     query    what C runs
     client   the character set for which it reads arguments
@@ -36,7 +36,7 @@ class KeptAnswer:
         self.end_for = (-1, -1, -1)
 
 
-class KeptWrite:
+class CachedWrite:
     """write     the session's part
     client    the character set for which it reads arguments
     reply     the last one, and what it was for: mostly the next is the same
@@ -44,7 +44,7 @@ class KeptWrite:
 
     __slots__ = ("client", "reply", "reply_for", "write")
 
-    def __init__(self, write: PacketChange, client: Charset) -> None:
+    def __init__(self, write: FastPathWrite, client: Charset) -> None:
         self.write = write
         self.client = client
         self.reply = b""
@@ -76,9 +76,9 @@ class PreparedStatement:
         self.long_bytes = 0
         self.cursor: Cursor | None = None
         self.types = b""
-        self.kept: KeptAnswer | None = None
+        self.kept: CachedRead | None = None
         self.kept_for: tuple[ResultColumn, ...] | None = None
-        self.written: KeptWrite | None = None
+        self.written: CachedWrite | None = None
         self._charset: Charset | None = None  # that `decoder` is for
         self._long_data: dict[int, list[bytes]] = {}  # by parameter, in the pieces that came
 

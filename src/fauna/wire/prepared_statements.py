@@ -20,7 +20,7 @@ from fauna.wire.cursors import Cursors
 from fauna.wire.execution import Execution
 from fauna.wire.native_format import argument_codes
 from fauna.wire.offload_reads import ReadOffloader
-from fauna.wire.prepared_statement import KeptAnswer, KeptWrite, PreparedStatement
+from fauna.wire.prepared_statement import CachedRead, CachedWrite, PreparedStatement
 from fauna.wire.row_codec import Param
 
 PREPARED_INLINE_BYTES_MAX: Final = 4096
@@ -147,7 +147,7 @@ class PreparedStatements:
             if type(result) is Result:
                 if result.packets is not None:
                     if result.columns is not statement.kept_for:
-                        self._keep_answer(statement, result)
+                        self._cache_read(statement, result)
                 elif result.columns is None and statement.types:
                     self._keep_write(statement)
             execution.tell(result)
@@ -155,7 +155,7 @@ class PreparedStatements:
     def _is_plain(self, statement: PreparedStatement, client: Charset) -> bool:
         return self._reply.sequence == 1 and statement.is_plain(client, self._charsets.client)
 
-    def _answered(self, statement: PreparedStatement, kept: KeptAnswer, payload: bytes) -> bool:
+    def _answered(self, statement: PreparedStatement, kept: CachedRead, payload: bytes) -> bool:
         """Whether it could be answered from the packet."""
         reply, charsets = self._reply, self._charsets
         if kept.formats is not charsets.binary or not self._is_plain(statement, kept.client):
@@ -176,7 +176,7 @@ class PreparedStatements:
             self._offloaded.executed(statement, status)
         return True
 
-    def _has_written(self, statement: PreparedStatement, kept: KeptWrite, payload: bytes) -> bool:
+    def _has_written(self, statement: PreparedStatement, kept: CachedWrite, payload: bytes) -> bool:
         """Whether a row could be changed from the packet."""
         reply, session = self._reply, self._session
         done = session.write(kept.write, payload) if self._is_plain(statement, kept.client) else None
@@ -200,11 +200,11 @@ class PreparedStatements:
         """After a run without rows: the next one may need no more than the packet."""
         client = self._charsets.client
         codes = argument_codes(statement.types, client)
-        write = self._session.packet_write(statement.statement_id, statement.types, codes) if codes is not None else None
+        write = self._session.fastpath_write(statement.statement_id, statement.types, codes) if codes is not None else None
         if write is not None:
-            statement.written = KeptWrite(write, client)
+            statement.written = CachedWrite(write, client)
 
-    def _keep_answer(self, statement: PreparedStatement, result: Result) -> None:
+    def _cache_read(self, statement: PreparedStatement, result: Result) -> None:
         """After a run in C: the next one may need no more than the packet."""
         charsets, columns = self._charsets, result.columns
         statement.kept_for = columns
@@ -219,9 +219,9 @@ class PreparedStatements:
             arguments_of: Callable[[bytes], Sequence[Stored]] = partial(statement.arguments, statement.decoder, charsets.client)
         else:
             arguments_of = _no_arguments
-        read = self._session.packet_read(statement.statement_id, query, arguments_of)
+        read = self._session.fastpath_select(statement.statement_id, query, arguments_of)
         if read is not None:
-            statement.kept = KeptAnswer(read, query, charsets.client, charsets.binary, formats.head(1))
+            statement.kept = CachedRead(read, query, charsets.client, charsets.binary, formats.head(1))
 
     def _execute_long(self, statement_id: int, params: list[Param]) -> None:
         self._execution.move(partial(self._session.execute_prepared, statement_id, params))

@@ -242,13 +242,13 @@ class MemorySession:
     def answer_in(self, forms: PacketForms) -> None:
         """It answers with rows."""
 
-    def packet_read(self, statement_id: int, query: PacketQuery, arguments_of: object) -> None:
+    def fastpath_select(self, statement_id: int, query: PacketQuery, arguments_of: object) -> None:
         """It answers with rows."""
 
     def answer(self, read: object, packet: bytes) -> None:
         """It answers with rows."""
 
-    def packet_write(self, statement_id: int, types: bytes, codes: bytes) -> None:
+    def fastpath_write(self, statement_id: int, types: bytes, codes: bytes) -> None:
         """It runs each by itself."""
 
     def write(self, kept: object, packet: bytes) -> None:

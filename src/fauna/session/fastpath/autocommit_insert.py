@@ -41,7 +41,7 @@ def insert_alone(session: State, plan: InsertPlan, args: Sequence[Stored]) -> Re
     return Result(None, None, context.warnings_count, session.status, durable).after(counts.affected, counts.insert_id, "")
 
 
-def kept_insert(session: State, statement: PreparedStatement) -> KeyedWrite | None:
+def cached_insert(session: State, statement: PreparedStatement) -> KeyedWrite | None:
     """What `insert_again` takes, for a statement that has just run by itself."""
     plan = statement.last_plan
     if type(plan) is not InsertPlan or plan.returning is not None:

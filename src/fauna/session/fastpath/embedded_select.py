@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-class KeptSelect:
+class CachedSelect:
     """scope_key  what the plan depends on
     classes    of the values that it was made for
     """
@@ -31,7 +31,7 @@ class KeptSelect:
         self.classes = classes
 
 
-def kept_select(session: State, statement: PreparedStatement, values: Sequence[Any], params: Params) -> KeptSelect | None:
+def cached_select(session: State, statement: PreparedStatement, values: Sequence[Any], params: Params) -> CachedSelect | None:
     """What `select_again` takes, for a statement that has just run with these values, bound as `params`."""
     plan, types = last_plain_query(session, statement), statement.last_types
     if plan is None or session.transactions.explicit or not plan.statement.params.as_given == len(types) == len(values):
@@ -40,10 +40,10 @@ def kept_select(session: State, statement: PreparedStatement, values: Sequence[A
     for place, (sql_type, stored) in enumerate(params):
         if classes[place] not in (int, str) or stored != values[place] or sql_type is not types[place]:
             return None
-    return KeptSelect(statement.text, plan, statement.last_scope, classes)
+    return CachedSelect(statement.text, plan, statement.last_scope, classes)
 
 
-def select_again(session: State, kept: KeptSelect, values: Sequence[Any]) -> list[Row] | None:
+def select_again(session: State, kept: CachedSelect, values: Sequence[Any]) -> list[Row] | None:
     """All its rows.  None: nothing was done, and the usual way does it."""
     classes, transactions = kept.classes, session.transactions
     if len(values) != len(classes) or transactions.explicit or not transactions.autocommit or transactions.within:

@@ -13,14 +13,14 @@ from fauna.parser.text_template import text_template
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketQuery
 from fauna.session.fastpath.guard import may_run, plain_query
-from fauna.session.fastpath.select import PacketRead, run_by
+from fauna.session.fastpath.select import FastPathSelect, run_by
 from fauna.sqltypes import ResultColumn
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[PacketRead, str] | None:
+def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[FastPathSelect, str] | None:
     """For texts that differ from this one only in literals which its plan takes as they are; and their template."""
     scope = session.scope
     normalized = normalize(text, scope.flags)
@@ -34,10 +34,10 @@ def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], quer
     if holes < 0 or any(cached.depends_on(place) for place in range(holes)):
         return None
     template = text_template(text, normalized, holes, scope.flags)
-    return (PacketRead(text, plan, scope.key, query), template) if template is not None else None
+    return (FastPathSelect(text, plan, scope.key, query), template) if template is not None else None
 
 
-def offload_socket(session: State, reads: Sequence[tuple[PacketRead, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
+def offload_socket(session: State, reads: Sequence[tuple[FastPathSelect, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
     """Right after C has answered a query without a warning, which is how each of the thread's statements leaves the session.
 
     Until the loan is taken back the session changes only from outside: by another catalog, or by its rights."""

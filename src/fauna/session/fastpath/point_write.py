@@ -1,7 +1,7 @@
 """A prepared INSERT, UPDATE or DELETE of one row by its key, within a transaction: from the client's packet to the changed
 row, without a plan being looked up or a value converted.
 
-`packet_write` makes what is kept for the statement once it has run by such a plan.  `write` runs it as long as nothing has
+`fastpath_write` makes what is kept for the statement once it has run by such a plan.  `write` runs it as long as nothing has
 changed that the plan or the right to run it depends on, and the arguments are plain.  Else it says None, and the usual way does
 the same and finds out more.
 """
@@ -37,7 +37,7 @@ _ANY_INTEGER: Final[PlainStore] = (1, 0, 0, 0, INT64_MIN, INT64_MAX, None)
 _LOCK_WAIT_TIMEOUT: Final = 1205
 
 
-def packet_write(session: State, statement: PreparedStatement, types: bytes, codes: bytes) -> KeyedWrite | None:
+def fastpath_write(session: State, statement: PreparedStatement, types: bytes, codes: bytes) -> KeyedWrite | None:
     """For the plan by which the statement has just run.  types, codes: of its arguments, as in `PacketQuery`."""
     plan, arguments, library = statement.last_plan, types + codes, native.compiled()
     if statement.written_by is not plan or statement.written_with != arguments:

@@ -1,6 +1,6 @@
 """A prepared SELECT that is answered from the client's packet to the packets of its rows, without a plan being looked up.
 
-`packet_read` makes what is kept for the statement once it has run by a plan that C may run and that takes its arguments as they
+`fastpath_select` makes what is kept for the statement once it has run by a plan that C may run and that takes its arguments as they
 are.  `answer` runs it as long as nothing has changed that the plan or the right to run it depends on, and leaves the session as
 the usual way does; else it says None, and the usual way does the same and finds out more.
 """
@@ -29,7 +29,7 @@ ArgumentsOf = Callable[[bytes], Sequence[Stored]]
 _TEXT_CODES: Final = b"ta"
 
 
-class PacketRead:
+class FastPathSelect:
     """text       of the statement
     plan       that it was made for
     scope_key  what the plan depends on
@@ -45,9 +45,9 @@ class PacketRead:
         self.query = query
 
 
-def packet_read(
+def fastpath_select(
     session: State, statement: PreparedStatement, query: PacketQuery, arguments_of: ArgumentsOf
-) -> PacketRead | None:
+) -> FastPathSelect | None:
     """For the plan by which the statement has just run.  arguments_of: reads those of a packet, for what a transaction has to
     remember of its reads."""
     plan = last_plain_query(session, statement)
@@ -59,7 +59,7 @@ def packet_read(
     if run_by(plan, query) not in (0, statement.param_count):
         return None
     query.reads = partial(_reads, session, plan, arguments_of)
-    return PacketRead(statement.text, plan, statement.last_scope, query)
+    return FastPathSelect(statement.text, plan, statement.last_scope, query)
 
 
 def run_by(plan: QueryPlan, query: PacketQuery) -> int:
@@ -75,7 +75,7 @@ def _reads(session: State, plan: QueryPlan, arguments_of: ArgumentsOf, packet: b
     return plan.reads(arguments_of(packet), session.supply)
 
 
-def answer(session: State, read: PacketRead, packet: bytes) -> Packets | None:
+def answer(session: State, read: FastPathSelect, packet: bytes) -> Packets | None:
     """None: nothing was done."""
     if not may_run(session, read.scope_key, read.plan.requirements):
         return None

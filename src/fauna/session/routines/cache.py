@@ -12,7 +12,7 @@ KEPT_MAX: Final = 128
 Linked = TypeVar("Linked")
 
 
-class KeptBodies:
+class RoutineCache:
     """By what the catalog has, which never changes: a routine that is made anew is another one.
 
     running: those in the middle of the present statement, the innermost last

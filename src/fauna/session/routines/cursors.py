@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import closing
 from itertools import islice
 
-from fauna.execute.row_buffer import RowsKept
+from fauna.execute.row_buffer import RowBuffer
 from fauna.result import Result
 from fauna.sqltypes import ResultColumn, Row
 
@@ -19,7 +19,7 @@ class OpenCursor:
         assert result.columns is not None
         self.columns: tuple[ResultColumn, ...] = result.columns
         with closing(result):
-            self._rows = iter(RowsKept(lambda count: list(islice(result.rows, count))))
+            self._rows = iter(RowBuffer(lambda count: list(islice(result.rows, count))))
 
     def next(self) -> Row | None:
         return next(self._rows, None)

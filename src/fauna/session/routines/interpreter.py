@@ -365,7 +365,7 @@ def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tupl
         must_hold_no_mask(session)
     result: Result | LocalInfile
     if isinstance(statement, CACHED):
-        result = session.run_kept(frame.linked.statement(statement, len(slots)), given)
+        result = session.run_cached(frame.linked.statement(statement, len(slots)), given)
     else:
         result = session.run_statement(statement, given, False)
     if isinstance(result, LocalInfile):

@@ -56,7 +56,7 @@ from fauna.shard.start_gate import StartGate
 from fauna.shard.write_lock import WriteQueue
 from fauna.sqltypes import Row, Ticket
 
-_LONE: Final = "a row that is a transaction by itself"
+_AUTOCOMMIT: Final = "a row that is a transaction by itself"
 """Who has its table for as long as it is written."""
 _NOTED: Final = "SELECT value FROM fauna_meta WHERE key = ?1"
 _NOTE: Final = "INSERT INTO fauna_meta VALUES (?1, ?2) ON CONFLICT DO NOTHING"
@@ -236,7 +236,7 @@ class SqliteShard(ShardParts):
         locks = self.row_locks
         try:
             must_be_current()
-            if not locks.bar_if_free(_LONE, table):
+            if not locks.bar_if_free(_AUTOCOMMIT, table):
                 return None
             try:
                 changes: list[Change] = [(table, "INSERT", rowid, rowid, sql, params)]
