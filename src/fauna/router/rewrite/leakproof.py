@@ -14,7 +14,7 @@ _TEXTS: Final = CHARS | BYTES | {Kind.ENUM, Kind.SET}
 _COMPARES: Final = frozenset({"=", "<=>", "<>", "<", "<=", ">", ">="})
 _JOINS: Final = frozenset({"AND", "OR", "XOR"})
 _SAFE: Final = frozenset({"LOWER", "UPPER", "COALESCE", "IFNULL", "IF", "CHAR_LENGTH", "LENGTH", "TRIM"})
-_QUIET: Final = (
+_LEAKPROOF: Final = (
     ast.Name, ast.Star, ast.Literal, ast.Marker, ast.IsTest, ast.Exists, ast.AggregateCall, ast.RowExpr, ast.Like,
     ast.Between, ast.InList, ast.Case,
 )  # fmt: skip
@@ -61,13 +61,13 @@ def _count_conditions(tree: object) -> int:
 def _findings(node: object, kinds: Kinds, conditions: int) -> Iterator[bool]:
     """conditions: how many the whole statement has; those outside of a derived table may be pushed into it."""
     if isinstance(node, (ast.Select, ast.Update, ast.Delete)):
-        yield is_quiet(node.where, kinds)
+        yield is_leakproof_condition(node.where, kinds)
     if isinstance(node, ast.WindowCall):  # if keys fix all rows, MariaDB then skips conditions that call stored functions
         yield False
     elif isinstance(node, ast.Select) and node.having is not None:
-        yield is_quiet(node.having, kinds) and _keeps_names(node)
+        yield is_leakproof_condition(node.having, kinds) and _keeps_names(node)
     elif isinstance(node, ast.Join):
-        yield is_quiet(node.on, kinds) and not kinds.differ(None if node.natural else node.using)
+        yield is_leakproof_condition(node.on, kinds) and not kinds.differ(None if node.natural else node.using)
     elif isinstance(node, (ast.CreateView, ast.DerivedTable, ast.Cte)):
         is_filtered = isinstance(node, ast.CreateView) or _count_conditions(node) < conditions
         yield not is_filtered or not node.columns and isinstance(node.query, ast.Select) and _keeps_names(node.query)
@@ -82,11 +82,11 @@ def _keeps_names(select: ast.Select) -> bool:
     )  # fmt: skip
 
 
-def is_quiet(condition: object, kinds: Kinds) -> bool:
-    return all(_says_no_more(node, kinds) for node in walk(condition) if isinstance(node, ast.Expr))
+def is_leakproof_condition(condition: object, kinds: Kinds) -> bool:
+    return all(_is_leakproof_node(node, kinds) for node in walk(condition) if isinstance(node, ast.Expr))
 
 
-def _says_no_more(node: ast.Expr, kinds: Kinds) -> bool:
+def _is_leakproof_node(node: ast.Expr, kinds: Kinds) -> bool:
     if isinstance(node, ast.Binary):
         return node.op in _JOINS or node.op in _COMPARES and _are_alike((node.left, node.right), kinds)
     if isinstance(node, ast.Unary):
@@ -100,7 +100,7 @@ def _says_no_more(node: ast.Expr, kinds: Kinds) -> bool:
         return isinstance(node.query, ast.Select) and _are_alike((node.operand, found), kinds)
     if isinstance(node, ast.Call):
         return node.name in _SAFE
-    return isinstance(node, _QUIET)
+    return isinstance(node, _LEAKPROOF)
 
 
 def _are_alike(operands: Iterable[ast.Expr], kinds: Kinds) -> bool:

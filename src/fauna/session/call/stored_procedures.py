@@ -150,7 +150,7 @@ class ProcedureCall:
         running = self._running
         done = self._session.done(affected=running.affected)
         done.durable = running.durable
-        if running.is_quiet:
+        if running.is_leakproof_condition:
             done.warnings = 0
         return done
 

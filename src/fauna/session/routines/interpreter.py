@@ -43,7 +43,7 @@ class Running:
     affected  rows that were changed
     returned  what a function has returned
     last      the first body's frame, once it is over
-    is_quiet  the client is not told of warnings, for the last instruction only reads them
+    is_leakproof_condition  the client is not told of warnings, for the last instruction only reads them
     answered  the context whose conditions have had their handler
     durable   not None: what it has committed is on disk when this is done
     """
@@ -55,7 +55,7 @@ class Running:
         self.affected = 0
         self.returned: Value | None = None
         self.last: Frame | None = None
-        self.is_quiet = False
+        self.is_leakproof_condition = False
         self.durable: Ticket | None = None
         self._frames: list[Frame] = []
         self._outside: list[Inside] = []  # of each frame: where its caller is
@@ -141,7 +141,7 @@ class Running:
                         frame.at += 1
                     continue
                 instruction = instructions[frame.at]
-                self.is_quiet = False
+                self.is_leakproof_condition = False
                 done = _ACTIONS[type(instruction)](self, frame, instruction)
             except (MustWait, MustMove, Postponed):
                 raise
@@ -511,7 +511,7 @@ def _diagnose(run: Running, frame: Frame, it: code.Diagnose) -> None:
     except SqlError as problem:  # it is no failure: the next one tells of it
         session.diagnostics.context.warn_error(problem, "Error")
         return
-    run.is_quiet = True
+    run.is_leakproof_condition = True
 
 
 _ACTIONS: Final[dict[type[code.Instruction], Callable[[Running, Frame, Any], int | Result | None]]] = {

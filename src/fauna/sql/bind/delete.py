@@ -20,7 +20,7 @@ from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.returning import returned_columns, unqualified
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
-from fauna.sql.bind.security_barrier import fenced, is_silent_over
+from fauna.sql.bind.security_barrier import fenced, is_leakproof_over
 from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
@@ -91,7 +91,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         limit = None
     returned_from = len(outputs)
     outputs += [OutputColumn("", f"r{number}", value) for number, value in enumerate(returned)]
-    if context.guards and where is not None and not is_silent_over(where, source):
+    if context.guards and where is not None and not is_leakproof_over(where, source):
         source = fenced(source)
     wanted = matching_alone(context, source, where, statement)
     select = BoundSelect(tuple(outputs), source, where, order_by=order, limit=limit, ctes=ctes)

@@ -43,7 +43,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.exact_constants import MIRRORED
 from fauna.sql.bind.instants import converted_instant
 from fauna.sql.bind.operators import EXACT_KINDS, all_of, any_of, collation_beside, is_test
-from fauna.sql.bind.security_barrier import is_silent
+from fauna.sql.bind.security_barrier import is_leakproof
 from fauna.sql.bind.stored_functions import has_call_with_effects
 from fauna.sql.bind.terms import conjuncts, mentions
 from fauna.sql.runtime.index_bounds import FUNCTIONS, HIGH, LOW, like_range, number_form
@@ -387,7 +387,7 @@ def _conditions_by_table(test: Op) -> list[Typed]:
     if len(test.args) > _OR_BRANCHES_MAX or len(sources_read(test)) < 2:
         return []
     branches = [
-        [(sources_read(term), term) for term in conjuncts(arg) if _is_repeatable(term) and is_silent(term)] for arg in test.args
+        [(sources_read(term), term) for term in conjuncts(arg) if _is_repeatable(term) and is_leakproof(term)] for arg in test.args
     ]
     implied = []
     for source in sorted({source for sources, _ in branches[0] for source in sources}):

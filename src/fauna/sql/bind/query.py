@@ -74,7 +74,7 @@ from fauna.sql.bind.security_barrier import (
     among_allowed,
     behind,
     fenced,
-    is_silent_over,
+    is_leakproof_over,
     reads_computed,
 )
 from fauna.sql.bind.select_names import HavingNames, SelectNames
@@ -196,7 +196,7 @@ class QueryBinder:
             scope.clause = "WHERE"
             where = to_boolean(ExpressionBinder(self.context, scope, self.subquery).scalar(select.where))
             where = with_lookups(where, source)
-            if source is not None and self.context.guards > guards and not is_silent_over(where, source):
+            if source is not None and self.context.guards > guards and not is_leakproof_over(where, source):
                 source = fenced(source)
         where = among_allowed(scope, where)
         where = asked_last(self.context, where and with_index_conditions(self.context, where), source)
@@ -220,7 +220,7 @@ class QueryBinder:
             scope.narrowed = None
             if has_window_call(having):
                 raise error("WRONG_PLACEMENT_OF_WINDOW_FUNCTION")
-            if source is not None and self.context.guards > guards and not is_silent_over(having, source):
+            if source is not None and self.context.guards > guards and not is_leakproof_over(having, source):
                 source = fenced(source) if not group_by or reads_computed(having, source) else source
                 having = after_grouping(binder, having) if group_by else having
         scope.clause = "ORDER"
@@ -746,7 +746,7 @@ class QueryBinder:
         # Rows that are not allowed are none: an outer join has NULLs in their place.
         if on is not None and self.context.guards > guards:
             on = behind([each.condition for each in (*of_left, *of_right)] + scope.outer, on)
-            is_harmless = is_silent_over(on, left) and is_silent_over(on, right)
+            is_harmless = is_leakproof_over(on, left) and is_leakproof_over(on, right)
             left, right = (left, right) if is_harmless else (fenced(left), fenced(right))
         if self.context.guards > guards and (has_lateral(left) or has_lateral(right)):
             left, right = fenced(left), fenced(right)

@@ -38,33 +38,33 @@ from fauna.sql.bind.scope import Allowed, Scope
 from fauna.sql.bind.terms import conjuncts
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
 
-_SILENT: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same)
+_LEAKPROOF: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same)
 
 
 def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
     """The condition, of which nothing can be told before a row is allowed."""
     terms = conjuncts(condition)
-    if not allowed or all(map(is_silent, terms)):
+    if not allowed or all(map(is_leakproof, terms)):
         return condition
     first = all_of(list(allowed))
     return all_of([
-        term if is_silent(term) else Op(BOOL_TYPE, True, "CASE", (first, term), Case()) for term in terms
+        term if is_leakproof(term) else Op(BOOL_TYPE, True, "CASE", (first, term), Case()) for term in terms
     ])  # fmt: skip
 
 
-def is_silent(node: Typed) -> bool:
+def is_leakproof(node: Typed) -> bool:
     """Whether it says yes or no of a row, and nothing else."""
     if isinstance(node, QueryOp):
         inside = walk(node, without=(Table, Column, SqlType))
-        return all(map(is_silent, node.args)) and not any(map(_tells_that_it_ran, inside))
+        return all(map(is_leakproof, node.args)) and not any(map(_tells_that_it_ran, inside))
     if isinstance(node, Op):
-        return isinstance(node.operation, _SILENT) and all(map(is_silent, node.args))
+        return isinstance(node.operation, _LEAKPROOF) and all(map(is_leakproof, node.args))
     return isinstance(node, (ColumnRef, Const, Slot, SessionValue, ValueList))
 
 
-def is_silent_over(condition: Typed, source: Source | None) -> bool:
+def is_leakproof_over(condition: Typed, source: Source | None) -> bool:
     """Tell whether a condition is still silent when the engine merges the derived tables of `source` into the query."""
-    return is_silent(condition) and not reads_computed(condition, source)
+    return is_leakproof(condition) and not reads_computed(condition, source)
 
 
 def reads_computed(condition: Typed, source: Source | None) -> bool:
@@ -74,7 +74,7 @@ def reads_computed(condition: Typed, source: Source | None) -> bool:
         if isinstance(node, ColumnRef) and node.source in derived:
             query = derived[node.source]
             places = [place for place, output in enumerate(query.outputs) if output.alias == node.physical]
-            if not all(_has_silent_output(query, place) for place in places):
+            if not all(_has_leakproof_output(query, place) for place in places):
                 return True
     return False
 
@@ -86,13 +86,13 @@ def _derived_in(source: Source | None) -> list[DerivedSource]:
     return [source] if isinstance(source, DerivedSource) and not source.materialized else []
 
 
-def _has_silent_output(query: BoundQuery, place: int) -> bool:
+def _has_leakproof_output(query: BoundQuery, place: int) -> bool:
     if isinstance(query, BoundSetOperation):
-        return _has_silent_output(query.left, place) and _has_silent_output(query.right, place)
+        return _has_leakproof_output(query.left, place) and _has_leakproof_output(query.right, place)
     if not isinstance(query, BoundSelect):
         return True
     expr = query.outputs[place].expr
-    return isinstance(expr, AggregateOp) or is_silent_over(expr, query.source)
+    return isinstance(expr, AggregateOp) or is_leakproof_over(expr, query.source)
 
 
 def _tells_that_it_ran(node: object) -> bool:
@@ -103,7 +103,7 @@ def _tells_that_it_ran(node: object) -> bool:
         return isinstance(node.operation, OnlyValue)
     if isinstance(node, AggregateOp):
         return node.name not in ("COUNT", "MIN", "MAX")
-    return isinstance(node, Op) and not isinstance(node.operation, _SILENT)
+    return isinstance(node, Op) and not isinstance(node.operation, _LEAKPROOF)
 
 
 def after_grouping(binder: Binder, having: Typed) -> Typed:

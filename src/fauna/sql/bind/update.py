@@ -47,7 +47,7 @@ from fauna.sql.bind.row_queries import if_present, row_query
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secret_values import check_written
-from fauna.sql.bind.security_barrier import fenced, is_silent, is_silent_over
+from fauna.sql.bind.security_barrier import fenced, is_leakproof, is_leakproof_over
 from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.stored_functions import calls_have_effects, calls_read_tables
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
@@ -120,7 +120,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     match = matching_alone(context, source, where, statement, volatile=volatile and not any(map(has_query, values)))
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or next(iter(written.values())).order(limited=limit is not None)
-    if context.guards and where is not None and not is_silent_over(where, source):
+    if context.guards and where is not None and not is_leakproof_over(where, source):
         source = fenced(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
     plan = _rowwise_update(context, rows, written, sets, ignore=statement.ignore)
@@ -326,7 +326,7 @@ def _rowwise_update(
     select = replace(rows, outputs=tuple(outputs))
     volatile = any_volatile([value for chosen in sets.values() for _, value in chosen])
     # A value that does not fit its column is no error in a row that LIMIT leaves out.
-    limited = rows.limit is not None and bool(rows.order_by) and not all(is_silent(output.expr) for output in outputs)
+    limited = rows.limit is not None and bool(rows.order_by) and not all(is_leakproof(output.expr) for output in outputs)
     if context.users.assignments or volatile or limited:
         order = rows.order_by or tuple(OrderKey(rowid_of(alias)) for alias in sets)
         select = sorted_first(context, replace(select, order_by=order), always=volatile or limited)

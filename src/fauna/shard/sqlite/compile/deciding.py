@@ -12,7 +12,7 @@ from typing import Final
 from fauna.ir.expressions import AggregateOp, Op, QueryOp, Typed
 from fauna.ir.operations import AND, OR, Among, Between, Collated, Comparison, InTurn, Is, Like, Logic, Named, NotZero, Same
 
-_SILENT: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same)
+_LEAKPROOF: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same)
 _OPERANDS_MAX: Final = 32  # each is a level of the engine's expression
 _REPEATED_MAX: Final = 4096  # characters of an operand that is written twice: nesting must not double a text without end
 
@@ -30,7 +30,7 @@ def as_value(node: Typed) -> Typed:
 def _may_tell(node: Typed) -> bool:
     """Whether computing it may warn, fail or change something."""
     if isinstance(node, Op):
-        return not isinstance(node.operation, _SILENT) or any(map(_may_tell, node.args))
+        return not isinstance(node.operation, _LEAKPROOF) or any(map(_may_tell, node.args))
     return isinstance(node, QueryOp)
 
 
