@@ -26,7 +26,7 @@ from fauna.encryption.key_source import KeySource
 from fauna.errors import StartError
 from fauna.execute.engine import configure, open_directory
 from fauna.operating_system import sync_file
-from fauna.shard.sqlite.copying import write_anew
+from fauna.shard.sqlite.copying import rewrite_file
 from fauna.shard.sqlite_files import connect
 from fauna.verification.files import register
 
@@ -112,7 +112,7 @@ def _write_database(path: Path, new: Path, told: Callable[[int, int], None]) -> 
     with closing(connect(path, flags=apsw.SQLITE_OPEN_READWRITE)) as connection:
         register(connection, configure)
         connection.execute("PRAGMA temp_store = FILE")
-        write_anew(connection, new, told)
+        rewrite_file(connection, new, told)
     with closing(connect(new)) as connection:
         connection.execute("PRAGMA journal_mode = WAL")  # as before, so that who reads it first keeps nobody from writing
     descriptor = os.open(new, os.O_RDWR | os.O_CLOEXEC)

@@ -98,7 +98,7 @@ class TransactionEvents:
         self._after = after
         self._resets = resets
         self._shapes: dict[tuple[int, str], _Shape | None] = {}
-        self._anew: set[str] = set()  # tables whose rows this transaction has made anew
+        self._rebuilt: set[str] = set()  # tables whose rows this transaction has made anew
 
     def told(self) -> Iterator[Told]:
         """Its events, in order."""
@@ -144,7 +144,7 @@ class TransactionEvents:
             table for table in self._after.tables.values()
             if table.physical in self._resets and table.id not in known and table.physical in self._before.tables
         ]
-        self._anew = {table.physical for table in empty}
+        self._rebuilt = {table.physical for table in empty}
         for table in empty:
             yield Told(events.TRUNCATE, table, header)
 
@@ -162,7 +162,7 @@ class TransactionEvents:
                 yield change, shape.table, shape
 
     def _told(self, header: Header, change: Change, table: Table, shape: _Shape) -> Told:
-        op = events.READ if change.kind == INSERT and table.physical in self._anew else _OPS[change.kind]
+        op = events.READ if change.kind == INSERT and table.physical in self._rebuilt else _OPS[change.kind]
         return Told(op, table, header, shape=shape, row_id=change.key, before=change.before, after=change.after)
 
     def _shape(self, shard: int, name: str) -> _Shape | None:

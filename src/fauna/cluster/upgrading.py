@@ -42,10 +42,10 @@ def upgrade(cluster: Reached, names: Sequence[str], tell: Tell) -> None:
                 target = min(others, key=lambda each: (each.lag_ms, each.name)).name
                 switch_over(coordinator, target, _SWITCHOVER_S_MAX)
                 tell(f"{target} leads")
-            tell(f"{name} runs {_start_anew(cluster, coordinator, name)}")
+            tell(f"{name} runs {_restart(cluster, coordinator, name)}")
 
 
-def _start_anew(cluster: Reached, coordinator: Coordinator, name: str) -> str:
+def _restart(cluster: Reached, coordinator: Coordinator, name: str) -> str:
     """Its versions, once it follows again."""
     former = _must_be_well(cluster)[name].pid
     peers = Peers("upgrade", client_context(cluster.certificates))

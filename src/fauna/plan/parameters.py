@@ -23,7 +23,7 @@ BuildOne = Callable[[Sequence[Stored], Supply], Any]
 
 class ConstantRefused(Exception):
     """Something is wrong with a constant of SET, or of one of several values (CASE, IF, COALESCE).  Whether that matters depends
-    on whether a row gets it: the statement is bound again with `BoundAnew.constants_by_row`."""
+    on whether a row gets it: the statement is bound again with `RebindOptions.constants_by_row`."""
 
     def __init__(self, problem: SqlError) -> None:
         super().__init__(problem.message)

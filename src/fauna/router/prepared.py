@@ -139,7 +139,7 @@ class RelayedPrepared:
             reply = await server.whole(command, _PREPARE)
             if reply[4] != 0:
                 return reply
-            server.prepared_anew(prepared, command, int.from_bytes(reply[5:9], "little"))
+            server.prepared_again(prepared, command, int.from_bytes(reply[5:9], "little"))
             self._secured[number] = written
         prepared.begin_execution()
         return await server.whole(payload, self._routes[number].command)
@@ -160,7 +160,7 @@ class RelayedPrepared:
         reply = await self._server.whole(command, _PREPARE)
         if reply[4] != 0:
             return reply
-        self._server.prepared_anew(prepared, command, int.from_bytes(reply[5:9], "little"))
+        self._server.prepared_again(prepared, command, int.from_bytes(reply[5:9], "little"))
         prepared.parameters = 0
         return await self._server.whole(_EXECUTE % number.to_bytes(4, "little"), self._routes[number].command)
 

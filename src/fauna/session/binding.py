@@ -18,7 +18,7 @@ from fauna.session.privileges.check import must_hold_all, refusal_of_failed
 from fauna.session.system_tables import SYSTEM_TABLES
 from fauna.session.table_readers import estimated_rows
 from fauna.shard.supervisor import shielded
-from fauna.sql.bind.context import BindContext, BoundAnew, RowPolicies, SlotTypes
+from fauna.sql.bind.context import BindContext, RebindOptions, RowPolicies, SlotTypes
 from fauna.sql.bind.statement import bind_statement
 from fauna.sql.bind.times import Times
 from fauna.sql.bind.used_variables import SystemVariables, UserVariables
@@ -70,7 +70,7 @@ def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None
         SystemVariables(partial(_SYSTEM_VARIABLE, session)),
         Times(system_time.SessionPastReader(session, past, scope.catalog, args) if past is not None else None),
         COMPILER,
-        anew=BoundAnew(session.statement.wide, by_row),
+        again=RebindOptions(session.statement.wide, by_row),
         volatile=by_row or postponed,
         policies=RowPolicies(session.security.reader()),
         row_count=partial(_ESTIMATED_ROWS, session),

@@ -73,7 +73,7 @@ INLINE_ROWS_MAX = 16
 REPLANS_MAX = 8
 PLANNED_INLINE_CHARACTERS_MAX = 4096  # of one that is planned there
 SHOWN_CHARACTERS_MAX = 65_536  # of a text that a session keeps when it is done
-ANEW = (
+REPLAN_ERRORS = (
     NoSuchObject, NarrowOverflow, Overflow, ConstantRefused, HashesWanted, SystemTableWritten, NoValuesLeft,
 )  # fmt: skip
 """What `guarded` knows an answer to."""
@@ -449,7 +449,7 @@ class Session(State):
         except (MustWait, MustMove):
             self.variables.restore_user_defined(saved)
             raise
-        except ANEW:
+        except REPLAN_ERRORS:
             self.variables.restore_user_defined(saved)
             self.transactions.statement_failed()
             return None

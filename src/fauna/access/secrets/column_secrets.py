@@ -97,7 +97,7 @@ class ColumnSecrets:
             return
         handed_over = keys.handed_over(master.name)
         if handed_over is not None:
-            self._wrap_anew(keys, master, master.taken(handed_over))
+            self._rewrap(keys, master, master.taken(handed_over))
         elif master.name != keys.master:
             raise StartError(
                 f"the master key is another one ({master.name}) than encrypted columns were written with ({keys.master})",
@@ -141,9 +141,9 @@ class ColumnSecrets:
             keys, former = self.open(), self.must_have_master()
             if new.name == former.name:
                 raise error("UNKNOWN_ERROR", f"the master key is {new.name} already: another one was expected")
-            return self._wrap_anew(keys, new, former)
+            return self._rewrap(keys, new, former)
 
-    def _wrap_anew(self, keys: RowKeys, master: MasterKey, former: MasterKey) -> int:
+    def _rewrap(self, keys: RowKeys, master: MasterKey, former: MasterKey) -> int:
         with self._adding:  # a new key is wrapped with the one that counts then, and so exchanged below if that is the former
             self._former, self._master = former, master
             keys.begin(master.name, {master.name: former.hand_over(master), former.name: master.hand_over(former)})

@@ -199,7 +199,7 @@ class ServerSession:
             else:
                 backend.send(payload, self, command.kind)
         else:
-            self._run_anew()
+            self._run_again()
 
     def _begin(self, payload: bytes, command: Command, client: Client) -> None:
         self._payload = payload
@@ -208,7 +208,7 @@ class ServerSession:
         self.running = True
         self._begun = False
 
-    def _run_anew(self) -> None:
+    def _run_again(self) -> None:
         """On another connection.  What was lost with the last one is told first, and once.
 
         ROLLBACK makes the loss of a transaction moot, but not that of temporary tables and locks."""
@@ -325,7 +325,7 @@ class ServerSession:
         self.backend = None
         self._note_losses(backend)
         backend.close()
-        self._run_anew()
+        self._run_again()
 
     def backend_closed(self) -> None:
         """While a command was under way, or between two."""
@@ -344,7 +344,7 @@ class ServerSession:
             self._transaction_lost = False
             self.refused(error("OUTCOME_UNKNOWN"))
         else:
-            self._run_anew()
+            self._run_again()
 
     def _note_losses(self, backend: BackendConnection) -> bool:
         """What has ended with it.  Whether a transaction has."""
@@ -369,7 +369,7 @@ class ServerSession:
         if self.backend is not None and self.backend.open:
             self.backend.tell(b"\x19" + prepared.there.to_bytes(4, "little"))
 
-    def prepared_anew(self, prepared: Prepared, command: bytes, there: int) -> None:
+    def prepared_again(self, prepared: Prepared, command: bytes, there: int) -> None:
         """The client's statement is another one at the server now."""
         if self.backend is not None and self.backend.open:
             self.backend.tell(b"\x19" + prepared.there.to_bytes(4, "little"))

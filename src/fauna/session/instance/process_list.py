@@ -88,7 +88,7 @@ class Sessions:
                 session.watch.report_stats()
                 self._gone.add(session.status_counters)
 
-    def begin_anew(self, status_counters: StatusCounters) -> None:
+    def restart(self, status_counters: StatusCounters) -> None:
         """FLUSH STATUS: what a session has done counts on for the server alone."""
         with self._changing:
             self._gone.add(status_counters)

@@ -49,7 +49,7 @@ class Kind(NamedTuple):
     writes    refused by a server that is read-only
     ends      commits the open transaction first, which must be an ordinary one
     long      never on an event loop
-    anew      its warnings replace those of the last statement
+    again      its warnings replace those of the last statement
     """
 
     run: Run
@@ -57,7 +57,7 @@ class Kind(NamedTuple):
     writes: bool = False
     ends: bool = False
     long: bool = False
-    anew: bool = True
+    again: bool = True
 
 
 def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
@@ -74,7 +74,7 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
         hooks.stated(session, statement)
     if kind.writes:
         session.must_be_writable()
-    if kind.anew:
+    if kind.again:
         session.new_context(storing=False)
     if session.security.granted_privileges is not None:
         must_hold(session, tuple(kind.requirements(session, statement)))
@@ -160,7 +160,7 @@ def _drop_routine(session: State, statement: ast.DropProcedure) -> Result:
 
 
 def _ddl(requirements: RequiredPrivileges, run: Run = _define) -> Kind:
-    return Kind(run, with_clauses(requirements), writes=True, ends=True, long=True, anew=False)
+    return Kind(run, with_clauses(requirements), writes=True, ends=True, long=True, again=False)
 
 
 _CREATE_USER: Final = on_server("CREATE USER")
@@ -215,15 +215,15 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     ast.SetForStatement: Kind(set_statement.set_for, asks_itself),
     ast.Use: Kind(_use, asks_itself),
     ast.Do: Kind(_do, asks_itself, long=True),
-    ast.PrepareStatement: Kind(prepare.prepare, asks_itself, anew=False),
-    ast.ExecuteStatement: Kind(prepare.execute, asks_itself, anew=False),
-    ast.ExecuteImmediate: Kind(prepare.execute, asks_itself, anew=False),
-    ast.DeallocateStatement: Kind(prepare.deallocate, nothing, anew=False),
-    ast.CallProcedure: Kind(stored_procedures.call, asks_itself, anew=False),
-    routine_ast.Compound: Kind(stored_procedures.run_compound, asks_itself, anew=False),
+    ast.PrepareStatement: Kind(prepare.prepare, asks_itself, again=False),
+    ast.ExecuteStatement: Kind(prepare.execute, asks_itself, again=False),
+    ast.ExecuteImmediate: Kind(prepare.execute, asks_itself, again=False),
+    ast.DeallocateStatement: Kind(prepare.deallocate, nothing, again=False),
+    ast.CallProcedure: Kind(stored_procedures.call, asks_itself, again=False),
+    routine_ast.Compound: Kind(stored_procedures.run_compound, asks_itself, again=False),
     # what there is
-    ast.Show: Kind(show.show, required_show.show, anew=False),
-    ast.Describe: Kind(show.show, required_show.describe, anew=False),
+    ast.Show: Kind(show.show, required_show.show, again=False),
+    ast.Describe: Kind(show.show, required_show.describe, again=False),
     ast.Explain: Kind(table.explain, asks_itself, long=True),
     # rows
     ast.LoadData: Kind(load_data.start, required.load_data, writes=True),

@@ -37,7 +37,7 @@ def flush(session: State, statement: ast.Flush) -> Result:
         if any(account.document.until_flush for account in session.node.accounts.acl.accounts.values()):
             change(session, AclSnapshot.flushed)
     if "STATUS" in statement.what:
-        session.node.sessions.begin_anew(session.status_counters)
+        session.node.sessions.restart(session.status_counters)
     if "USER_VARIABLES" in statement.what:
         session.variables.user_defined.clear()
         session.scope_changed()

@@ -46,7 +46,7 @@ def copy_file(path: Path, copy: Path, configure: Configure, told: Told) -> None:
     handle = open_connection(path, configure, EngineSettings(), writer=False)
     try:
         if is_image(copy):
-            write_anew(handle.connection, copy, told)
+            rewrite_file(handle.connection, copy, told)
         else:
             handle.execute("BEGIN")  # so that all steps see one moment
             _copy_pages(handle.connection, copy, told)
@@ -69,7 +69,7 @@ def _copy_pages(connection: apsw.Connection, copy: Path, told: Told) -> None:
         target.close(True)
 
 
-def write_anew(connection: apsw.Connection, path: Path, told: Told) -> None:
+def rewrite_file(connection: apsw.Connection, path: Path, told: Told) -> None:
     """Write what a connection sees to a new file, encrypted as the directory is that it is in: pages have another form there."""
     (pages,) = connection.execute("PRAGMA page_count").fetchall()[0]
     (size,) = connection.execute("PRAGMA page_size").fetchall()[0]
@@ -101,7 +101,7 @@ def received(path: Path, configure: Configure) -> Iterator[IO[bytes]]:
             yield file
         with closing(connect(image)) as connection:
             configure(connection)
-            write_anew(connection, path, lambda done, total: None)
+            rewrite_file(connection, path, lambda done, total: None)
         with path.open("rb") as written:
             sync_file(written.fileno())
     finally:

@@ -93,11 +93,11 @@ class Writer:
 
     def begin(self, *, images: bool = False, every_row: bool = False) -> None:
         """every_row: know each row that changes, because the transaction may be prepared."""
-        self._start_anew(images=images, every_row=every_row)
+        self._restart(images=images, every_row=every_row)
         if not self._connection.in_transaction:
             self._run_often("BEGIN IMMEDIATE")
 
-    def _start_anew(self, *, images: bool, every_row: bool) -> None:
+    def _restart(self, *, images: bool, every_row: bool) -> None:
         """Nothing has changed yet."""
         self.change_capture.begin(images=images, every_row=every_row)
         if self.sealer is not None:
@@ -263,7 +263,7 @@ class Writer:
         if self._rows is None or self.handle.has_versions or self._group.failed:
             return None
         recent_commits, change_capture = self.recent_commits, self.change_capture
-        self._start_anew(images=False, every_row=False)
+        self._restart(images=False, every_row=False)
         guard.start(None, inline=False)
         self._log_written = done = False
         guard.replaying = True

@@ -77,7 +77,7 @@ def _sum(context: BindContext, node: ast.AggregateCall, arg: Typed) -> Typed:
         real = SqlType(Kind.DOUBLE, 23, scale)
         return AggregateOp(real, True, "SUM", (to_real(arg),), Sum("REAL", node.distinct), node.distinct)
     scale = arg.type.scale if arg.type.kind is Kind.DECIMAL else 0
-    wide = arg.type.wide or arg.type.is_big_unsigned or context.anew.wide
+    wide = arg.type.wide or arg.type.is_big_unsigned or context.again.wide
     extra = runtime_scale(arg) - scale
     result = decimal_type(precision_of(arg.type) + 22, scale, wide=wide)
     total = Sum("WIDE" if wide else "NARROW", node.distinct)

@@ -106,7 +106,7 @@ def assigned(context: BindContext, node: Typed, table: Table, column: Column) ->
     if column.is_hashed or is_instant or not isinstance(node, (Slot, Const, SessionValue)):
         return stored(context, node, table, column)
     by_row = Op(node.type, node.nullable, "VALUE", (node,), SAME)
-    if context.anew.constants_by_row:
+    if context.again.constants_by_row:
         return stored(context, by_row, table, column)
     try:
         return stored(context, node, table, column)

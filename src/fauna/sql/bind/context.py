@@ -95,7 +95,7 @@ class DeferredCheck:
 
 
 @dataclass(frozen=True, slots=True)
-class BoundAnew:
+class RebindOptions:
     """What a run of the first plan has shown to be necessary.
 
     wide              decimals are computed in 28 bytes from the start, because an int overflowed before
@@ -117,7 +117,7 @@ class BindContext:
     users, system    user variables and system variables
     times            what tables are read as of
     compiler         the engine's, which writes what is planned
-    anew             see BoundAnew
+    again             see RebindOptions
     conditionals     how many CASE, IF and COALESCE are around what is bound now
     statement        what is bound; None for an expression on its own
     tables           filled while binding: SQL alias -> table and the name that the statement gives it
@@ -142,7 +142,7 @@ class BindContext:
     system: SystemVariables
     times: Times
     compiler: Compiler
-    anew: BoundAnew = BoundAnew()
+    again: RebindOptions = RebindOptions()
     volatile: bool = False  # set when the plan must not be reused (user variables, sequences)
     sets_insert_id: bool = False  # set when LAST_INSERT_ID(n) has been bound
     alias_count: int = 0

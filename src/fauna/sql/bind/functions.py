@@ -622,7 +622,7 @@ def _ceil(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     at, unsigned = runtime_scale(value), value.type.unsigned
     carry = value.type.scale > 0 and (up or not unsigned)
     digits = max(value.type.length - value.type.scale + carry, 1)
-    if digits > NARROW_DIGITS and (value.type.wide or binder.context.anew.wide):
+    if digits > NARROW_DIGITS and (value.type.wide or binder.context.again.wide):
         target = decimal_type(digits, 0, unsigned=unsigned, wide=True)
         return Op(target, value.nullable, node.name, (value,), Ours("dec_cf", (at, int(up))))
     result = SqlType(Kind.INT if digits < 10 else Kind.BIGINT, digits + (not unsigned), unsigned=unsigned)

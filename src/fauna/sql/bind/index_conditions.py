@@ -473,7 +473,7 @@ def _with_prefix_check(context: BindContext, pattern: Typed, collation: str) -> 
         return None if first is None else replace(pattern, args=(first, *pattern.args[1:]))
     if isinstance(pattern, Const):
         return pattern if _has_prefix(pattern.value, collation) else None
-    if not isinstance(pattern, (Slot, SessionValue)) or context.anew.constants_by_row:
+    if not isinstance(pattern, (Slot, SessionValue)) or context.again.constants_by_row:
         return None
     if not _can_be_planned_again(context.statement):
         return pattern

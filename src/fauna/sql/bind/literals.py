@@ -70,7 +70,7 @@ def literal(binder: Binder, node: ast.Literal) -> Typed:
         if node.index in slots.lists:
             raise ListOutOfPlace
         conditional = binder.context.conditionals > 0
-        if not (conditional and binder.context.anew.constants_by_row):
+        if not (conditional and binder.context.again.constants_by_row):
             slots.used.add(node.index)
             if node.index not in slots.exposed:
                 sql_type = widest_type(node, sql_type)
@@ -128,7 +128,7 @@ def marker(binder: Binder, node: ast.Marker) -> Typed:
     if is_local and (word := word_of_variable(sql_type)) in TEXTUAL:
         return column_value(slot, sql_type, word)
     value = in_session_zone(binder.context, slot) if is_local else slot
-    return Op(sql_type, True, "VALUE", (value,), SAME) if slot.conditional and binder.context.anew.constants_by_row else value
+    return Op(sql_type, True, "VALUE", (value,), SAME) if slot.conditional and binder.context.again.constants_by_row else value
 
 
 def known(binder: Binder, node: ast.Known) -> Typed:

@@ -160,7 +160,7 @@ def _decimal_arithmetic(b: BindContext, op: str, left: Typed, right: Typed, null
         or right.type.wide
         or left.type.is_big_unsigned
         or right.type.is_big_unsigned
-        or (b.anew.wide and precision > 18)
+        or (b.again.wide and precision > 18)
         or run > 38
     )
     result = decimal_type(precision, scale, unsigned=left.type.unsigned and right.type.unsigned, wide=wide)
@@ -208,7 +208,7 @@ def division(b: BindContext, left: Typed, right: Typed, scale: int, precision: i
     needed = -(-(runtime_scale(left) + runtime_scale(right) + scale - _scale(left)) // 9)
     run = max(-(-scale // 9), min(max(words, needed), 2)) * 9
     big = left.type.is_big_unsigned or right.type.is_big_unsigned
-    wide = left.type.wide or right.type.wide or b.anew.wide or big or run >= 18
+    wide = left.type.wide or right.type.wide or b.again.wide or big or run >= 18
     unsigned = left.type.unsigned and right.type.unsigned
     result = decimal_type(precision, scale, unsigned=unsigned, wide=wide)
     return result, run - scale, Quotient(runtime_scale(left), runtime_scale(right), run, wide)
@@ -226,7 +226,7 @@ def _divide_whole(b: BindContext, left: Typed, right: Typed) -> Typed:
     big = left.type.is_big_unsigned or right.type.is_big_unsigned or unsigned and not all(map(is_never_negative, (left, right)))
     if left.type.kind is Kind.DECIMAL or right.type.kind is Kind.DECIMAL:
         run = max(runtime_scale(left), runtime_scale(right))
-        wide = left.type.wide or right.type.wide or big or b.anew.wide
+        wide = left.type.wide or right.type.wide or big or b.again.wide
         left, right = _at_scale(left, run, wide), _at_scale(right, run, wide)
         numbers: Numbers = ("WIDE UNSIGNED" if unsigned else "WIDE") if wide else "INTEGER"
         return Op(result, True, "DIV", (left, right), Arithmetic("DIV", numbers))

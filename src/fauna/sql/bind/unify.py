@@ -68,7 +68,7 @@ def unified_unrounded(context: BindContext, values: list[Typed], operation: str)
     if target.kind is not Kind.DECIMAL or not any(map(extra_scale, values)):
         return rounded, target, 0
     scale = min(max(map(runtime_scale, values)), DECIMAL_SCALE_MAX)
-    wide = any(v.type.wide or v.type.is_big_unsigned for v in values) or context.anew.wide
+    wide = any(v.type.wide or v.type.is_big_unsigned for v in values) or context.again.wide
     carrier = decimal_type(target.length - target.scale + scale, scale, wide=wide)
     exact = [v if v.type.kind is Kind.NULL else rescaled(v, scale, carrier) for v in values]
     return exact, target.with_(wide=wide), scale - target.scale

@@ -75,9 +75,9 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     binder = ExpressionBinder(context, scope, queries.subquery)
     views = ViewMerger(context)
     # In the second attempt, a constant that does not convert is an error only for a row that is written.
-    context.conditionals += context.anew.constants_by_row
+    context.conditionals += context.again.constants_by_row
     written, sets = _assignments(binder, views, source, statement)
-    context.conditionals -= context.anew.constants_by_row
+    context.conditionals -= context.again.constants_by_row
     tables = {alias: each.source for alias, each in written.items()}
     if several:
         _must_keep_keys(tables, sets)

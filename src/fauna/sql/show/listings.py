@@ -86,14 +86,14 @@ def show(statement: ast.Show | ast.Describe, context: ShowContext) -> ShowResult
     if form is None:
         raise unsupported(f"SHOW {statement.what}")
     result = form(statement, context)
-    if statement.what in _QUOTED_ANEW:
+    if statement.what in _REQUOTED:
         ansi = "ANSI_QUOTES" in context.sql_mode
         rows = [(row[0], create.requoted(str(row[1]), ansi=ansi, always=context.quotes), *row[2:]) for row in result.rows]
         result = replace(result, rows=rows)
     return _filtered(result, statement, 0)
 
 
-_QUOTED_ANEW: Final = frozenset({"CREATE TABLE", "CREATE VIEW", "CREATE SEQUENCE", "CREATE DATABASE"})
+_REQUOTED: Final = frozenset({"CREATE TABLE", "CREATE VIEW", "CREATE SEQUENCE", "CREATE DATABASE"})
 """A procedure is written for the sql_mode that it was made in."""
 
 

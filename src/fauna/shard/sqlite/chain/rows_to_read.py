@@ -36,15 +36,15 @@ class RowsToRead:
     def changes(self) -> Iterator[bytes]:
         """What has become of them, encoded."""
         unseen, self.unseen = self.unseen, {}
-        anew: set[str] = set()
+        again: set[str] = set()
         for (table, key), made in unseen.items():
-            if table in anew:
+            if table in again:
                 continue
             sql = f'SELECT {self._tables.layout(table).columns} FROM "{table}" WHERE rowid = ?1'
             after = self._execute(sql, (key,)).fetchall()
             before = self._before(table, key, sql)
             if before is None:
-                anew.add(table)
+                again.add(table)
                 yield from self._all_rows(table)
                 continue
             old = encode_row(before[0]) if before else b""

@@ -199,13 +199,13 @@ class Versions:
         height, found, time_us = self._connection.execute("SELECT height, hash, time_us FROM fauna_indexed").fetchall()[0]
         header = self._chain().header(int(height)) if height else None
         if height and (header is None or block_hash(header) != found):
-            self._begin_anew()
+            self._restart()
             return
         self.height, self.time_us = int(height), int(time_us)
         self._lost = {str(name): int(until) for name, until in self._connection.execute("SELECT name, until_us FROM fauna_lost")}
         self._tables.read_layouts()
 
-    def _begin_anew(self) -> None:
+    def _restart(self) -> None:
         """What is here is of another chain.  Connections that have it attached keep the file, so it is emptied, not removed."""
         with engine_transaction(self._connection):
             for (name,) in self._connection.execute("SELECT name FROM sqlite_schema WHERE type = 'table'").fetchall():
