@@ -60,7 +60,7 @@ class RelayedCommands(CommandPhase):
         }
         if command == protocol.COM_FIELD_LIST:  # the server would list them for anybody, and who may do all now may not later
             security = self._statements.session.security
-            is_free = security.granted_privileges is None and not security.held_back
+            is_free = security.granted_privileges is None and not security.restricted
             return relayed[command] if is_free else self._simple.com_field_list
         function = relayed.get(command)
         if function is None:

@@ -66,7 +66,7 @@ class CommandOffloader:
         statements, server = self._statements, self._statements.server
         session = statements.session
         generations = [(each, each.number()) for each in (session.storage.catalogs, session.asked)]  # before it is looked at
-        if session.security.held_back or statements.reads_replicas or not server.can_offload:
+        if session.security.restricted or statements.reads_replicas or not server.can_offload:
             return None
         self._learn()
         found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]

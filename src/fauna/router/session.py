@@ -150,7 +150,7 @@ class ClientStatements:
 
     def must_go_on(self, text: str) -> None:
         """Before a statement that does not go to the session here, which asks itself: errors 1820, 1226 and 1927."""
-        if self.session.security.held_back:
+        if self.session.security.restricted:
             must_go_on(self.session, text, again=False)
 
     def routed(self, text: str, *, several: bool) -> tuple[Route, str]:

@@ -169,7 +169,7 @@ class Session(State):
         held = self.storage.starts.ticket
         if held is not None and self.transactions.is_about_to_begin:
             raise MustWait(held)
-        if self.security.held_back:
+        if self.security.restricted:
             again, self.called_again = self.called_again, False
             must_go_on(self, text, again=again)
         self.statement = Statement(text, params, inline, self.storage.clock.now_us() / 1_000_000)
@@ -328,7 +328,7 @@ class Session(State):
     # ── prepared statements ──
 
     def prepare(self, text: str) -> PreparedStatement:
-        if self.security.held_back:
+        if self.security.restricted:
             must_go_on(self, text, again=True)
         try:
             with preparing(self, text):
@@ -394,7 +394,7 @@ class Session(State):
     def run_named(self, statement: PreparedStatement, params: Params) -> Result | LocalInfile:
         """The watch is that of the statement around it: a KILL is not forgotten, and its time goes on."""
         inline = self.statement.inline
-        if self.security.held_back:
+        if self.security.restricted:
             must_go_on(self, statement.text, again=True)
         self.statement = Statement(statement.text, params, inline, self.storage.clock.now_us() / 1_000_000)
         return self._run_begun(statement, params, inline)
@@ -494,7 +494,7 @@ class Session(State):
 
     def must_be_free(self) -> None:
         """Before a command that is no statement."""
-        if self.security.held_back:
+        if self.security.restricted:
             must_be_free(self)
 
     def field_list(self, table: str, wild: str) -> tuple[ResultColumn, ...]:

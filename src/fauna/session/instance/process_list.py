@@ -120,7 +120,7 @@ class Sessions:
             raise error("NO_SUCH_THREAD", connection_id)
         session.interrupt()
         if not query_only:
-            session.killed = session.security.held_back = True
+            session.killed = session.security.restricted = True
             session.refresh_privileges()  # a reader thread that has its socket answers no more
             session.client.disconnect()
 

@@ -33,7 +33,7 @@ def is_expired(options: Mapping[str, Option]) -> bool:
     return changed == 0 or (lifetime > 0 and 0 < changed < time.time() - lifetime * DAY_S)
 
 
-def is_held_back(options: Mapping[str, Option]) -> bool:
+def is_restricted(options: Mapping[str, Option]) -> bool:
     """Whether its sessions are asked something before each statement."""
     return bool(options) and (is_expired(options) or is_limited(options))
 

@@ -11,7 +11,7 @@ from fauna.access.acl import NO_PRIVILEGES, Name, AclSnapshot
 from fauna.access.privileges import GrantedPrivileges
 from fauna.access.subjects import Reader
 from fauna.session.client_info import ClientInfo
-from fauna.session.privileges.account_rules import is_held_back
+from fauna.session.privileges.account_rules import is_restricted
 
 
 class Principal(NamedTuple):
@@ -27,7 +27,7 @@ class SecurityContext:
     account      the one that logged in; access decisions use `effective` instead
     definer      see Principal
     role         see Principal
-    held_back    something is asked before each statement: it was killed, its password is expired, or its statements are counted
+    restricted    something is asked before each statement: it was killed, its password is expired, or its statements are counted
     granted_privileges       what the principal may do now; None: everything, and nothing need be asked
     audited      its reads and writes may have to be recorded
     may_decrypt  whether it sees what a column holds, given its database, table and name
@@ -44,7 +44,7 @@ class SecurityContext:
         self.role: str = ""
         self.definer: str = ""
         self.granted_privileges: GrantedPrivileges | None = None
-        self.held_back = False
+        self.restricted = False
         self.audited = False
         self.may_decrypt: Callable[[str, str, str], bool]
         self.policy_for: Principal | None = None
@@ -100,7 +100,7 @@ class SecurityContext:
             if self._client.account is not None:
                 acl = self._accounts.acl
                 account = acl.accounts.get(self.account)
-                self.held_back = killed or (account is not None and is_held_back(account.document.options))
+                self.restricted = killed or (account is not None and is_restricted(account.document.options))
                 if account is None and self._dropped_in is None:
                     self._dropped_in = acl
             self.granted_privileges = self._granted_privileges()
