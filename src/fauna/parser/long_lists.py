@@ -21,7 +21,7 @@ _SIGN: Final = re.compile("[\x01-\x08\x0e\x11]")
 class Shortened(NamedTuple):
     """What `parser.normalize.Normalized` says, with lists as tuples among the literals; text has the first constant of each."""
 
-    shape: str
+    digest: str
     literals: tuple[object, ...]
     text: str
 
@@ -34,23 +34,23 @@ def _lists(integers: str, strings: str) -> re.Pattern[str]:
 _LISTS: Final = _lists("\x01\x02", "\x07")  # as `parser.normalize` signs integers of up to 64 bits, and strings
 
 
-def shorten(shape: str, literals: Sequence[object], read: Callable[[], tuple[Sequence[str], Sequence[int]]]) -> Shortened | None:
+def shorten(digest: str, literals: Sequence[object], read: Callable[[], tuple[Sequence[str], Sequence[int]]]) -> Shortened | None:
     """read: gives the text in pieces, and which of them are the literals.  None when there is no long list."""
-    found = list(_LISTS.finditer(shape))
+    found = list(_LISTS.finditer(digest))
     if not found:
         return None
     written, places = read()
-    shapes: list[str] = []
+    digests: list[str] = []
     values: list[object] = []
     texts: list[str] = []
-    shape_at = value_at = text_at = 0
+    digest_at = value_at = text_at = 0
     for run in found:
-        first = value_at + len(_SIGN.findall(shape, shape_at, run.start(1)))
+        first = value_at + len(_SIGN.findall(digest, digest_at, run.start(1)))
         last = first + len(_SIGN.findall(run[1])) - 1
-        shapes += [shape[shape_at : run.start(1)], STRINGS if run[1][0] == "\x07" else INTEGERS]
+        digests += [digest[digest_at : run.start(1)], STRINGS if run[1][0] == "\x07" else INTEGERS]
         values += [*literals[value_at:first], tuple(literals[first : last + 1])]
         texts += written[text_at : places[first] + 1]
-        shape_at, value_at, text_at = run.end(1), last + 1, places[last] + 1
+        digest_at, value_at, text_at = run.end(1), last + 1, places[last] + 1
     return Shortened(
-        "".join([*shapes, shape[shape_at:]]), (*values, *literals[value_at:]), "".join([*texts, *written[text_at:]])
+        "".join([*digests, digest[digest_at:]]), (*values, *literals[value_at:]), "".join([*texts, *written[text_at:]])
     )

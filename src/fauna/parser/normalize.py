@@ -56,13 +56,13 @@ BIT: Final = "\x0e"
 BYTES: Final = "\x11"  # x'41', which is no number among numbers as 0x41 is
 COMMENT: Final = "/**/"
 
-SHAPE_CHARACTERS_MAX: Final = 65_536  # a longer shape is not worth a place in a cache
-ROW_SHAPES_MAX: Final = 64  # row shapes of one INSERT
+DIGEST_CHARACTERS_MAX: Final = 65_536  # a longer shape is not worth a place in a cache
+ROW_DIGESTS_MAX: Final = 64  # row shapes of one INSERT
 _DIGITS_BASE: Final = 0x100  # digit counts are written as characters from here on
 
 
 class Normalized(NamedTuple):
-    """shape    what to look a plan up by
+    """digest    what to look a plan up by
     literals  the values, as the lexer numbers them; a long list of an IN is one, a tuple; of an INSERT of several rows, those
               of its rows one after another
     text      a text of this shape, for the parser: the statement without leading comments, or cut to one row
@@ -71,7 +71,7 @@ class Normalized(NamedTuple):
     more      the further segments of an INSERT whose rows differ in shape, each with its own rows and literals
     """
 
-    shape: str
+    digest: str
     literals: tuple[LiteralValue, ...]
     text: str
     rows: int = 1
@@ -182,7 +182,7 @@ def normalize(text: str, flags: int = 0) -> Normalized | None:
         normalized = _normalize_plain(text, flags) or _normalize_with_bytes(text, flags)
         if normalized is not None and len(normalized.literals) >= LISTED_MIN:
             normalized = _with_lists(normalized, flags)
-        return normalized if normalized is not None and len(normalized.shape) <= SHAPE_CHARACTERS_MAX else None
+        return normalized if normalized is not None and len(normalized.digest) <= DIGEST_CHARACTERS_MAX else None
     except SqlError:  # a number beyond DOUBLE: the parser tells
         return None
 
@@ -252,8 +252,8 @@ def _normalize_plain(text: str, flags: int, split: _Splitter | None = None) -> N
 
 def _with_lists(normalized: Normalized, flags: int) -> Normalized:
     """Long lists of constants as one literal each."""
-    short = shorten(normalized.shape, normalized.literals, partial(pieces, normalized.text, flags))
-    return Normalized(short.shape, short.literals, short.text) if short is not None else normalized  # type: ignore[arg-type]
+    short = shorten(normalized.digest, normalized.literals, partial(pieces, normalized.text, flags))
+    return Normalized(short.digest, short.literals, short.text) if short is not None else normalized  # type: ignore[arg-type]
 
 
 def _split(text: str, flags: int) -> list[str]:
@@ -369,12 +369,12 @@ def _build_grammar(flags: int) -> _Grammar:
     return _Grammar(head, row)
 
 
-class _RowShape:
+class _RowDigest:
     """The rows of one shape: a pattern that reads a row, with a group per literal, and how to decode each group."""
 
-    __slots__ = ("shape", "pattern", "decoders", "sample")
+    __slots__ = ("digest", "pattern", "decoders", "sample")
 
-    def __init__(self, shape: str, row: str, flags: int) -> None:
+    def __init__(self, digest: str, row: str, flags: int) -> None:
         parts = _split(row, flags)
         pattern = [r"\s*,\s*"]
         self.decoders: list[Callable[[str], LiteralValue] | None] = []
@@ -385,7 +385,7 @@ class _RowShape:
                 group, decoder = _literal_group(part, flags)
                 pattern.append(group)
                 self.decoders.append(decoder)
-        self.shape = shape
+        self.digest = digest
         self.sample = row
         self.pattern = re.compile("".join(pattern), re.S)
 
@@ -438,10 +438,10 @@ def _literal_group(source: str, flags: int) -> tuple[str, Callable[[str], Litera
 class _Segment:
     """Rows in a row that share a shape."""
 
-    __slots__ = ("row_shape", "literals", "rows")
+    __slots__ = ("row_digest", "literals", "rows")
 
-    def __init__(self, row_shape: _RowShape) -> None:
-        self.row_shape = row_shape
+    def __init__(self, row_digest: _RowDigest) -> None:
+        self.row_digest = row_digest
         self.literals: list[LiteralValue] = []
         self.rows = 0
 
@@ -456,7 +456,7 @@ def _normalize_rows(text: str, flags: int) -> Normalized | None:
     head = grammar.head.match(text)
     if head is None or "/*!" in text[:64]:
         return None
-    known: dict[str, _RowShape] = {}
+    known: dict[str, _RowDigest] = {}
     segments: list[_Segment] = []
     position = head.end()
     while True:
@@ -466,12 +466,12 @@ def _normalize_rows(text: str, flags: int) -> Normalized | None:
         normalized = _normalize_plain(row[0], flags) or _normalize_with_bytes(row[0], flags)
         if normalized is None:
             return None
-        row_shape = known.get(normalized.shape)
-        if row_shape is None:
-            if len(known) == ROW_SHAPES_MAX or "ROWNUM" in normalized.shape.upper():  # which differs between rows of one shape
+        row_digest = known.get(normalized.digest)
+        if row_digest is None:
+            if len(known) == ROW_DIGESTS_MAX or "ROWNUM" in normalized.digest.upper():  # which differs between rows of one shape
                 return None
-            row_shape = known[normalized.shape] = _RowShape(normalized.shape, row[0], flags)
-        _segment(segments, row_shape).add(normalized.literals, 1)
+            row_digest = known[normalized.digest] = _RowDigest(normalized.digest, row[0], flags)
+        _segment(segments, row_digest).add(normalized.literals, 1)
         position = _read_known_rows(text, row.end(), segments, known)
         comma = _COMMA.match(text, position)
         if comma is None:
@@ -504,23 +504,23 @@ def first_row(text: str, flags: int = 0) -> FirstRow | None:
     return FirstRow(normalized, head[0], len(text[: head.end()].encode())) if normalized is not None else None
 
 
-def _segment(segments: list[_Segment], row_shape: _RowShape) -> _Segment:
+def _segment(segments: list[_Segment], row_digest: _RowDigest) -> _Segment:
     """The last segment if it has this shape, else a new one."""
-    if not segments or segments[-1].row_shape is not row_shape:
-        segments.append(_Segment(row_shape))
+    if not segments or segments[-1].row_digest is not row_digest:
+        segments.append(_Segment(row_digest))
     return segments[-1]
 
 
-def _read_known_rows(text: str, position: int, segments: list[_Segment], known: dict[str, _RowShape]) -> int:
+def _read_known_rows(text: str, position: int, segments: list[_Segment], known: dict[str, _RowDigest]) -> int:
     """Read rows for as long as they have shapes already met; returns where they end."""
     end = _read_rows(text, position, segments[-1])
     while True:
         before = end
-        for row_shape in known.values():
-            found = row_shape.pattern.match(text, end)
+        for row_digest in known.values():
+            found = row_digest.pattern.match(text, end)
             if found is not None:
-                segment = _segment(segments, row_shape)
-                segment.add(row_shape.decode([found.groups()]), 1)
+                segment = _segment(segments, row_digest)
+                segment.add(row_digest.decode([found.groups()]), 1)
                 end = _read_rows(text, found.end(), segment)
                 break
         if end == before:
@@ -529,7 +529,7 @@ def _read_known_rows(text: str, position: int, segments: list[_Segment], known: 
 
 def _read_rows(text: str, position: int, segment: _Segment) -> int:
     """Read further rows of the segment's shape; returns where they end."""
-    scan = segment.row_shape.pattern.scanner(text, position).match  # type: ignore[attr-defined]
+    scan = segment.row_digest.pattern.scanner(text, position).match  # type: ignore[attr-defined]
     rows: list[tuple[str, ...]] = []
     add = rows.append
     last: re.Match[str] | None = None
@@ -537,7 +537,7 @@ def _read_rows(text: str, position: int, segment: _Segment) -> int:
         add(last.groups())
     if last is None:
         return position
-    segment.add(segment.row_shape.decode(rows), len(rows))
+    segment.add(segment.row_digest.decode(rows), len(rows))
     return last.end()
 
 
@@ -550,14 +550,14 @@ def _assembled(head: str, segments: list[_Segment], tail_text: str, flags: int) 
     texts: dict[str, tuple[str, str]] = {}
     found: list[Normalized] = []
     for segment in segments:
-        row = segment.row_shape
-        if row.shape not in texts:
-            texts[row.shape] = head + row.shape + tail.shape, head + row.sample + tail_text
-        shape, text = texts[row.shape]
+        row = segment.row_digest
+        if row.digest not in texts:
+            texts[row.digest] = head + row.digest + tail.digest, head + row.sample + tail_text
+        digest, text = texts[row.digest]
         if segment.rows == 1:  # then the tail's literals simply follow the row's
-            found.append(Normalized(shape, (*segment.literals, *tail.literals), text))
+            found.append(Normalized(digest, (*segment.literals, *tail.literals), text))
         else:
-            found.append(Normalized(shape, tuple(segment.literals), text, segment.rows, tail.literals))
-    if len(found[0].shape) > SHAPE_CHARACTERS_MAX:
+            found.append(Normalized(digest, tuple(segment.literals), text, segment.rows, tail.literals))
+    if len(found[0].digest) > DIGEST_CHARACTERS_MAX:
         return None
     return found[0]._replace(more=tuple(found[1:])) if len(found) > 1 else found[0]

@@ -14,7 +14,7 @@ def text_template(text: str, normalized: Normalized, holes: int, flags: int = 0)
     """`text` with the placeholder of each of its first `holes` literals in that one's place; the others stay.
 
     None unless all of them are small whole numbers and strings in single quotes, written as plainly as they can be."""
-    placeholders = _PLACEHOLDERS.findall(normalized.shape)
+    placeholders = _PLACEHOLDERS.findall(normalized.digest)
     parts, places = pieces(text, flags)
     if not len(placeholders) == len(places) == len(normalized.literals) or _PLACEHOLDERS.search(text):
         return None

@@ -109,7 +109,7 @@ class CommandOffloader:
 def _template(text: str, flags: int) -> str | None:
     """Of one statement, with a hole for each literal."""
     normalized = normalize(text, flags)
-    if normalized is None or not normalized.shape or ";" in normalized.shape or normalized.rows > 1 or normalized.more:
+    if normalized is None or not normalized.digest or ";" in normalized.digest or normalized.rows > 1 or normalized.more:
         return None
     return text_template(text, normalized, len(normalized.literals), flags)
 

@@ -75,13 +75,13 @@ class Permission:
         found = self._allowed.get((text, flags, session.database))
         if found is None:
             normalized = normalize(text, flags)
-            shape = normalized.shape if normalized is not None else text
-            found = self._allowed.get((shape, flags, session.database))
+            digest = normalized.digest if normalized is not None else text
+            found = self._allowed.get((digest, flags, session.database))
             if found is None:
                 found = on_one_catalog(session, lambda: self._ask(text, flags))
             if len(self._allowed) >= _ALLOWED_MAX:
                 self._allowed.clear()
-            self._allowed[shape, flags, session.database] = found
+            self._allowed[digest, flags, session.database] = found
             if len(text) <= TEXT_CHARACTERS_MAX:
                 self._allowed[text, flags, session.database] = found
         secured, self.needs_barrier = found

@@ -24,34 +24,34 @@ class Routes:
     Short texts that came lately are kept as they are, too: to find a shape takes most of the time between two packets."""
 
     def __init__(self) -> None:
-        self._by_shape: dict[tuple[str, int, str], Route] = {}
+        self._by_digest: dict[tuple[str, int, str], Route] = {}
         self._by_text: dict[tuple[str, int, str], Route] = {}
 
     def find(self, text: str, flags: int, database: str | None) -> Route:
         """SqlError for what is no statement, or is refused."""
         system = database.lower() if database and database.lower() in SYSTEM_SCHEMAS else ""
         if len(text) > TEXT_CHARACTERS_MAX:
-            return self._by_its_shape(text, flags, system)
+            return self._by_its_digest(text, flags, system)
         asked = text, flags, system
         route = self._by_text.get(asked)
         if route is None:
-            route = self._by_its_shape(text, flags, system)
+            route = self._by_its_digest(text, flags, system)
             if len(self._by_text) >= TEXTS_MAX:
                 self._by_text.clear()
             self._by_text[asked] = route
         return route
 
-    def _by_its_shape(self, text: str, flags: int, system: str) -> Route:
+    def _by_its_digest(self, text: str, flags: int, system: str) -> Route:
         normalized = normalize(text, flags)
         if normalized is None:
             return _route(text, flags, system)
-        key = (normalized.shape, flags, system)
-        route = self._by_shape.get(key)
+        key = (normalized.digest, flags, system)
+        route = self._by_digest.get(key)
         if route is None:
             route = _route(normalized.text, flags, system)
-            if len(self._by_shape) >= ROUTES_MAX:
-                self._by_shape.pop(next(iter(self._by_shape)), None)
-            self._by_shape[key] = route
+            if len(self._by_digest) >= ROUTES_MAX:
+                self._by_digest.pop(next(iter(self._by_digest)), None)
+            self._by_digest[key] = route
         return route
 
 

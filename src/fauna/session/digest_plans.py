@@ -40,15 +40,15 @@ def plan_of(session: State, normalized: Normalized, parsed: Parsed | None) -> Pl
     plan: Plan | None = None
     plans, key = session.node.plans, plan_key(session)
     if not session.statement.wide:  # else it needs a plan of its own kind
-        plan = plans.find(normalized.shape, key, normalized)
+        plan = plans.find(normalized.digest, key, normalized)
         if plan is not None:
             return plan
-        kept = plans.find_past(normalized.shape, key)
+        kept = plans.find_past(normalized.digest, key)
         plan = system_time.cached_plan(session, kept, normalized.literals, normalized.text) if kept else None
-        variables = plans.variables.get((normalized.shape, key))
+        variables = plans.variables.get((normalized.digest, key))
         if variables is not None:
             values = [session.system_variable(name, scope) for name, scope in variables]
-            plan = plans.find(with_variables(normalized.shape, values), key, normalized)
+            plan = plans.find(with_variables(normalized.digest, values), key, normalized)
     return plan if plan is not None else _bound(session, normalized, parsed)
 
 
@@ -72,10 +72,10 @@ def _bound(session: State, normalized: Normalized, parsed: Parsed | None = None)
     context.volatile = False  # see `plan_key`
     plan = planned(session, context, statement)
     if not context.volatile:
-        shape = normalized.shape
+        digest = normalized.digest
         if held:
-            plans.keep_variables(shape, key, tuple(held))
-            shape = with_variables(shape, list(held.values()))
+            plans.keep_variables(digest, key, tuple(held))
+            digest = with_variables(digest, list(held.values()))
         unused = set(range(parsed.literals)) - context.slots.used
         pinned = (context.slots.pinned | set(parsed.structural) | set(parsed.naming) | unused) - free
         cached = CachedPlan(
@@ -85,7 +85,7 @@ def _bound(session: State, normalized: Normalized, parsed: Parsed | None = None)
             tuple([(i, width_of(literals[i])) for i in sorted(exposed - pinned)]),
             spelling_of(normalized.text, session.scope.flags, parsed.naming_spans),
         )
-        plans.add(shape, key, cached)
+        plans.add(digest, key, cached)
     return plan
 
 
@@ -101,7 +101,7 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
     for segment in segments:
         rows = _rows(segment)
         kept = not (statement.wide or statement.constants_by_row)
-        plan = plans.find(segment.shape, key, segment._replace(literals=rows[0])) if kept else None
+        plan = plans.find(segment.digest, key, segment._replace(literals=rows[0])) if kept else None
         try:
             plan = plan or _bound(session, segment)
         except SqlError as problem:

@@ -17,9 +17,9 @@ LONG_CHARACTERS: Final = 4096  # of a shape and its pinned literals; a plan take
 LONG_CHARACTERS_MAX: Final = 1_000_000  # of all long ones together
 
 
-def with_variables(shape: str, values: Sequence[object]) -> str:
+def with_variables(digest: str, values: Sequence[object]) -> str:
     """The shape under which the plan for these values of its system variables is kept; no text has it."""
-    return f"{shape}\0{values!r}"
+    return f"{digest}\0{values!r}"
 
 
 class PlanCache:
@@ -57,35 +57,35 @@ class PlanCache:
         self.variables.clear()
         self._long.clear()
 
-    def find(self, shape: str, scope: int, normalized: Normalized) -> Plan | None:
-        """Find the plan that is cached under `shape` and valid for this text."""
-        cached = self.kept(shape, scope, normalized)
+    def find(self, digest: str, scope: int, normalized: Normalized) -> Plan | None:
+        """Find the plan that is cached under `digest` and valid for this text."""
+        cached = self.kept(digest, scope, normalized)
         return cached.plan if cached is not None else None
 
-    def kept(self, shape: str, scope: int, normalized: Normalized) -> CachedPlan | None:
+    def kept(self, digest: str, scope: int, normalized: Normalized) -> CachedPlan | None:
         """The same with what it depends on."""
-        variants = self._plans.get((shape, scope))
+        variants = self._plans.get((digest, scope))
         if variants is not None:
             for cached in variants:
                 if cached.serves(normalized.literals, normalized.text):
                     return cached
         return None
 
-    def find_past(self, shape: str, scope: int) -> Sequence[CachedPlan]:
+    def find_past(self, digest: str, scope: int) -> Sequence[CachedPlan]:
         """The plans of a shape that names times: which of them serves a text depends on those, too."""
-        return tuple(self._past.get((shape, scope), ()))
+        return tuple(self._past.get((digest, scope), ()))
 
     def serves(self, normalized: Normalized, scope: int, plan: Plan, rows: Sequence[Sequence[object]]) -> bool:
         """Check whether `plan` is also valid for further rows of an INSERT; an uncached plan is valid only for its own."""
-        for cached in self._plans.get((normalized.shape, scope), ()):
+        for cached in self._plans.get((normalized.digest, scope), ()):
             if cached.plan is plan:
                 return all(cached.serves(row, normalized.text) for row in rows)
         return not rows
 
-    def keep_variables(self, shape: str, scope: int, variables: tuple[VariableRead, ...]) -> None:
+    def keep_variables(self, digest: str, scope: int, variables: tuple[VariableRead, ...]) -> None:
         if len(self.variables) >= self._plans_max:
             self.variables.pop(next(iter(self.variables)), None)
-        self.variables[shape, scope] = variables
+        self.variables[digest, scope] = variables
 
     def keep_settings(self, key: tuple[str, int], settings: tuple[ast.SetSystemVariable, ...] | None) -> None:
         if len(self.settings) >= self._plans_max:
@@ -104,14 +104,14 @@ class PlanCache:
         long[key] = long.get(key, 0) + characters
         return True
 
-    def add(self, shape: str, scope: int, cached: CachedPlan) -> None:
-        characters = len(shape) + sum([len(v) for _, v in cached.pinned if isinstance(v, (str, bytes))])
+    def add(self, digest: str, scope: int, cached: CachedPlan) -> None:
+        characters = len(digest) + sum([len(v) for _, v in cached.pinned if isinstance(v, (str, bytes))])
         characters += len(cached.spelling.text) if isinstance(cached.spelling, Spelling) else 0
-        if characters > LONG_CHARACTERS and not self._has_room((shape, scope), characters):
+        if characters > LONG_CHARACTERS and not self._has_room((digest, scope), characters):
             return
         plans = self._past if cached.moments else self._plans
         if len(plans) >= self._plans_max:
             plans.pop(next(iter(plans)), None)
-        variants = plans.setdefault((shape, scope), [])
+        variants = plans.setdefault((digest, scope), [])
         variants[:] = [v for v in variants if v.key != cached.key][-(VARIANTS_MAX - 1) :]
         variants.append(cached)

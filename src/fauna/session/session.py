@@ -132,10 +132,10 @@ class Session(State):
                     return self._run_listed(*listed)
             normalized = normalize(text, scope.flags) if len(text) <= LONG_CHARACTERS else scanned(self, normalize, text, scope.flags)
             try:
-                plan = self.node.plans.find(normalized.shape, scope.key, normalized) if normalized is not None else None
+                plan = self.node.plans.find(normalized.digest, scope.key, normalized) if normalized is not None else None
                 if normalized is not None and plan is not None:
                     return self._run_normalized(normalized, None, plan)
-                if normalized is not None and self.node.plans.find_past(normalized.shape, scope.key):
+                if normalized is not None and self.node.plans.find_past(normalized.digest, scope.key):
                     return self._run_normalized(normalized)
                 return self._run_text(text, normalized)
             except UnicodeEncodeError:  # a string holds bytes that are no characters: it is a byte string then, in no kept plan
@@ -248,7 +248,7 @@ class Session(State):
             if settings is not None:
                 self.new_context(storing=False)
                 with set_statement.holding(self, settings):
-                    return self._run_normalized(set_statement_for.shape_for(normalized))
+                    return self._run_normalized(set_statement_for.digest_for(normalized))
         return self.run_statement(scanned(self, texts.parse, text, flags).statement, (), inline)
 
     # ── running ──

@@ -40,10 +40,10 @@ def test_lifts_what_the_lexer_numbers(flags: int) -> None:
     assert normalized_texts > 2000
 
 
-def shape(text: str) -> str:
+def digest(text: str) -> str:
     normalized = normalize(text)
     assert normalized is not None
-    return normalized.shape
+    return normalized.digest
 
 
 @pytest.mark.parametrize(
@@ -65,7 +65,7 @@ def shape(text: str) -> str:
     ],
 )
 def test_same_shape(one: str, other: str) -> None:
-    assert shape(one) == shape(other)
+    assert digest(one) == digest(other)
 
 
 @pytest.mark.parametrize(
@@ -89,7 +89,7 @@ def test_same_shape(one: str, other: str) -> None:
     ],
 )
 def test_different_shape(one: str, other: str) -> None:
-    assert shape(one) != shape(other)
+    assert digest(one) != digest(other)
 
 
 @pytest.mark.parametrize(
@@ -115,8 +115,8 @@ def test_rows_of_several_shapes_come_in_segments() -> None:
     assert normalized is not None
     segments = [normalized, *normalized.more]
     assert [(s.rows, s.literals) for s in segments] == [(1, (1,)), (2, (2, "b", 3, "c")), (1, (4,)), (1, ("d",))]
-    assert segments[0].shape == segments[2].shape == shape("insert into t values (7, null)")
-    assert all(s.shape == shape(s.text) for s in segments)
+    assert segments[0].digest == segments[2].digest == digest("insert into t values (7, null)")
+    assert all(s.digest == digest(s.text) for s in segments)
 
 
 def test_collapsed_rows_equal_rows_normalized_one_by_one() -> None:
@@ -145,7 +145,7 @@ def test_collapsed_rows_equal_rows_normalized_one_by_one() -> None:
         assert normalized is not None
         singles = [normalize("insert into t values " + row) for row in rows]
         segments = [normalized, *normalized.more]
-        assert [s.shape for s in segments for _ in range(s.rows)] == [s.shape for s in singles if s is not None]
+        assert [s.digest for s in segments for _ in range(s.rows)] == [s.digest for s in singles if s is not None]
         assert [v for s in segments for v in s.literals] == [v for s in singles if s is not None for v in s.literals]
 
 
@@ -211,7 +211,7 @@ def test_a_long_list_is_one_literal() -> None:
 @pytest.mark.parametrize("item", ["1", "3000000000", "'a'", "'it''s'", '"b"'])
 def test_lists_of_any_length_share_a_shape(item: str) -> None:
     texts = [f"select a from t where b not in ({', '.join([item] * count)})" for count in (100, 1000)]
-    assert shape(texts[0]) == shape(texts[1])
+    assert digest(texts[0]) == digest(texts[1])
 
 
 @pytest.mark.parametrize("other", ["null", "'a'", "1.5", "b", "-1", "/* c */ 1", "(1)"])

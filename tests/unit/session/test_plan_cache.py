@@ -16,11 +16,11 @@ def plan() -> Plan:
 def test_long_shapes_push_out_long_shapes_alone() -> None:
     cache = PlanCache(10_000)
     cache.add("short", 1, CachedPlan(plan()))
-    shapes = [f"{i}" + "x" * 50_000 for i in range(100)]
-    for shape in shapes:
-        cache.add(shape, 1, CachedPlan(plan()))
-    kept = [shape for shape in shapes if cache.find(shape, 1, Normalized(shape, (), shape)) is not None]
-    assert kept == shapes[-len(kept) :]
+    digests = [f"{i}" + "x" * 50_000 for i in range(100)]
+    for digest in digests:
+        cache.add(digest, 1, CachedPlan(plan()))
+    kept = [digest for digest in digests if cache.find(digest, 1, Normalized(digest, (), digest)) is not None]
+    assert kept == digests[-len(kept) :]
     assert LONG_CHARACTERS_MAX // 2 < sum(map(len, kept)) <= LONG_CHARACTERS_MAX
     assert cache.find("short", 1, Normalized("short", (), "short")) is not None
 

@@ -73,7 +73,7 @@ class Bench:
         """The shape of a text and the plan that is kept for it, if one serves it."""
         normalized = normalize(text, 0)
         assert normalized is not None
-        return normalized, self.node.plans.find(normalized.shape, self.session.scope.key, normalized)
+        return normalized, self.node.plans.find(normalized.digest, self.session.scope.key, normalized)
 
     def decimal(self, expression: str, table: str = "item") -> tuple[Decimal | None, SqlType]:
         """A DECIMAL or integer value as the client would see it, and its type."""

@@ -19,22 +19,22 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 Settings = tuple[ast.SetSystemVariable, ...]
-_SHAPE: Final = "FOR "  # no statement begins with it
+_DIGEST: Final = "FOR "  # no statement begins with it
 
 
 def settings_of(session: State, normalized: Normalized) -> Settings | None:
     """What a text sets; None: it is no SET STATEMENT … FOR a query, or one whose plan is not kept."""
     flags, plans = session.current_scope().flags, session.node.plans
-    key = (normalized.shape, flags)
+    key = (normalized.digest, flags)
     if key not in plans.settings:
         plans.keep_settings(key, _kept(parse_full(normalized.text, flags, markers=False)))
     found = plans.settings.get(key)
     return None if found is None else tuple([_with_literals(item, normalized.literals) for item in found])
 
 
-def shape_for(normalized: Normalized) -> Normalized:
+def digest_for(normalized: Normalized) -> Normalized:
     """Under which the plan of the query is kept."""
-    return normalized._replace(shape=_SHAPE + normalized.shape)
+    return normalized._replace(digest=_DIGEST + normalized.digest)
 
 
 def _kept(parsed: Parsed) -> Settings | None:
@@ -42,8 +42,8 @@ def _kept(parsed: Parsed) -> Settings | None:
     if not isinstance(statement, ast.SetForStatement) or not isinstance(statement.statement, ast.QueryStatement):
         return None
     # Another text of this shape may have another number where a type's length is; with another sql_mode it is read otherwise.
-    shaped = any(number < statement.literals for number in parsed.structural)
-    return None if shaped or any(item.name.lower() == "sql_mode" for item in statement.settings) else statement.settings
+    digested = any(number < statement.literals for number in parsed.structural)
+    return None if digested or any(item.name.lower() == "sql_mode" for item in statement.settings) else statement.settings
 
 
 def _with_literals(item: ast.SetSystemVariable, literals: tuple[LiteralValue, ...]) -> ast.SetSystemVariable:

@@ -418,7 +418,7 @@ def test_one_plan_serves_all_times_of_one_catalog(past: Past) -> None:
     def plans() -> list[object]:
         normalized = normalize(text("00:00:00"), 0)
         assert normalized is not None
-        return [kept.plan for kept in past.node.plans.find_past(normalized.shape, past.session.scope.key)]
+        return [kept.plan for kept in past.node.plans.find_past(normalized.digest, past.session.scope.key)]
 
     assert read("11:30:00") == [(1, 10, "lamp", 20)]
     of_then = plans()
