@@ -30,7 +30,7 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
 from fauna.execute.engine import configure, equal_key  # noqa: E402
-from fauna.session.instance.instance import Node  # noqa: E402
+from fauna.session.instance.instance import Instance  # noqa: E402
 from fauna.settings import Settings  # noqa: E402
 from fauna.shard.data_directory import DataDirectory  # noqa: E402
 from fauna.shard.shard import Isolation, Terms, lock_now  # noqa: E402
@@ -116,7 +116,7 @@ def _or_skipped(results: Results, what: str, measure: Callable[[], None]) -> Non
 def _fill(path: Path, blocks: int, rows: int = 1) -> None:
     """Make a database of so many commits, each of so many rows; none is synced."""
     settings = Settings(data=path)
-    node = Node.open(path, settings)
+    node = Instance.open(path, settings)
     _run_all(node, f"CREATE DATABASE {DATABASE}", f"USE {DATABASE}", TABLE, _insert(ROWS))
     relation = node.storage.catalog.relation(DATABASE, "kv")
     assert relation is not None
@@ -129,7 +129,7 @@ def _insert(rows: int) -> str:
     return "INSERT INTO kv VALUES " + ",".join(f"({i}, 0, '{i:-<60}')" for i in range(rows))
 
 
-def _run_all(node: Node, *statements: str) -> None:
+def _run_all(node: Instance, *statements: str) -> None:
     from fauna.session.client_info import ClientInfo
     from fauna.session.session import Session
 
@@ -160,7 +160,7 @@ def _opening(results: Results, long: Path, short: Path) -> None:
     for _ in range(OPENED):
         for path, taken in times.items():
             started = time.perf_counter()
-            node = Node.open(path, Settings(data=path))
+            node = Instance.open(path, Settings(data=path))
             taken.append(time.perf_counter() - started)
             node.close()
     a, b = (statistics.median(times[path]) * 1000 for path in (long, short))
@@ -231,7 +231,7 @@ def _restore(results: Results, path: Path, scratch: Path) -> None:
 
 
 def _physical(path: Path) -> str:
-    node = Node.open(path, Settings(data=path))
+    node = Instance.open(path, Settings(data=path))
     relation = node.storage.catalog.relation(DATABASE, "kv")
     node.close()
     return relation.physical  # type: ignore[union-attr]

@@ -17,7 +17,7 @@ from fauna.backup.secrets import Secret
 from fauna.backup.verify import verify
 from fauna.cli import main
 from fauna.execute.engine import configure
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from tests.backup.workload import Workload, opened, restored
 
@@ -37,7 +37,7 @@ def databases(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
             for _ in range(3):
                 workload.wait_for_commits(30)
                 for backup in backups:
-                    take(workload.node.backups.source, path / backup, BACKUPS.get(backup))
+                    take(workload.instance.backups.source, path / backup, BACKUPS.get(backup))
         finally:
             workload.close()
     yield path
@@ -244,7 +244,7 @@ def test_another_history(databases: Path, tmp_path: Path) -> None:
 
 
 def test_a_database_without_a_chain(tmp_path: Path) -> None:
-    node = Node.open(tmp_path / "data", Settings(data=tmp_path / "data", chain=False))
+    node = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data", chain=False))
     try:
         with pytest.raises(BackupError, match="has no chain"):
             take(node.backups.source, tmp_path / "backup")

@@ -16,7 +16,7 @@ from fauna.backup.verify import verify as verify_backup
 from fauna.client import database
 from fauna.errors import FaunaError, StartError
 from fauna.execute.engine import configure
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from fauna.verification.verify import verify
 
@@ -36,7 +36,7 @@ def run(path: Path, *statements: str) -> list[tuple[object, ...]]:
 
 
 def back_up(data: Path, target: Path) -> None:
-    node = Node.open(data, Settings(data=data))
+    node = Instance.open(data, Settings(data=data))
     try:
         take(node.backups.source, target)
     finally:

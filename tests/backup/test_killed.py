@@ -42,10 +42,10 @@ def database(tmp_path: Path) -> Callable[[int], tuple[Path, Path, Content]]:
         workload = Workload(data, shards, 3)
         try:
             workload.wait_for_commits(100)
-            take(workload.node.backups.source, target)
+            take(workload.instance.backups.source, target)
             workload.wait_for_commits(100)
             workload.stop()
-            expected = content(workload.node)
+            expected = content(workload.instance)
         finally:
             workload.close()
         return data, target, expected

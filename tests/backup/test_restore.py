@@ -30,7 +30,7 @@ def filled(tmp_path: Path, shards: int, seed: int, moments: int) -> tuple[Path, 
             workload.wait_for_commits(dice.randrange(20, 120))
             noted.append(workload.note())
             if moment == 1 or dice.random() < 0.4:
-                source = workload.node.backups.source
+                source = workload.instance.backups.source
                 # Beside the writers: the next moments may fall into it.
                 backup = threading.Thread(target=take, args=(source, target), kwargs={"full": dice.random() < 0.2})
                 backup.start()
@@ -39,7 +39,7 @@ def filled(tmp_path: Path, shards: int, seed: int, moments: int) -> tuple[Path, 
                 backup.join()
         workload.stop()
         noted.append(workload.note())
-        take(workload.node.backups.source, target)
+        take(workload.instance.backups.source, target)
         noted.append(workload.note())
     finally:
         workload.close()
@@ -97,7 +97,7 @@ def test_the_chain_goes_on_from_there(tmp_path: Path, shards: int) -> None:
     try:
         db.execute("CREATE TABLE later (id INT AUTO_INCREMENT PRIMARY KEY)")
         db.execute("INSERT INTO later VALUES (), (), ()")
-        node = db._link._session.node  # type: ignore[attr-defined]
+        node = db._link._session.instance  # type: ignore[attr-defined]
         take(node.backups.source, source)
         expected = content_of(node)
     finally:

@@ -24,7 +24,7 @@ from fauna.backup.verify import verify
 from fauna.client.database import Database
 from fauna.clock import HybridClock, ManualClock
 from fauna.execute.engine import configure
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from fauna.txn.retention import Retention
 from tests.backup.workload import content, differences, opened, restored
@@ -198,12 +198,12 @@ def test_archiving(tmp_path: Path) -> None:
         db.close()
     assert verify(target, configure, secret).problems == []
     newest = count()
-    Node.open(data, settings).close()  # nothing new: at most the first look at it
+    Instance.open(data, settings).close()  # nothing new: at most the first look at it
     assert count() - newest <= 1
     with pytest.raises(Exception, match="exclude each other"):
         Settings(backup_passphrase="a", backup_key_file="b").checked()
     with pytest.raises(Exception, match="cannot read 'none'"):
-        Node.open(data, Settings(data=data, archive_target=str(target), backup_key_file="none"))
+        Instance.open(data, Settings(data=data, archive_target=str(target), backup_key_file="none"))
     with opened(data):
         pass  # it was left as it should be
 
@@ -229,8 +229,8 @@ def db(tmp_path: Path, shards: int) -> Iterator[Database]:
     connection.close()
 
 
-def node_of(db: Database) -> Node:
-    node: Node = db._link._session.node  # type: ignore[attr-defined]
+def node_of(db: Database) -> Instance:
+    node: Instance = db._link._session.instance  # type: ignore[attr-defined]
     return node
 
 

@@ -15,7 +15,7 @@ from fauna import database
 from fauna.backup.restore import LATEST, Restored, Until, restore
 from fauna.client.database import Database
 from fauna.link.exceptions import Error
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 
 ACCOUNTS = 40
@@ -26,7 +26,7 @@ KEEPS = 1000  # rows of `note` at most
 Content = dict[str, Any]
 
 
-def content(node: Node) -> Content:
+def content(node: Instance) -> Content:
     """All rows and definitions of all shards, as the engine has them."""
     found: Content = {}
     for shard in node.storage.shards:
@@ -45,7 +45,7 @@ def content(node: Node) -> Content:
     return found
 
 
-def heads(node: Node) -> list[tuple[int, bytes]]:
+def heads(node: Instance) -> list[tuple[int, bytes]]:
     return [
         (shard.writer.sealer.height, shard.writer.sealer.hash) for shard in node.storage.shards if shard.writer.sealer is not None
     ]
@@ -87,8 +87,8 @@ class Workload:
             thread.start()
 
     @property
-    def node(self) -> Node:
-        node: Node = self.db._link._session.node  # type: ignore[attr-defined]
+    def node(self) -> Instance:
+        node: Instance = self.db._link._session.instance  # type: ignore[attr-defined]
         return node
 
     @contextlib.contextmanager
@@ -100,17 +100,17 @@ class Workload:
 
     def note(self) -> Noted:
         with self.paused():
-            noted = Noted(time.time_ns() // 1000, content(self.node), heads(self.node))
+            noted = Noted(time.time_ns() // 1000, content(self.instance), heads(self.instance))
         # Whatever comes next has a later time.
         assert noted.time_us >= max(
-            shard.chain.header(height).time_us for shard, (height, _) in zip(self.node.storage.shards, noted.heads, strict=True)
+            shard.chain.header(height).time_us for shard, (height, _) in zip(self.instance.storage.shards, noted.heads, strict=True)
         )  # type: ignore[union-attr]
         return noted
 
     def wait_for_commits(self, count: int) -> None:
         """Return when so many blocks more are there."""
-        wanted = sum(shard.height for shard in self.node.storage.shards) + count
-        while sum(shard.height for shard in self.node.storage.shards) < wanted and not self.problems:
+        wanted = sum(shard.height for shard in self.instance.storage.shards) + count
+        while sum(shard.height for shard in self.instance.storage.shards) < wanted and not self.problems:
             time.sleep(0.002)
 
     def stop(self) -> None:
@@ -191,7 +191,7 @@ class Workload:
 
 
 def opens(directory: Path) -> None:
-    Node.open(directory, Settings(data=directory)).close()
+    Instance.open(directory, Settings(data=directory)).close()
 
 
 def restored(source: Path, data: Path, until: Until = LATEST, **options: Any) -> Restored:
@@ -199,8 +199,8 @@ def restored(source: Path, data: Path, until: Until = LATEST, **options: Any) ->
 
 
 @contextlib.contextmanager
-def opened(data: Path) -> Iterator[Node]:
-    node = Node.open(data, Settings(data=data))
+def opened(data: Path) -> Iterator[Instance]:
+    node = Instance.open(data, Settings(data=data))
     try:
         yield node
     finally:

@@ -28,7 +28,7 @@ from fauna.result import Result
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
 from fauna.session.digest_plans import TogetherOnly, insert_plans, plan_of
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import CACHED, Session
 from fauna.sql.bind.context import ListOutOfPlace
 from tests.generators.shrinking import shrink
@@ -154,7 +154,7 @@ class Databases:
     """The database under test and the reference."""
 
     def __init__(self, directory: Path) -> None:
-        self.tested, self.reference = Node.open(directory / "tested"), Node.open(directory / "reference")
+        self.tested, self.reference = Instance.open(directory / "tested"), Instance.open(directory / "reference")
         for node in (self.tested, self.reference):
             node.statistics.close()  # statistics that arrive at different moments would order the rows differently
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from fauna.client import embedded_link
 from fauna.client.database import Database
 from fauna.link.exceptions import Error
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 
 TABLES = (
@@ -40,10 +40,10 @@ class Load:
         self.database = Database(embedded_link.open_link(self.directory, "shop", self.settings))
 
     @property
-    def node(self) -> Node:
+    def node(self) -> Instance:
         link = self.database._link
         assert isinstance(link, embedded_link.EmbeddedLink)
-        node: Node = link._session.node
+        node: Instance = link._session.instance
         return node
 
     def close(self) -> None:
@@ -52,8 +52,8 @@ class Load:
     def begin(self) -> None:
         for sql in TABLES:
             self.database.execute(sql)
-        self.node.accounts.set_password("ann", "%", "secret")
-        self.node.accounts.set_password("root", "%", "other")
+        self.instance.accounts.set_password("ann", "%", "secret")
+        self.instance.accounts.set_password("root", "%", "other")
 
     def run(self, steps: int) -> None:
         for _ in range(steps):
@@ -73,7 +73,7 @@ class Load:
 
     def know_past(self) -> None:
         """Row versions up to now."""
-        node = self.node
+        node = self.instance
         for shard in node.storage.shards:
             shard.past.know(shard.time_us)
 
@@ -135,7 +135,7 @@ class Load:
             self.open()
 
     def _account(self) -> None:
-        self.node.accounts.set_password(f"user{self.dice.randint(1, 3)}", "%", str(self.dice.random()))
+        self.instance.accounts.set_password(f"user{self.dice.randint(1, 3)}", "%", str(self.dice.random()))
 
     def _large(self) -> None:
         self.database.execute(

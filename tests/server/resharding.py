@@ -278,11 +278,11 @@ def await_done(server: Server, timeout_s: float) -> dict[str, Any]:
 def misplaced(data: Path) -> list[str]:
     """Rows that are on a shard which their slot does not belong to; no server has the directory open."""
     from fauna.execute.engine import COMPILER
-    from fauna.session.instance.instance import Node
+    from fauna.session.instance.instance import Instance
     from fauna.sql.distribute.place import rows_move, spread_tables
 
     found = []
-    node = Node.open(data)
+    node = Instance.open(data)
     try:
         for table in spread_tables(node.storage.catalog):
             move = rows_move(COMPILER, table)

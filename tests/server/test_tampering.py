@@ -63,7 +63,7 @@ def data(tmp_path_factory: pytest.TempPathFactory) -> Path:
         load.database.execute(f"UPDATE orders SET qty = 77 WHERE id = {i}")
     load.database.execute("COMMIT")
     prune_log(load)
-    source = load.node.checkpoints.sources()[0]
+    source = load.instance.checkpoints.sources()[0]
     while source.height() < 260:
         load.database.execute(f"REPLACE INTO everywhere (id, v) VALUES (5000, {source.height()})")
     source.subtree(8, 0)  # as a proof would ask for it
@@ -82,7 +82,7 @@ def prune_log(load: Load) -> None:
     load.database.execute("CREATE TABLE log (id INT PRIMARY KEY, note VARCHAR(20)) SYSTEM_VERSIONING_RETENTION = '1 second'")
     load.database.execute("INSERT INTO log VALUES " + ", ".join(f"({i}, 'first {i}')" for i in range(60)))
     load.database.execute("UPDATE log SET note = concat('second ', id) WHERE id < 40")
-    retention = load.node.chain.retention
+    retention = load.instance.chain.retention
     assert retention is not None
     left = 100
     while left:
@@ -523,7 +523,7 @@ def test_no_false_alarm_when_the_past_of_a_pruned_table_is_lost(tmp_path: Path) 
     load = Load(directory, random.Random(1), shards=2)
     load.begin()
     prune_log(load)
-    log = load.node.storage.catalog.relation("shop", "log")
+    log = load.instance.storage.catalog.relation("shop", "log")
     assert log is not None
     load.database.execute("DROP TABLE log")
     load.close()
@@ -531,7 +531,7 @@ def test_no_false_alarm_when_the_past_of_a_pruned_table_is_lost(tmp_path: Path) 
         path.unlink()
     load.open()
     load.know_past()
-    lost = [shard.past.versions.lost_until(log.physical) for shard in load.node.storage.shards]
+    lost = [shard.past.versions.lost_until(log.physical) for shard in load.instance.storage.shards]
     load.close()
     assert all(lost)
     assert_clean(verify(directory, configure))
@@ -583,7 +583,7 @@ def test_no_false_alarm_while_retention_prunes(tmp_path: Path, processes: int) -
     load.begin()
     load.database.execute("CREATE TABLE log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 second'")
     load.database.execute("INSERT INTO log VALUES " + ", ".join(f"({i}, 0)" for i in range(50)))
-    retention = load.node.chain.retention
+    retention = load.instance.chain.retention
     assert retention is not None
     stop = threading.Event()
     taken: list[int] = []
@@ -611,7 +611,7 @@ def test_no_false_alarm_while_retention_prunes(tmp_path: Path, processes: int) -
         for thread in running:
             thread.join()
     load.know_past()
-    source = load.node.checkpoints.sources()[0]
+    source = load.instance.checkpoints.sources()[0]
     while source.height() < 256:
         load.database.execute(f"REPLACE INTO everywhere (id, v) VALUES (5000, {source.height()})")
     source.subtree(8, 0)  # as a proof would ask for it

@@ -19,7 +19,7 @@ from fauna.coordinator.local import FILE_NAME, LocalCoordinator
 from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import StartError
 from fauna.execute.engine import configure
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from fauna.verification.verify import verify
 from tests.server.test_tampering import assert_clean, flip, opened
@@ -125,7 +125,7 @@ def test_an_edit_is_found_and_named(copy: Path, edit: Edit) -> None:
     assert any(edit.expected in line for line in said), said
     if edit.refused:
         with pytest.raises(StartError):
-            Node.open(copy, Settings(data=copy))
+            Instance.open(copy, Settings(data=copy))
 
 
 def test_the_file_is_gone(copy: Path) -> None:
@@ -138,7 +138,7 @@ def test_no_database(copy: Path) -> None:
     (copy / FILE_NAME).write_bytes(b"this is not a database" * 1000)
     assert any("cannot be read" in finding.what for finding in verify(copy, configure).findings)
     with pytest.raises(StartError):
-        Node.open(copy, Settings(data=copy))
+        Instance.open(copy, Settings(data=copy))
 
 
 def test_a_flipped_byte_is_found_or_changes_nothing(copy: Path, tmp_path: Path) -> None:

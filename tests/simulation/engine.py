@@ -31,7 +31,7 @@ from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, Terms
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.settings import EngineSettings
-from fauna.shard.sqlite.shard import Callbacks, NodeParts, SqliteShard
+from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
 from fauna.txn.distributed_transaction import SharedParts, SpreadTransaction
@@ -127,7 +127,7 @@ class World:
             self.shards.append(
                 SqliteShard(
                     self.directory, number, callbacks=Callbacks(self._watch_commits(file)), settings=self.settings,
-                    sync=disk.sync(f"{file}-wal"), node=NodeParts(self.graph, self.clock), threads=False,
+                    sync=disk.sync(f"{file}-wal"), node=InstanceParts(self.graph, self.clock), threads=False,
                 )
             )  # fmt: skip
         self.fence_state = CommitGate()

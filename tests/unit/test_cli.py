@@ -134,8 +134,8 @@ def chains() -> Iterator[list[ListChain]]:
     """The chains of an embedded database that this process has open in `data`."""
     link = embedded_link.open_link(Path("data"), None, Settings(data=Path("data")))
     (shared,) = embedded_link._nodes.values()
-    made = [ListChain(0, shared.node.checkpoints.database).fill(5)]
-    shared.node.checkpoints.sources = lambda: made
+    made = [ListChain(0, shared.instance.checkpoints.database).fill(5)]
+    shared.instance.checkpoints.sources = lambda: made
     yield made
     link.close()
 

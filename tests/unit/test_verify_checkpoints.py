@@ -10,7 +10,7 @@ import apsw
 import pytest
 
 from fauna.cli import main
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from tests.unit.session.shards.test_shards import ask, connect, opened
 
@@ -55,7 +55,7 @@ def test_scripts_read_the_report_by_these_names(kept: Path, capsys: pytest.Captu
 
 def test_the_end_was_cut_off_with_all_that_it_did(kept: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Consistently, so that only a checkpoint tells."""
-    other = Node.open(kept / "data")
+    other = Instance.open(kept / "data")
     database = other.checkpoints.database
     other.close()
     fresh = opened(kept / "fresh", 2)
@@ -85,7 +85,7 @@ def test_what_is_no_checkpoint(kept: Path, capsys: pytest.CaptureFixture[str]) -
 
 
 def test_a_database_without_a_chain(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    node = Node.open(tmp_path / "data", Settings(data=tmp_path / "data", chain=False))
+    node = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data", chain=False))
     ask(connect(node), "CREATE DATABASE d")
     node.close()
     assert main(["verify", "--data", str(tmp_path / "data")]) == 2

@@ -79,18 +79,18 @@ def run(args: argparse.Namespace) -> int:
 
 def _of_directory(args: argparse.Namespace, target: Path) -> int:
     from fauna.backup.create import take
-    from fauna.session.instance.instance import Node
+    from fauna.session.instance.instance import Instance
 
     if not (args.data / "shard-0.db").exists():
         raise BackupError(f"'{args.data}' is no data directory: it has no shard-0.db")
     secret = secret_of(args.passphrase_file or "", args.key_file or "", os.environ.get(PASSPHRASE, ""))
     progress = Progress("backup", quiet=args.json)
-    node = Node.open(args.data, with_key(args.data, vars(args)))
+    instance = Instance.open(args.data, with_key(args.data, vars(args)))
     try:
-        taken = take(node.backups.source, target, secret, full=args.full, watcher=told_by(progress))
+        taken = take(instance.backups.source, target, secret, full=args.full, watcher=told_by(progress))
     finally:
         progress.end()
-        node.close()
+        instance.close()
     blocks = sum(each.last - each.first + 1 for each in taken.elements if each.kind == "blocks")
     found = {
         "state": DONE, "target": str(target.absolute()), "number": taken.number, "at": shown_utc(taken.at_us),

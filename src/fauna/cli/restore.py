@@ -57,7 +57,7 @@ def run(args: argparse.Namespace) -> int:
     from fauna.access.accounts import new_password
     from fauna.backup.cluster.manifest import is_of_cluster
     from fauna.backup.restore import restore
-    from fauna.session.instance.instance import Node
+    from fauna.session.instance.instance import Instance
 
     until = _until(args)
     if until is None:
@@ -70,15 +70,15 @@ def run(args: argparse.Namespace) -> int:
     def finish(directory: Path) -> None:
         """The database opens; and root can come in, if asked."""
         nonlocal made
-        node = Node.open(directory, replace(settings, data=directory))
+        instance = Instance.open(directory, replace(settings, data=directory))
         try:
             if args.reset_root_password:
                 password = os.environ.get(ROOT_PASSWORD, "")
                 if not password:
                     password = made = new_password()
-                node.accounts.let_root_in(password)
+                instance.accounts.let_root_in(password)
         finally:
-            node.close()
+            instance.close()
 
     progress = Progress("restore", quiet=args.json)
     began = time.monotonic()

@@ -28,7 +28,7 @@ from fauna.settings import Settings
 
 if TYPE_CHECKING:
     from fauna.client.embedded_statements import EmbeddedStatements
-    from fauna.session.instance.instance import Node
+    from fauna.session.instance.instance import Instance
 
 IN_TRANSACTION: Final = 1  # SERVER_STATUS_IN_TRANS
 UNKNOWN_DATABASE: Final = 1049
@@ -38,7 +38,7 @@ UNKNOWN_DATABASE: Final = 1049
 class _Shared:
     """An open node.  memory: its directory, if that goes with it."""
 
-    node: Node
+    instance: Instance
     memory: MemoryDirectory | None
     users: int = 0
 
@@ -50,14 +50,14 @@ _links: weakref.WeakSet[EmbeddedLink] = weakref.WeakSet()
 _lost: deque[EmbeddedLink] = deque()
 
 
-def _acquire(path: Path, settings: Settings) -> Node:
+def _acquire(path: Path, settings: Settings) -> Instance:
     _close_lost()
     with _lock:
         shared = _nodes.get(path)
         if shared is None:
             shared = _nodes[path] = _open(path, settings)
         shared.users += 1
-        return shared.node
+        return shared.instance
 
 
 def _close_lost() -> None:
@@ -68,18 +68,18 @@ def _close_lost() -> None:
 
 def _open(path: Path, settings: Settings) -> _Shared:
     from fauna.session.events.scheduler import EventScheduler
-    from fauna.session.instance.instance import Node
+    from fauna.session.instance.instance import Instance
 
     if not is_memory(path):
         try:
-            node = Node.open(path, settings)
-            EventScheduler(node)
-            return _Shared(node, None)
+            instance = Instance.open(path, settings)
+            EventScheduler(instance)
+            return _Shared(instance, None)
         except InUse as problem:
             raise _shared_by_a_server(path, problem) from None
     memory = MemoryDirectory()
     try:
-        return _Shared(Node.open(memory.path, settings), memory)
+        return _Shared(Instance.open(memory.path, settings), memory)
     except BaseException:
         memory.remove()
         raise
@@ -95,7 +95,7 @@ def _shared_by_a_server(path: Path, problem: InUse) -> StartError:
 
 
 def _close(shared: _Shared) -> None:
-    shared.node.close()
+    shared.instance.close()
     if shared.memory is not None:
         shared.memory.remove()
 
@@ -153,14 +153,14 @@ class EmbeddedLink:
         self.key = _key_of(path)
         self._session: Any = None
         self._statements: EmbeddedStatements | None = None
-        node = _acquire(self.key, settings)
+        instance = _acquire(self.key, settings)
         self._held = True
         try:
             info = ClientInfo(
                 connection_id=next(_connection_ids), user="root", host="localhost", database=None, local_infile=local_infile,
                 found_rows=found_rows, attributes={"_client_name": "fauna", "_pid": str(os.getpid())},
             )  # fmt: skip
-            self._session = Session(node, info)
+            self._session = Session(instance, info)
             self._statements = EmbeddedStatements(self._session, local_infile=local_infile, multi_statements=multi_statements)
             _links.add(self)
             if database is not None:
@@ -216,7 +216,7 @@ class EmbeddedLink:
         session = self._session
         if session is None:
             raise InterfaceError(0, "the connection is closed")
-        functions = session.node.functions
+        functions = session.instance.functions
         try:
             if call is None:
                 functions.remove(name)
@@ -226,7 +226,7 @@ class EmbeddedLink:
             raise from_sql_error(problem) from None
         except ValueError as problem:
             raise InterfaceError(0, str(problem)) from None
-        session.node.sessions.refresh_privileges()  # which has them plan anew
+        session.instance.sessions.refresh_privileges()  # which has them plan anew
 
     @property
     def in_transaction(self) -> bool:

@@ -29,7 +29,7 @@ from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.library import must_be_usable, must_encrypt
 from fauna.shard.sqlite.scratch import SqliteScratch
 from fauna.shard.sqlite.settings import EngineSettings
-from fauna.shard.sqlite.shard import Callbacks, NodeParts, SqliteShard
+from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.shard.sqlite.stored_columns import StoredColumns
 from fauna.shard.sqlite.wal.group_commit import Foundation
 from fauna.shard.sqlite.without_tables import WithoutTables
@@ -127,7 +127,7 @@ def shard_opener(
     native.turn(settings.native)
     return partial(
         SqliteShard, directory, callbacks=Callbacks(configure, equal_key, offer_collations), settings=engine_settings(settings),
-        node=NodeParts(WaitGraph(), clock, grown, foundation),
+        node=InstanceParts(WaitGraph(), clock, grown, foundation),
     )
 
 

@@ -68,7 +68,7 @@ class Permission:
     def must_be_given(self, text: str, flags: int) -> bool:
         """Errors 1142 and its like.  Whether row policies hold on what it reads or writes."""
         session = self._session
-        known = (session.security.granted_privileges, session.storage.catalog, session.node.accounts.acl)
+        known = (session.security.granted_privileges, session.storage.catalog, session.instance.accounts.acl)
         if known[0] is not self._known[0] or known[1] is not self._known[1] or known[2] is not self._known[2]:
             self._allowed.clear()
             self._known = known

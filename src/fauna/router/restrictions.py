@@ -179,7 +179,7 @@ def _must_not_list_through_views(session: Session, tree: object, schema: str, *,
             raise unsupported("a view on information_schema for an account without all privileges, on a cluster")
         view = session.catalog.relation(name.schema or schema, name.name)
         if isinstance(view, View):
-            of_definer = session.node.accounts.acl.definer_privileges(view.definer) is not None
+            of_definer = session.instance.accounts.acl.definer_privileges(view.definer) is not None
             inside = restricted if view.security == "INVOKER" else of_definer
             _must_not_list_through_views(session, parse(view.text), view.schema, restricted=inside)
 

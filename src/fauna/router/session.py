@@ -287,7 +287,7 @@ class ClientStatements:
     def asked(self, counter: str, times: int = 1) -> None:
         """Likewise a client's commands.  counter: `ASKED` for texts, else that of executions."""
         self.session.status_counters[counter] += times
-        self.session.node.sessions.counters.questions += times
+        self.session.instance.sessions.counters.questions += times
 
     def go_there(self) -> None:
         """The server is about to answer.  Whoever stops the session then stops it there."""

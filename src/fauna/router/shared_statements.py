@@ -158,7 +158,7 @@ class SharedStatements:
 
     async def _set_global(self, text: str, names: Sequence[str]) -> Forward:
         """This node has it, then all others."""
-        variables = self._session.node.variables
+        variables = self._session.instance.variables
         before = dict(variables.values)
         await asyncio.to_thread(self._session.execute, text, inline=False)
         if not variables.values["local_infile"]:  # the servers would go on with it

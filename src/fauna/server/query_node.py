@@ -34,7 +34,7 @@ from fauna.router.session import ClientStatements, Shared
 from fauna.server.standalone import Backend, first_start, prepare_process, start_web, told_ports
 from fauna.serving.ports import Ports
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
 from fauna.session.variables import SERVER_VERSION
@@ -73,32 +73,32 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
     """Serve until SIGTERM or SIGINT; 0 after a clean end."""
     prepare_process(settings)
     with contextlib.closing(Ports.take(settings)) as ports:
-        node = Node.open(settings.data, settings)
+        instance = Instance.open(settings.data, settings)
         try:
-            uvloop.run(_serve(node, settings, ports, coordinator, name, tls))
+            uvloop.run(_serve(instance, settings, ports, coordinator, name, tls))
         finally:
-            node.close()
+            instance.close()
     return 0
 
 
 async def _serve(
-    node: Node, settings: Settings, ports: Ports, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None
+    instance: Instance, settings: Settings, ports: Ports, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None
 ) -> None:
     primary = Primary(coordinator)
     await primary.start()
     pool = Pool(primary, name, tls, SHARED_MAX, WAIT_S)
     control = Control(pool)
-    accounts = GroupAccounts(control, node.accounts)
+    accounts = GroupAccounts(control, instance.accounts)
     await accounts.start()
-    globals_ = GroupSettings(control, node.variables)
+    globals_ = GroupSettings(control, instance.variables)
     await globals_.start()
-    await asyncio.to_thread(first_start, node, settings)
-    definitions = Definitions(node, control.ask_from_thread)
+    await asyncio.to_thread(first_start, instance, settings)
+    definitions = Definitions(instance, control.ask_from_thread)
     await asyncio.to_thread(definitions.start)
-    kills = Kills(control, node.sessions)
+    kills = Kills(control, instance.sessions)
     await kills.start(name)
     replicas = Replicas(primary, pool, control, name, tls)
-    status = PrimaryStatus(control, node.sessions.counters)
+    status = PrimaryStatus(control, instance.sessions.counters)
     shared = Shared(Routes(), definitions, globals_, kills, replicas, RowViews(control), status)
 
     def commands_of(connection: Connection, session: Session, capabilities: int) -> RelayedCommands:
@@ -109,10 +109,10 @@ async def _serve(
         session = backend.open_session(client)
         return RelayedSession(session, ClientStatements(session, ServerSession(pool, CAPABILITIES), shared))
 
-    backend = _Backend(node)
+    backend = _Backend(instance)
     server = WireServer(backend, settings, commands_of, kills.ids)
     await server.start(ports.mysql)
-    node.read_certificate = server.keys.tls.renew
+    instance.read_certificate = server.keys.tls.renew
     web = await start_web(backend, settings, server, ports.https, open_session) if ports.https is not None else None
     stopping = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):

@@ -33,7 +33,7 @@ from fauna.serving.memory import allow_deep_calls, give_back_large_blocks
 from fauna.serving.ports import Port, Ports
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.long_planning import supervise_planning
 from fauna.session.privileges.account_rules import is_expired, refusal
 from fauna.session.privileges.visible_changes import VisibleChanges
@@ -55,36 +55,36 @@ log = logging.getLogger("fauna")
 class Backend:
     """The node as the front doors see it (`wire.backend`, `web.server`)."""
 
-    def __init__(self, node: Node) -> None:
-        self._node = node
+    def __init__(self, instance: Instance) -> None:
+        self._instance = instance
         self.server_version = SERVER_VERSION
-        self.counters: Counters = node.sessions.counters
-        self.known_passwords: KnownPasswords = node.accounts.known
-        self.login_delays: LoginDelays = node.accounts.delays
+        self.counters: Counters = instance.sessions.counters
+        self.known_passwords: KnownPasswords = instance.accounts.known
+        self.login_delays: LoginDelays = instance.accounts.delays
 
     def variables(self) -> Mapping[str, Any]:
         """Return the current values of the global variables."""
-        return self._node.variables.values
+        return self._instance.variables.values
 
     @property
     def files_per_snapshot(self) -> int:
         """Open files that a client's snapshot may need: of each shard the file and its log."""
-        return 2 * len(self._node.storage.shards)
+        return 2 * len(self._instance.storage.shards)
 
     def look_up(self, user: str, host: str) -> Coroutine[Any, Any, None] | None:
         """To be awaited before `account` is asked, where any account's host is a name: whose, its time does not tell."""
-        accounts = self._node.accounts
+        accounts = self._instance.accounts
         if host == LOCALHOST or not accounts.acl.names_hosts or accounts.host_names.is_known(host):
             return None
         return accounts.host_names.learn(host)
 
     def account(self, user: str, host: str) -> StoredAccount | None:
         """None for one without a password too: nobody can prove that it is his.  Errors 3955 and 4150 for a blocked one."""
-        accounts = self._node.accounts
+        accounts = self._instance.accounts
         found = accounts.find(user, host)
         if found is None or not found.authentication_string:
             return None
-        refused = accounts.blocked.refusal(accounts.acl, found, host, int(self._node.variables.values["max_password_errors"]))
+        refused = accounts.blocked.refusal(accounts.acl, found, host, int(self._instance.variables.values["max_password_errors"]))
         if refused is not None:
             self.refused(user, host, refused)
             raise refused
@@ -94,12 +94,12 @@ class Backend:
         """The error for who may not come in now, though he has proved who he is."""
         try:
             account = self._proved(client)
-            self._node.sessions.admission.admit(account, client, self._node.sessions.count_of(account.name))
-            session = Session(self._node, replace(client, account=account.name))
+            self._instance.sessions.admission.admit(account, client, self._instance.sessions.count_of(account.name))
+            session = Session(self._instance, replace(client, account=account.name))
         except SqlError as problem:
             self.refused(client.user, client.host, problem)
             raise
-        self._node.audit.connected(client.user, client.host, client.connection_id)
+        self._instance.audit.connected(client.user, client.host, client.connection_id)
         return session
 
     def must_admit(self, client: ClientInfo) -> None:
@@ -110,8 +110,8 @@ class Backend:
 
     def must_read_changes(self, user: str, host: str, tables: Sequence[str]) -> None:
         """Asked again and again while they are streamed."""
-        acl = self._node.accounts.acl
-        account = self._node.accounts.find(user, host)
+        acl = self._instance.accounts.acl
+        account = self._instance.accounts.find(user, host)
         if account is None:
             raise error("ACCESS_DENIED", user, host, "YES")
         if is_expired(account.document.options):
@@ -121,7 +121,7 @@ class Backend:
 
     def _proved(self, client: ClientInfo) -> StoredAccount:
         """Error 1045 when the account has gone since the client proved that it is his."""
-        accounts = self._node.accounts
+        accounts = self._instance.accounts
         found = accounts.acl.accounts.get(client.account) if client.account else accounts.find(client.user, client.host)
         if found is None:
             raise error("ACCESS_DENIED", client.user, client.host, "YES")
@@ -129,15 +129,15 @@ class Backend:
 
     def came(self, user: str, host: str) -> None:
         """Somebody reads a change stream over HTTPS."""
-        self._node.audit.connected(user, host, 0)
+        self._instance.audit.connected(user, host, 0)
 
     def refused(self, user: str, host: str, problem: SqlError) -> None:
         """Somebody could not log in."""
-        self._node.audit.refused(user, host, problem.errno)
+        self._instance.audit.refused(user, host, problem.errno)
 
     def change_source(self, user: str, host: str) -> VisibleChanges | None:
-        chain = self._node.chain
-        return VisibleChanges(self._node, chain.changes, user, host) if chain is not None else None
+        chain = self._instance.chain
+        return VisibleChanges(self._instance, chain.changes, user, host) if chain is not None else None
 
 
 def serve(settings: Settings) -> int:
@@ -145,14 +145,14 @@ def serve(settings: Settings) -> int:
     prepare_process(settings)
     # The ports come first: a start that failed for them would have made a password and shown it, once.
     with room_to_start(settings.data), contextlib.closing(Ports.take(settings)) as ports:
-        node = Node.open(settings.data, settings)
+        instance = Instance.open(settings.data, settings)
         try:
-            first_start(node, settings)
-            EventScheduler(node)
+            first_start(instance, settings)
+            EventScheduler(instance)
         except BaseException:
-            node.close()
+            instance.close()
             raise
-        return serve_node(node, settings, ports)
+        return serve_instance(instance, settings, ports)
 
 
 def follow(settings: Settings, address: Address) -> int:
@@ -166,14 +166,14 @@ def follow(settings: Settings, address: Address) -> int:
         directory = open_directory(settings.data, settings.key)
         try:
             begin(directory, settings, address)
-            node = Node(directory, settings, follows=True)
-            node.follow(address)
+            instance = Instance(directory, settings, follows=True)
+            instance.follow(address)
         except BaseException:
             if made and [each.name for each in settings.data.iterdir()] == [LOCK_FILE]:
                 shutil.rmtree(settings.data)
             directory.close()
             raise
-        return serve_node(node, settings, ports)
+        return serve_instance(instance, settings, ports)
 
 
 def prepare_process(settings: Settings) -> None:
@@ -186,22 +186,22 @@ def prepare_process(settings: Settings) -> None:
     sys.setswitchinterval(0.0005)
 
 
-def serve_node(node: Node, settings: Settings, ports: Ports) -> int:
+def serve_instance(instance: Instance, settings: Settings, ports: Ports) -> int:
     """Serve an open node on `ports` until SIGTERM or SIGINT, and close it; 0 after a clean end, 1 when it had to end."""
     supervise_planning()
     failed: list[bool] = []
     try:
-        uvloop.run(_serve(node, settings, ports, failed))
+        uvloop.run(_serve(instance, settings, ports, failed))
     finally:
-        node.close()
+        instance.close()
     return 1 if failed else 0
 
 
-def first_start(node: Node, settings: Settings) -> None:
+def first_start(instance: Instance, settings: Settings) -> None:
     password = settings.root_password
-    if node.accounts.names:
+    if instance.accounts.names:
         if password:
-            node.accounts.recall_password("root", "%", password)
+            instance.accounts.recall_password("root", "%", password)
         return
     if not password:
         password = new_password()
@@ -210,17 +210,17 @@ def first_start(node: Node, settings: Settings) -> None:
             "(shown once; change it with SET PASSWORD, or set FAUNADB_ROOT_PASSWORD before the first start)",
             flush=True,
         )
-    node.accounts.set_password("root", "%", password)
+    instance.accounts.set_password("root", "%", password)
 
 
-async def _serve(node: Node, settings: Settings, ports: Ports, failed: list[bool]) -> None:
+async def _serve(instance: Instance, settings: Settings, ports: Ports, failed: list[bool]) -> None:
     """failed: gets an entry when the node itself ends the server."""
     from fauna.wire.server import WireServer
 
-    backend = Backend(node)
+    backend = Backend(instance)
     server = WireServer(backend, settings)
     await server.start(ports.mysql)
-    node.read_certificate = server.keys.tls.renew
+    instance.read_certificate = server.keys.tls.renew
     web = await start_web(backend, settings, server, ports.https, backend.open_session) if ports.https is not None else None
     where = told_ports(settings.host, server, web)
     stopping = asyncio.Event()
@@ -236,11 +236,11 @@ async def _serve(node: Node, settings: Settings, ports: Ports, failed: list[bool
     def stop_from_anywhere() -> None:
         loop.call_soon_threadsafe(stop)
 
-    if node.follower is not None:
-        node.follower.stop_serving = stop_from_anywhere
+    if instance.follower is not None:
+        instance.follower.stop_serving = stop_from_anywhere
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, data in {settings.data}", flush=True)
     await stopping.wait()
-    node.storage.growth.close()  # who waits for blocks is answered now
+    instance.storage.growth.close()  # who waits for blocks is answered now
     await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))
 
 

@@ -55,7 +55,7 @@ def planned(
 def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None = ()) -> BindContext:
     """args: of the run that it is bound for; None when they are not known yet."""
     scope = session.current_scope()
-    past, by_row = session.node.past, session.statement.constants_by_row
+    past, by_row = session.instance.past, session.statement.constants_by_row
     settings = scope.settings
     postponed = args is None and (settings.safe_updates or settings.max_join_size is not None)
     if postponed:  # PREPARE succeeds; each EXECUTE is checked
@@ -74,7 +74,7 @@ def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None
         volatile=by_row or postponed,
         policies=RowPolicies(session.security.reader()),
         row_count=partial(_ESTIMATED_ROWS, session),
-        program=session.node.functions.by_name,
+        program=session.instance.functions.by_name,
         evaluate=partial(_CONSTANT_VALUE, session),
     )
 

@@ -38,7 +38,7 @@ def plan_key(session: State) -> int:
 def plan_of(session: State, normalized: Normalized, parsed: Parsed | None) -> Plan:
     """A kept one, if one serves the text.  parsed: its syntax tree, if it is known already."""
     plan: Plan | None = None
-    plans, key = session.node.plans, plan_key(session)
+    plans, key = session.instance.plans, plan_key(session)
     if not session.statement.wide:  # else it needs a plan of its own kind
         plan = plans.find(normalized.digest, key, normalized)
         if plan is not None:
@@ -53,7 +53,7 @@ def plan_of(session: State, normalized: Normalized, parsed: Parsed | None) -> Pl
 
 
 def _bound(session: State, normalized: Normalized, parsed: Parsed | None = None) -> Plan:
-    plans, key = session.node.plans, plan_key(session)
+    plans, key = session.instance.plans, plan_key(session)
     if parsed is None:
         parsed = scanned(session, plans.texts.parse, normalized.text, session.scope.flags)
     literals = normalized.literals if normalized.rows == 1 and not normalized.more else _rows(normalized)[0]
@@ -96,7 +96,7 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
     """Rows of one shape share a plan.  Raises TogetherOnly when the rows do not go by plans of their own."""
     segments = [normalized, *normalized.more]
     found: list[tuple[InsertPlan, list[tuple[Any, ...]]]] = []
-    statement, plans, key = session.statement, session.node.plans, session.scope.key
+    statement, plans, key = session.statement, session.instance.plans, session.scope.key
     statement.times = []
     for segment in segments:
         rows = _rows(segment)

@@ -35,7 +35,7 @@ class EmbeddedShards:
         self._session: Final = session
         self._user: Final = f"{session.client.user}@{session.client.host}"
         self._row_run = point_writes.RowRun(
-            session.supply, session.node.numbers.auto_increments, session.must_be_current, session.diagnostics.context,
+            session.supply, session.instance.numbers.auto_increments, session.must_be_current, session.diagnostics.context,
             found_rows=session.client.found_rows,
         )  # fmt: skip
 
@@ -272,4 +272,4 @@ def _rows(
         read, read_past = _keeping(session, states, read), _keeping(session, states, read_past)
     context = session.diagnostics.context
     run = scatter_gather.Run(read, args, session.supply, context, session.watch, locking, session.statement.noted, read_past)
-    return scatter_gather.rows_of(session.node.means, step, run, done)
+    return scatter_gather.rows_of(session.instance.means, step, run, done)

@@ -76,7 +76,7 @@ def failed(
         context.muted = False
         if not context.warnings or context.warnings[-1].message != problem.message:
             context.warn_error(problem, "Error")
-    if session.node.audit.rules.on:
+    if session.instance.audit.rules.on:
         hooks.failed(session, problem)
     return problem
 

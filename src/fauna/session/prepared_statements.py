@@ -56,11 +56,11 @@ class PreparedStatements:
 
     def _counted(self, text: str, number: int) -> PreparedStatement:
         session = self._session
-        session.node.sessions.prepared_count.one_more(session.variables.get("max_prepared_stmt_count"))
+        session.instance.sessions.prepared_count.one_more(session.variables.get("max_prepared_stmt_count"))
         try:
             return self._parse(text, number)
         except BaseException:
-            session.node.sessions.prepared_count.fewer(1)
+            session.instance.sessions.prepared_count.fewer(1)
             raise
 
     def _parse(self, text: str, number: int) -> PreparedStatement:
@@ -156,10 +156,10 @@ class PreparedStatements:
 
     def close(self, statement_id: int) -> None:
         if self._by_id.pop(statement_id, None) is not None:
-            self._session.node.sessions.prepared_count.fewer(1)
+            self._session.instance.sessions.prepared_count.fewer(1)
 
     def clear(self) -> None:
-        self._session.node.sessions.prepared_count.fewer(len(self._by_id) + len(self._by_name))
+        self._session.instance.sessions.prepared_count.fewer(len(self._by_id) + len(self._by_name))
         self._by_id.clear()
         self._by_name.clear()
 
@@ -180,4 +180,4 @@ class PreparedStatements:
     def drop(self, name: str) -> None:
         self.must_named(name, "DEALLOCATE PREPARE")
         del self._by_name[name.lower()]
-        self._session.node.sessions.prepared_count.fewer(1)
+        self._session.instance.sessions.prepared_count.fewer(1)

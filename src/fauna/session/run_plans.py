@@ -110,7 +110,7 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
             rows = session.executor.read(None, step, statement, args, (), inline=inline)
         else:
             params = statement.params.build(args, session.supply)
-            rows = session.node.means.without_tables.query(statement.sql, params, inline=inline, watch=session.watch)
+            rows = session.instance.means.without_tables.query(statement.sql, params, inline=inline, watch=session.watch)
     else:
         rows = _in_transaction(session, transaction, plan, statement, step, args)
     if plan.count is not None:
@@ -445,14 +445,14 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
     return Run(
         transaction,
         session.scope.slots.shards,
-        session.node.numbers.row_ids,
+        session.instance.numbers.row_ids,
         partial(reading.read_for_write, session, transaction),
         session.supply,
         context,
-        session.node.numbers.auto_increments,
+        session.instance.numbers.auto_increments,
         lambda problem, table, row, columns: explain(session, problem, table, row, columns),
         session.must_be_current,
-        session.node.secrets.find,
+        session.instance.secrets.find,
         session.client.found_rows,
         "NO_AUTO_VALUE_ON_ZERO" in values["sql_mode"],
         session.statement.inline,
@@ -509,10 +509,10 @@ def _shown(session: State, table: Table, column: Column, value: Stored) -> Store
     if not column.is_deterministic or value is None:
         return value
     name = table.secret_name(column)
-    if session.node.secrets.find(value, name) != value:
+    if session.instance.secrets.find(value, name) != value:
         return value
     seen = session.security.may_decrypt(table.schema, table.name, column.name)
-    return session.node.secrets.decrypt(value, name) if seen else None
+    return session.instance.secrets.decrypt(value, name) if seen else None
 
 
 def _key_value(session: State, table: Table, name: str, given: dict[str, Stored]) -> Stored:

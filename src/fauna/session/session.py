@@ -67,7 +67,7 @@ from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sqltypes import MustMove, MustWait, ResultColumn, SqlType, Stored
 
 if TYPE_CHECKING:
-    from fauna.session.instance.instance import Node
+    from fauna.session.instance.instance import Instance
 
 INLINE_ROWS_MAX = 16
 REPLANS_MAX = 8
@@ -86,8 +86,8 @@ _NORMALIZED = ("select", "insert", "update", "delete", "replace", "with", "(")
 class Session(State):
     """One client.  One thread at a time, `interrupt` excepted."""
 
-    def __init__(self, node: Node, client: ClientInfo) -> None:
-        super().__init__(node, client)
+    def __init__(self, instance: Instance, client: ClientInfo) -> None:
+        super().__init__(instance, client)
         self.executor = EmbeddedShards(self)
         self.security.may_decrypt = partial(may_decrypt, self)
         self.named = self.prepared = PreparedStatements(self)
@@ -96,7 +96,7 @@ class Session(State):
         self.called_again = False  # with the statement that it was called with last
         if client.database:
             self.use(client.database)
-        node.sessions.opened(self)
+        instance.sessions.opened(self)
 
     def answer_in(self, forms: PacketForms) -> None:
         """Queries may be answered in packets (`Result.packets`) from now on."""
@@ -132,10 +132,10 @@ class Session(State):
                     return self._run_listed(*listed)
             normalized = normalize(text, scope.flags) if len(text) <= LONG_CHARACTERS else scanned(self, normalize, text, scope.flags)
             try:
-                plan = self.node.plans.find(normalized.digest, scope.key, normalized) if normalized is not None else None
+                plan = self.instance.plans.find(normalized.digest, scope.key, normalized) if normalized is not None else None
                 if normalized is not None and plan is not None:
                     return self._run_normalized(normalized, None, plan)
-                if normalized is not None and self.node.plans.find_past(normalized.digest, scope.key):
+                if normalized is not None and self.instance.plans.find_past(normalized.digest, scope.key):
                     return self._run_normalized(normalized)
                 return self._run_text(text, normalized)
             except UnicodeEncodeError:  # a string holds bytes that are no characters: it is a byte string then, in no kept plan
@@ -233,7 +233,7 @@ class Session(State):
         inline = self.statement.inline
         if inline and len(text) > PLANNED_INLINE_CHARACTERS_MAX:
             raise MustMove
-        texts, flags = self.node.plans.texts, self.scope.flags
+        texts, flags = self.instance.plans.texts, self.scope.flags
         if normalized is not None and normalized.text[:7].lower().startswith(_NORMALIZED):
             if normalized.rows > 1 or normalized.more:
                 return self._run_rows(normalized)
@@ -512,7 +512,7 @@ class Session(State):
         return tuple(c for c in plan.columns if matches(c.name))
 
     def statistics(self) -> str:
-        return self.node.sessions.statistics()
+        return self.instance.sessions.statistics()
 
     def debug(self) -> None:
         """COM_DEBUG: nothing is written to the log, which tells what goes wrong anyway."""
@@ -552,9 +552,9 @@ class Session(State):
         self.table_locks.forget(self.client.connection_id)
         change_streams.close(self)
         run_ddl.drop_temporaries(self)
-        self.node.sessions.closed(self)
+        self.instance.sessions.closed(self)
         if self.client.account is not None:
-            self.node.audit.disconnected(self.client.user, self.client.host, self.client.connection_id)
+            self.instance.audit.disconnected(self.client.user, self.client.host, self.client.connection_id)
         user_locks.LOCKS.release_all(self.client.connection_id)
 
 

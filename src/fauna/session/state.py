@@ -50,7 +50,7 @@ from fauna.sql.functions.settings import FunctionSettings
 from fauna.sqltypes import MustMove, SqlType, Stored
 
 if TYPE_CHECKING:
-    from fauna.session.instance.instance import Node
+    from fauna.session.instance.instance import Instance
 
 STATUS_IN_TRANSACTION = 0x0001
 STATUS_AUTOCOMMIT = 0x0002
@@ -84,20 +84,20 @@ class State:
     bodies       of routines and triggers, as it runs them
     """
 
-    def __init__(self, node: Node, client: ClientInfo) -> None:
-        self.node: Node = node
-        self.storage = node.storage
-        self.table_locks: TableLocks = node.table_locks
+    def __init__(self, instance: Instance, client: ClientInfo) -> None:
+        self.instance: Instance = instance
+        self.storage = instance.storage
+        self.table_locks: TableLocks = instance.table_locks
         self.client: ClientInfo = client
         self.security: SecurityContext = SecurityContext(
-            node.accounts, client, lambda: node.audit.rules.asks_of_rows(client.user)
+            instance.accounts, client, lambda: instance.audit.rules.asks_of_rows(client.user)
         )
         self.asked: native.Generation = native.generation()
-        self.watch = Watch(node.settings.max_statement_memory)
+        self.watch = Watch(instance.settings.max_statement_memory)
         self.status_counters: StatusCounters = StatusCounters()
         self.watch.waited = self.status_counters.waited_for_row
         self.watch.worked = self.status_counters.worked
-        self.hashes: Hashes = Hashes(node.means.hashing, leave_the_event_loop)
+        self.hashes: Hashes = Hashes(instance.means.hashing, leave_the_event_loop)
         self.killed = False
         self.database: str | None = None
         self.temporaries = TemporaryTables()
@@ -124,14 +124,14 @@ class State:
     def forget(self) -> None:
         """What a client can set is as it is at the start; its transaction must be over."""
         client = self.client
-        self.variables: SessionVariables = SessionVariables(self.node.variables)
+        self.variables: SessionVariables = SessionVariables(self.instance.variables)
         self.variables.values["pseudo_thread_id"] = client.connection_id
         self.variables.speak(client.charset_collation_id)
         most_s = self.security.begin()
         if most_s:
             self.variables.values["max_statement_time"] = most_s
         self.refresh_privileges()
-        self.sequences: SessionSequences = SessionSequences(self.node.numbers.sequences)
+        self.sequences: SessionSequences = SessionSequences(self.instance.numbers.sequences)
         user = f"{client.user}@{client.host}"
         self.transactions = Transactions(self.storage, user, self.variables, self.watch, self._transaction_ended)
 
@@ -196,7 +196,7 @@ class State:
         self.diagnostics.reusable = None
         self.scope = PlanScope(
             settings,
-            self.node.plans.scope_key((settings, catalog.version, slots.version, own, self.node.functions.version)),
+            self.instance.plans.scope_key((settings, catalog.version, slots.version, own, self.instance.functions.version)),
             catalog,
             slots,
             slots is not catalog.slots,

@@ -75,7 +75,7 @@ class SessionPastReader:
 
 def fate_of(session: State, then: Table, present: Catalog) -> Fate:
     """Find what has become of a table of the past.  MustMove if it was dropped, and the statement runs on the event loop."""
-    now, past = present_table(present, then), session.node.past
+    now, past = present_table(present, then), session.instance.past
     if now is not None or past is None:
         return Fate(now or then)
     if session.statement.inline:
@@ -87,7 +87,7 @@ def fate_of(session: State, then: Table, present: Catalog) -> Fate:
 
 def cached_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Stored], text: str = "") -> Plan | None:
     """The plan among these that was made for the catalogs of the times that the arguments come to."""
-    past = session.node.past
+    past = session.instance.past
     if past is None:
         return None
     for cached in kept:
@@ -108,7 +108,7 @@ def _states(moments: Sequence[Moment], times: Sequence[int | None]) -> list[tupl
 def must_be_kept(session: State, states: Sequence[tuple[int, int]]) -> None:
     """Error 1525 when retention has removed what tables were at some times (`Statement.past_states`).  Asked once rows are open,
     or have been read: then none of them was missing."""
-    past = session.node.past
+    past = session.instance.past
     for table, us in states:
         assert past is not None
         past.check_kept(table, us)

@@ -29,7 +29,7 @@ _UNDER_LOCK: Final = frozenset({
 
 def is_restricted(session: State) -> bool:
     """Tell whether a write has to be checked."""
-    return session.table_locks.active or bool(session.node.variables.values["read_only"])
+    return session.table_locks.active or bool(session.instance.variables.values["read_only"])
 
 
 def accesses(session: State, requirements: Iterable[RequiredPrivilege], *, writes: bool = False) -> dict[TableKey, bool]:
@@ -68,7 +68,7 @@ def check_statement(session: State, statement: ast.Statement, requirements: Iter
 
 def _check(session: State, wanted: dict[TableKey, bool]) -> None:
     writes = [key for key, written in wanted.items() if written]
-    if writes and session.node.variables.values["read_only"] and not session.transactions.within:
+    if writes and session.instance.variables.values["read_only"] and not session.transactions.within:
         if lacks(session, RequiredPrivilege("READ_ONLY ADMIN")):
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
     locks = session.table_locks

@@ -69,7 +69,7 @@ class Firing:
         source = ", ".join([f"?{i + 1} AS {each.physical}" for i, (each, _) in enumerate(known)])
         values = [value for _, value in known]
         sql = f"SELECT {text} FROM (SELECT {source})"
-        rows = list(session.node.means.without_tables.query(sql, values, inline=False, watch=session.watch))
+        rows = list(session.instance.means.without_tables.query(sql, values, inline=False, watch=session.watch))
         return held(rows[0][0])
 
 
@@ -99,7 +99,7 @@ def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linke
 
 def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Body) -> None:
     """Who has made it may still have triggers on the table, and use the columns that this one does."""
-    acl = session.node.accounts.acl
+    acl = session.instance.accounts.acl
     must_exist(acl, trigger.definer)
     granted_privileges = acl.definer_privileges(trigger.definer)
     if granted_privileges is None:

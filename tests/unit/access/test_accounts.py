@@ -13,7 +13,7 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.access.stored_documents import load
 from fauna.errors import SqlError, StartError
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from tests.unit.session.running import run_on
 
@@ -27,14 +27,14 @@ def directory(tmp_path: Path) -> Path:
 
 
 @pytest.fixture
-def node(directory: Path) -> Iterator[Node]:
-    node = Node.open(directory)
+def node(directory: Path) -> Iterator[Instance]:
+    node = Instance.open(directory)
     node.accounts.set_password("root", "%", "secret")
     yield node
     node.close()
 
 
-def session_of(node: Node, user: str | None = None) -> Session:
+def session_of(node: Instance, user: str | None = None) -> Session:
     account = Name(user, "%") if user is not None else None
     return Session(node, ClientInfo(len(node.sessions) + 1, user or "root", "localhost", None, account=account))
 
@@ -48,12 +48,12 @@ def run(session: Session, *texts: str) -> None:
         run_on(session, text)
 
 
-def test_a_root_of_a_first_start_holds_everything_and_nothing_is_written_of_it(node: Node) -> None:
+def test_a_root_of_a_first_start_holds_everything_and_nothing_is_written_of_it(node: Instance) -> None:
     assert session_of(node, "root").security.granted_privileges is None
     assert not list(node.storage.shards[0].autocommit_query("SELECT * FROM catalog_entries", (), inline=False))
 
 
-def test_all_are_there_after_a_restart(node: Node, directory: Path) -> None:
+def test_all_are_there_after_a_restart(node: Instance, directory: Path) -> None:
     run(
         session_of(node),
         "CREATE DATABASE shop", "CREATE TABLE shop.t (a INT, b INT)", "CREATE PROCEDURE shop.p() SELECT 1",
@@ -64,12 +64,12 @@ def test_all_are_there_after_a_restart(node: Node, directory: Path) -> None:
     )  # fmt: skip
     before = node.accounts.acl
     node.close()
-    again = Node.open(directory)
+    again = Instance.open(directory)
     assert again.accounts.acl == before
     again.close()
 
 
-def test_a_program_that_knows_no_rights_refuses_the_database(node: Node) -> None:
+def test_a_program_that_knows_no_rights_refuses_the_database(node: Instance) -> None:
     run(session_of(node), "CREATE USER ann IDENTIFIED BY 'x'")
     (definition,) = next(
         iter(node.storage.shards[0].autocommit_query("SELECT definition FROM catalog_entries", (), inline=False))
@@ -84,7 +84,7 @@ def test_a_newer_document_is_refused() -> None:
         load([("role", "readers", "", '{"format": 999}')])
 
 
-def test_an_open_session_may_at_once_what_is_granted_and_no_more_what_is_revoked(node: Node) -> None:
+def test_an_open_session_may_at_once_what_is_granted_and_no_more_what_is_revoked(node: Instance) -> None:
     root = session_of(node, "root")
     run(root, "CREATE DATABASE shop", "CREATE TABLE shop.t (a INT)", "CREATE USER ann IDENTIFIED BY 'x'", "CREATE ROLE writers")
     ann = session_of(node, "ann")
@@ -101,7 +101,7 @@ def test_an_open_session_may_at_once_what_is_granted_and_no_more_what_is_revoked
     assert lacks(ann, READ) and lacks(ann, RequiredPrivilege("DELETE", "shop", "t"))
 
 
-def test_a_session_has_its_default_role_from_the_start(node: Node) -> None:
+def test_a_session_has_its_default_role_from_the_start(node: Instance) -> None:
     run(
         session_of(node), "CREATE USER ann IDENTIFIED BY 'x'", "CREATE ROLE writers", "GRANT INSERT ON *.* TO writers",
         "GRANT writers TO ann", "SET DEFAULT ROLE writers FOR ann",
@@ -130,7 +130,7 @@ def test_a_session_has_its_default_role_from_the_start(node: Node) -> None:
         "DROP ROLE readers, nothing",
     ],
 )
-def test_a_statement_that_fails_for_one_account_changes_none(node: Node, text: str) -> None:
+def test_a_statement_that_fails_for_one_account_changes_none(node: Instance, text: str) -> None:
     root = session_of(node)
     run(root, "CREATE USER ann IDENTIFIED BY 'x'", "GRANT SELECT ON shop.* TO ann", "CREATE ROLE readers")
     before = node.accounts.acl
@@ -141,7 +141,7 @@ def test_a_statement_that_fails_for_one_account_changes_none(node: Node, text: s
     assert node.accounts.acl == before
 
 
-def test_nobody_grants_what_he_does_not_hold_with_grant_option(node: Node) -> None:
+def test_nobody_grants_what_he_does_not_hold_with_grant_option(node: Instance) -> None:
     root = session_of(node, "root")
     run(root, "CREATE DATABASE shop", "CREATE TABLE shop.t (a INT)", "CREATE USER ann IDENTIFIED BY 'x', bea IDENTIFIED BY 'x'")
     run(root, "GRANT SELECT ON shop.* TO ann", "GRANT UPDATE ON shop.t TO ann WITH GRANT OPTION", "CREATE ROLE readers")

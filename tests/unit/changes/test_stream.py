@@ -14,7 +14,7 @@ import pytest
 from fauna import database
 from fauna.changes.reader import ChangeReader
 from fauna.client.database import Database
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 from tests.server.mirror import Mirror, selected
 
@@ -28,8 +28,8 @@ def db(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Database]:
         yield connection
 
 
-def node_of(db: Database) -> Node:
-    node: Node = db._link._session.node  # type: ignore[attr-defined]
+def node_of(db: Database) -> Instance:
+    node: Instance = db._link._session.instance  # type: ignore[attr-defined]
     return node
 
 

@@ -24,7 +24,7 @@ from fauna.shard.reading_blocks import DoesNotFit
 from fauna.shard.shard import locked
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.shard.sqlite.chain.replay import Applying
-from fauna.shard.sqlite.shard import NodeParts, SqliteShard
+from fauna.shard.sqlite.shard import InstanceParts, SqliteShard
 from fauna.ticket import OneShot
 from fauna.txn.commit_notifier import Growth
 
@@ -41,7 +41,7 @@ class Shards:
         self.shards = [self.open(number) for number in range(count)]
 
     def open(self, number: int) -> SqliteShard:
-        shard = SqliteShard(self.directory, number, node=NodeParts(WaitGraph(), self.clock), threads=False)
+        shard = SqliteShard(self.directory, number, node=InstanceParts(WaitGraph(), self.clock), threads=False)
         identify(shard, DATABASE, number)
         return shard
 

@@ -41,7 +41,7 @@ def test_a_move_beside_definitions(tmp_path: Path, caplog: pytest.LogCaptureFixt
         db.execute_many("INSERT INTO kept VALUES (%s, %s)", [(n, "x") for n in range(1000)])
         thread = threading.Thread(target=define)
         thread.start()
-        states, mover = set(), db._link._session.node.mover  # type: ignore[attr-defined]
+        states, mover = set(), db._link._session.instance.mover  # type: ignore[attr-defined]
         try:
             for slots, shard in (("0-1999", 1), ("6000-9999", 0)):
                 db.query("CALL fauna.shards_move(%s, %s)", (slots, shard))

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from fauna.router.backend.text_rows import Row
 from fauna.router.metadata.schema_tracker import LocalCatalog
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 
 DEFINITIONS = {
     "DATABASE `a_odd`": "CREATE DATABASE `a_odd` /*!40100 DEFAULT CHARACTER SET utf8mb4 COLLATE utf8mb4_of_the_future_ci */",
@@ -27,7 +27,7 @@ def ask(sql: str) -> list[Row]:
 
 
 def test_an_unknown_definition_stops_no_other(tmp_path: Path) -> None:
-    node = Node.open(tmp_path / "data")
+    node = Instance.open(tmp_path / "data")
     catalog = LocalCatalog(node, ask, lambda _: None, dict)
     try:
         for _ in range(2):  # the second time the databases exist

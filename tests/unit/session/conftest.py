@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from tests.unit.session.running import run_on
 
@@ -18,7 +18,7 @@ Open = Callable[[], Session]
 
 @pytest.fixture
 def open_session(tmp_path: Path) -> Iterator[Open]:
-    node = Node.open(tmp_path / "data")
+    node = Instance.open(tmp_path / "data")
     numbers = iter(range(1, 1000))
 
     def open_() -> Session:

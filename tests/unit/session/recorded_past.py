@@ -14,7 +14,7 @@ from fauna.catalog.sqlite.columns import ROWID, collate_clause, storage_class
 from fauna.errors import error
 from fauna.execute.engine import configure
 from fauna.session.as_of import microseconds
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sql.convert.timestamp import timestamp_to_utc
@@ -55,8 +55,8 @@ def names_of(table: Table) -> tuple[str, ...]:
 class RecordedPast:
     """In the place of `txn.history.Past`.  behind: `is_ready` says no until `catch_up` has been called."""
 
-    def __init__(self, node: Node) -> None:
-        self.node = node
+    def __init__(self, node: Instance) -> None:
+        self.instance = node
         self.behind = False
         self.caught_up: list[int] = []
         self._catalogs: list[tuple[int, Catalog]] = []
@@ -89,7 +89,7 @@ class RecordedPast:
     def record(self, time: str) -> None:
         """What has been committed since the last time was committed at that time."""
         now = us(time)
-        catalog = self.node.storage.catalog
+        catalog = self.instance.storage.catalog
         if not self._catalogs or self._catalogs[-1][1].version != catalog.version:
             self._catalogs.append((now, catalog))
         live = {table.id: table for table in catalog.tables()}
@@ -122,7 +122,7 @@ class RecordedPast:
         name = layout.table
         rows = []
         if current:
-            rows = list(self.node.storage.shards[number].autocommit_query(f"SELECT {names} FROM t{table_id}", (), inline=False))
+            rows = list(self.instance.storage.shards[number].autocommit_query(f"SELECT {names} FROM t{table_id}", (), inline=False))
         kept = list(file.execute(f"SELECT {names}, rowid FROM {name} WHERE row_end = {FOREVER}"))
         for *values, rowid in kept:
             if tuple(values) not in rows:

@@ -13,7 +13,7 @@ from fauna.access.acl import Name
 from fauna.errors import SqlError
 from fauna.session.audit import table
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
@@ -22,21 +22,21 @@ from tests.unit.session.work import Meter, metered_node
 Open = Callable[[], Session]
 
 
-def connect(node: Node, number: int = 7) -> Session:
+def connect(node: Instance, number: int = 7) -> Session:
     node.accounts.set_password("root", "%", "x")
     return Session(node, ClientInfo(number, "root", "localhost", None, account=Name("root", "%")))
 
 
 @pytest.fixture(params=[1, 4])
-def node(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Node]:
+def node(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Instance]:
     settings = Settings(data=tmp_path / "data", shards=request.param, server_audit_logging=True, server_audit_events="QUERY")
-    node = Node.open(tmp_path / "data", settings)
+    node = Instance.open(tmp_path / "data", settings)
     yield node
     node.close()
 
 
 @pytest.fixture
-def session(node: Node) -> Session:
+def session(node: Instance) -> Session:
     session = connect(node)
     run_on(session, "CREATE DATABASE d")
     run_on(session, "USE d")
@@ -50,13 +50,13 @@ def rows(session: Session, text: str) -> list[tuple[Any, ...]]:
 
 def told(session: Session, like: str) -> list[tuple[Any, ...]]:
     """Text and outcome of the records whose text is like this, once all are written."""
-    session.node.audit._journal.flush()
+    session.instance.audit._journal.flush()
     return rows(session, f"SELECT statement, outcome FROM fauna.audit WHERE statement LIKE '{like}' ORDER BY id")
 
 
 def sealed_with(session: Session, text: str) -> bool:
     """Whether the statement's record is there before anything is written by the thread that does it later."""
-    session.node.audit.close()
+    session.instance.audit.close()
     run_on(session, text)
     return bool(rows(session, f"SELECT 1 FROM fauna.audit WHERE statement = '{text.replace(chr(39), chr(39) * 2)}'"))
 
@@ -90,15 +90,15 @@ def test_what_is_undone_leaves_the_trail_as_it_is(session: Session) -> None:
 
 def test_the_trail_waits_for_who_keeps_everybody_out(session: Session) -> None:
     """A transaction may be open, or prepared, for long: that is no reason not to start."""
-    other = connect(session.node, 8)
+    other = connect(session.instance, 8)
     run_on(other, "SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE")
     run_on(other, "BEGIN")
     run_on(other, "INSERT INTO d.t VALUES (5, 'x')")
-    session.node.audit._retention = "5 days"
+    session.instance.audit._retention = "5 days"
     run_on(session, "SET GLOBAL server_audit_events = 'CONNECT'")
     run_on(other, "COMMIT")
     assert told(session, "INSERT%") == [("INSERT INTO d.t VALUES (5, 'x')", "OK")]
-    found = table.find(session.node.storage.catalog)
+    found = table.find(session.instance.storage.catalog)
     assert found is not None and found.retention == "5 days"
 
 
@@ -154,10 +154,10 @@ def test_what_fails(session: Session) -> None:
 def test_old_records_go(session: Session) -> None:
     for number in range(5):
         run_on(session, f"INSERT INTO t VALUES ({number}, 'old')")
-    session.node.audit._retention = "1 second"
-    session.node.audit._journal.flush()
+    session.instance.audit._retention = "1 second"
+    session.instance.audit._journal.flush()
     time.sleep(1.1)
-    session.node.audit._tend()
+    session.instance.audit._tend()
     assert told(session, "INSERT%") == []
     time.sleep(1.1)
     pruned = rows(session, "CALL fauna.prune()")

@@ -34,17 +34,17 @@ def test_accounts_of_mysql_8(session: Session) -> None:
         "('localhost','root','Y','Y','Y','',0,'auth_socket','','N','N',NULL,NULL)",
     )
     assert grants(session, "ann") == ["GRANT SELECT ON *.* TO `ann`@`%`", "GRANT SELECT ON `shop`.* TO `ann`@`%`"]
-    found = session.node.accounts.find("ann", "10.0.0.1")
+    found = session.instance.accounts.find("ann", "10.0.0.1")
     assert found is not None and found.authentication_string == stored and found.document.options["ssl_type"] == 1
     assert grants(session, "root@localhost") == ["GRANT ALL PRIVILEGES ON *.* TO `root`@`localhost`"]
 
 
 def test_an_account_that_no_password_opens_shuts_nobody_out(session: Session) -> None:
-    session.node.accounts.set_password("root", "%", "secret")
+    session.instance.accounts.set_password("root", "%", "secret")
     document = '{"access":549755813887,"plugin":"mysql_native_password","authentication_string":"invalid","auth_or":[{},{"plugin":"unix_socket"}]}'
     run_on(session, f"REPLACE INTO mysql.global_priv VALUES ('localhost', 'root', '{document}')")
     assert rows(session, "SELECT host FROM mysql.user WHERE user = 'root' ORDER BY 1") == [("%",), ("localhost",)]
-    found = session.node.accounts.find("root", "localhost")
+    found = session.instance.accounts.find("root", "localhost")
     assert found is not None and found.host == "%"
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.conftest import rows
@@ -22,7 +22,7 @@ ROWS = """INSERT INTO t VALUES (1, 1, 'Ab', '{"n": "x", "m": "y"}', '2024-01-01 
 
 @pytest.fixture(params=[1, 4])
 def session(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Session]:
-    node = Node.open(tmp_path, Settings(data=tmp_path, shards=request.param))
+    node = Instance.open(tmp_path, Settings(data=tmp_path, shards=request.param))
     found = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
     for sql in ("CREATE DATABASE d", "USE d", TABLE, ROWS):
         run_on(found, sql)

@@ -8,7 +8,7 @@ import pytest
 
 from fauna.execute.table_sizes import COUNTED_MAX
 from fauna.result import Result
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from tests.unit.session.running import run_on
 from tests.unit.session.shards.test_shards import ask, connect
@@ -40,7 +40,7 @@ QUESTIONS = [
 
 
 @pytest.fixture(scope="module")
-def measured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Node, Meter, Session]]:
+def measured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Instance, Meter, Session]]:
     meter = Meter()
     with metered_node(tmp_path_factory.mktemp("node") / "data", meter) as node:
         session = connect(node)
@@ -55,7 +55,7 @@ def make(session: Session, first: int, last: int) -> None:
         run_on(session, f"CREATE TABLE t{number} (id INT PRIMARY KEY AUTO_INCREMENT, v INT CHECK (v > 0), KEY (v){parent})")
 
 
-def test_one_table_among_many(measured: tuple[Node, Meter, Session]) -> None:
+def test_one_table_among_many(measured: tuple[Instance, Meter, Session]) -> None:
     _, meter, session = measured
     costs = []
     for first, last in ((0, FEW), (FEW, MANY)):
@@ -68,7 +68,7 @@ def test_one_table_among_many(measured: tuple[Node, Meter, Session]) -> None:
         assert many.steps.total() <= few.steps.total() + 60, text
 
 
-def test_sizes_are_told_without_reading_the_table(measured: tuple[Node, Meter, Session]) -> None:
+def test_sizes_are_told_without_reading_the_table(measured: tuple[Instance, Meter, Session]) -> None:
     _, meter, session = measured
     run_on(session, "CREATE TABLE large (id INT PRIMARY KEY, filler VARCHAR(200), KEY (filler))")
     run_on(session, "INSERT INTO large SELECT seq * 3, REPEAT('x', 100) FROM (WITH RECURSIVE n AS (SELECT 1 AS seq UNION ALL "
@@ -84,7 +84,7 @@ def test_sizes_are_told_without_reading_the_table(measured: tuple[Node, Meter, S
     assert meter.of(lambda: ask(session, question)).steps.total() < COUNTED_MAX * 12
 
 
-def test_a_definition_costs_the_next_question_nothing(measured: tuple[Node, Meter, Session]) -> None:
+def test_a_definition_costs_the_next_question_nothing(measured: tuple[Instance, Meter, Session]) -> None:
     """A connection to the file would first parse all definitions again."""
     _, meter, session = measured
     for question in ("SELECT DATABASE()", f"SELECT COLUMN_NAME FROM information_schema.COLUMNS WHERE {HERE}"):
@@ -93,7 +93,7 @@ def test_a_definition_costs_the_next_question_nothing(measured: tuple[Node, Mete
         assert meter.of(lambda question=question: ask(session, question)).steps.total() < MANY, question  # type: ignore[misc]
 
 
-def test_a_column_that_is_not_looked_at_is_not_worked_out(measured: tuple[Node, Meter, Session]) -> None:
+def test_a_column_that_is_not_looked_at_is_not_worked_out(measured: tuple[Instance, Meter, Session]) -> None:
     _, meter, session = measured
     works = []
     for column in ("ENGINE", "AUTO_INCREMENT"):
@@ -103,7 +103,7 @@ def test_a_column_that_is_not_looked_at_is_not_worked_out(measured: tuple[Node, 
     assert works[0].calls * 2 < works[1].calls
 
 
-def test_a_system_variable_costs_one_plan_for_each_value(measured: tuple[Node, Meter, Session]) -> None:
+def test_a_system_variable_costs_one_plan_for_each_value(measured: tuple[Instance, Meter, Session]) -> None:
     _, meter, session = measured
 
     def asked() -> int:

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from fauna.txn.commit_gate import CommitGate
@@ -21,8 +21,8 @@ BEHIND_THE_GATE_BYTES_MAX = 4_000_000
 
 
 @pytest.fixture
-def node(tmp_path: Path) -> Iterator[Node]:
-    made = Node.open(tmp_path, Settings(data=tmp_path, shards=4))
+def node(tmp_path: Path) -> Iterator[Instance]:
+    made = Instance.open(tmp_path, Settings(data=tmp_path, shards=4))
     yield made
     made.close()
 
@@ -47,7 +47,7 @@ def behind_the_gate(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[int
     return found
 
 
-def connect(node: Node) -> Session:
+def connect(node: Instance) -> Session:
     session = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
     for statement in ("CREATE DATABASE large", "USE large", "CREATE TABLE b (id INT PRIMARY KEY, v LONGBLOB)"):
         run_on(session, statement)
@@ -55,7 +55,7 @@ def connect(node: Node) -> Session:
 
 
 @pytest.mark.parametrize("rows", [1, 4])
-def test_little_is_written_behind_the_gate(node: Node, behind_the_gate: list[int], rows: int) -> None:
+def test_little_is_written_behind_the_gate(node: Instance, behind_the_gate: list[int], rows: int) -> None:
     """One row is on one shard; four of 5 MB are on several, and prepared there first."""
     session = connect(node)
     behind_the_gate.clear()

@@ -9,7 +9,7 @@ import pytest
 
 from fauna.result import Result
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from fauna.sqltypes import MustMove
@@ -21,7 +21,7 @@ ROWS = [(1, 10, 1), (2, 20, LARGE), (3, 30, 1)]
 
 @pytest.fixture(params=[1, 4])
 def session(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Session]:
-    node = Node.open(tmp_path, Settings(data=tmp_path, shards=request.param))
+    node = Instance.open(tmp_path, Settings(data=tmp_path, shards=request.param))
     session = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
     for statement in (
         "CREATE DATABASE large",

@@ -4,7 +4,7 @@ import pytest
 
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from fauna.sqltypes import MustWait
@@ -15,7 +15,7 @@ ROWS = 5000  # a transaction that changes so many rows keeps the write locks of 
 
 @pytest.fixture(params=[1, 4], ids=["one shard", "four shards"])
 def sessions(request, tmp_path):
-    node = Node.open(tmp_path / "data", Settings(shards=request.param))
+    node = Instance.open(tmp_path / "data", Settings(shards=request.param))
     opened = [Session(node, ClientInfo(n, "root", "localhost", None, False, False, True, 45, {})) for n in (1, 2)]
     run_on(opened[0], "CREATE DATABASE d")
     for session in opened:

@@ -59,7 +59,7 @@ def test_who_must_know_his_password_to_change_it(open_session: Open) -> None:
 
 def let_in(session: Session, user: str, *passwords: str) -> list[str]:
     """Those that are the account's, in clear."""
-    node = session.node
+    node = session.instance
     authenticator = Authenticator(
         node.accounts.find, generate_private_key(65537, 2048), "caching_sha2_password", node.accounts.known
     )

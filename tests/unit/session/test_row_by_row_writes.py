@@ -15,7 +15,7 @@ import pytest
 
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
@@ -26,13 +26,13 @@ _NUMBERS = count(1)
 _REFUSED = (1205, 1213)
 
 
-def connect(node: Node, database: str | None = None) -> Session:
+def connect(node: Instance, database: str | None = None) -> Session:
     return Session(node, ClientInfo(next(_NUMBERS), "root", "localhost", database, False, False, True, 45, {}))
 
 
 @pytest.fixture
-def node(tmp_path: Path) -> Iterator[Node]:
-    made = Node.open(tmp_path / "data", Settings(data=tmp_path / "data", shards=4))
+def node(tmp_path: Path) -> Iterator[Instance]:
+    made = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data", shards=4))
     session = connect(made)
     run_on(session, "CREATE DATABASE d")
     run_on(session, "CREATE TABLE d.t (id INT PRIMARY KEY, n INT NOT NULL)")
@@ -42,7 +42,7 @@ def node(tmp_path: Path) -> Iterator[Node]:
 
 
 @pytest.mark.parametrize("level", ["REPEATABLE READ", "SERIALIZABLE"])
-def test_one_shard_after_the_other_once_it_has_written(node: Node, level: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_one_shard_after_the_other_once_it_has_written(node: Instance, level: str, monkeypatch: pytest.MonkeyPatch) -> None:
     session = connect(node, "d")
     at_once: list[object] = []
     submit = node.means.workers.submit
@@ -62,7 +62,7 @@ def test_one_shard_after_the_other_once_it_has_written(node: Node, level: str, m
 class Stress:
     """Clients that insert or update several rows at a time, and read over all shards."""
 
-    def __init__(self, node: Node, seed: int) -> None:
+    def __init__(self, node: Instance, seed: int) -> None:
         self._node = node
         self._seed = seed
         self._stopping = threading.Event()
@@ -124,7 +124,7 @@ def switching() -> Iterator[Callable[[float], None]]:
 
 @pytest.mark.parametrize("seconds", [3.0, pytest.param(120.0, marks=pytest.mark.long)])
 def test_no_lock_is_let_go_twice(
-    node: Node, seconds: float, switching: Callable[[float], None], caplog: pytest.LogCaptureFixture
+    node: Instance, seconds: float, switching: Callable[[float], None], caplog: pytest.LogCaptureFixture
 ) -> None:
     """Threads are switched so often that they meet where they seldom do."""
     switching(0.00001)

@@ -99,7 +99,7 @@ def test_every_kind_has_an_example() -> None:
 
 def test_which_kinds_end_the_transaction(open_session: Open) -> None:
     session, other = open_session(), open_session()
-    session.node.accounts.set_password("root", "%", "old")
+    session.instance.accounts.set_password("root", "%", "old")
     run(session, "CREATE TABLE probe (id INT AUTO_INCREMENT PRIMARY KEY)")
     run(session, "CREATE TABLE mark (id INT AUTO_INCREMENT PRIMARY KEY)")
     ended = {}
@@ -116,9 +116,9 @@ def test_which_kinds_end_the_transaction(open_session: Open) -> None:
 
 def test_which_kinds_a_follower_refuses(open_session: Open) -> None:
     session = open_session()
-    session.node.accounts.set_password("root", "%", "old")
+    session.instance.accounts.set_password("root", "%", "old")
     run(session, "CREATE TABLE probe (id INT AUTO_INCREMENT PRIMARY KEY)")
-    session.node.storage.read_only = True
+    session.instance.storage.read_only = True
     refused = {}
     for text in EXAMPLES:
         refused[text] = False
@@ -127,7 +127,7 @@ def test_which_kinds_a_follower_refuses(open_session: Open) -> None:
                 run(session, text)
             except SqlError as problem:
                 refused[text] = problem.errno == 1290
-    session.node.storage.read_only = False
+    session.instance.storage.read_only = False
     assert refused == {text: KINDS[type(parse(text))].writes for text in EXAMPLES}
 
 
@@ -141,7 +141,7 @@ FREE = {
 
 def test_who_has_been_granted_nothing_may_do_nothing_but_this(open_session: Open) -> None:
     root, somebody = open_session(), open_session()
-    root.node.accounts.set_password("root", "%", "old")
+    root.instance.accounts.set_password("root", "%", "old")
     for text in ("CREATE TABLE probe (id INT PRIMARY KEY)", "CREATE ROLE readers", "CREATE USER bea IDENTIFIED BY 'x'"):
         run(root, text)
     told = {}

@@ -10,7 +10,7 @@ import pytest
 
 from fauna.errors import SqlError
 from fauna.result import LocalInfile
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.sql.bind import statement
 from fauna.sqltypes import MustMove, varchar
@@ -22,14 +22,14 @@ Read = Callable[[str], Rows]
 
 
 @pytest.fixture(params=[1, 4])
-def node(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Node]:
+def node(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Instance]:
     made = opened(tmp_path / "data", request.param)
     yield made
     made.close()
 
 
 @pytest.fixture
-def session(node: Node) -> Session:
+def session(node: Instance) -> Session:
     made = connect(node)
     ask(made, "CREATE DATABASE shop")
     ask(made, "USE shop")

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from fauna.txn.statistics import StatisticsGatherer
@@ -22,7 +22,7 @@ SELECTIVE = "SELECT id FROM t WHERE owner IN (7, 8, 9) AND active = 1"
 
 @pytest.fixture(params=[1, 4])
 def session(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Session]:
-    node = Node.open(tmp_path, Settings(data=tmp_path, shards=request.param))
+    node = Instance.open(tmp_path, Settings(data=tmp_path, shards=request.param))
     found = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
     run_on(found, "CREATE DATABASE d")
     run_on(found, "USE d")
@@ -88,7 +88,7 @@ def test_a_flag_is_searched_for_its_rare_value_only(session: Session) -> None:
 def test_a_setting_turns_the_background_thread_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_on: bool) -> None:
     started = []
     monkeypatch.setattr(StatisticsGatherer, "start", lambda self: started.append(self))
-    with contextlib.closing(Node.open(tmp_path, Settings(data=tmp_path, innodb_stats_auto_recalc=is_on))) as node:
+    with contextlib.closing(Instance.open(tmp_path, Settings(data=tmp_path, innodb_stats_auto_recalc=is_on))) as node:
         session = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
         assert rows(session, "SELECT @@innodb_stats_auto_recalc") == [(int(is_on),)]
     assert bool(started) == is_on
@@ -96,7 +96,7 @@ def test_a_setting_turns_the_background_thread_off(tmp_path: Path, monkeypatch: 
 
 def test_the_background_thread_gathers_them(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, start_statistics_thread) -> None:
     monkeypatch.setattr(StatisticsGatherer, "start", start_statistics_thread)
-    node = Node.open(tmp_path)
+    node = Instance.open(tmp_path)
     try:
         session = Session(node, ClientInfo(1, "root", "localhost", None, False, False, True, 45, {}))
         run_on(session, "CREATE DATABASE d")

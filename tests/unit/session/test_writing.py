@@ -109,7 +109,7 @@ def test_who_waits_for_no_row_waits_while_the_log_is_started_over(session: Sessi
     run_on(session, "CREATE TABLE t (id INT PRIMARY KEY, a INT)")
     run_on(session, "INSERT INTO t VALUES (1, 1)")
     run_on(session, "SET innodb_lock_wait_timeout = 0")
-    queue = session.node.storage.shards[0].queue
+    queue = session.instance.storage.shards[0].queue
     assert queue.try_acquire()
     threading.Timer(0.3, queue.release).start()
     run_on(session, text)

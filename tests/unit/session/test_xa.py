@@ -15,7 +15,7 @@ import pytest
 from fauna.coordinator.protocol import Decision, Verdict
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from fauna.shard.shard import Isolation, Terms
@@ -29,7 +29,7 @@ BEFORE = [(n, 10) for n in range(ROWS)]
 AFTER = [(n, 11) for n in range(ROWS)]
 
 
-def connect(node: Node) -> Session:
+def connect(node: Instance) -> Session:
     return Session(node, ClientInfo(next(_NUMBERS), "root", "localhost", None, False, False, True, 45, {}))
 
 
@@ -47,8 +47,8 @@ def refused(session: Session, text: str) -> int:
 
 
 @pytest.fixture(params=[1, 4])
-def node(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Node]:
-    made = Node.open(tmp_path / "data", Settings(data=tmp_path / "data", shards=request.param))
+def node(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Instance]:
+    made = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data", shards=request.param))
     ask(
         connect(made), "CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY, v INT)",
         f"INSERT INTO d.t VALUES {', '.join(map(str, BEFORE))}",
@@ -57,33 +57,33 @@ def node(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Node]:
     made.close()
 
 
-def prepared(node: Node, *, change: str = "UPDATE d.t SET v = 11", xid: str = "'x', 'y', 7") -> Session:
+def prepared(node: Instance, *, change: str = "UPDATE d.t SET v = 11", xid: str = "'x', 'y', 7") -> Session:
     session = connect(node)
     ask(session, f"XA START {xid}", change, f"XA END {xid}", f"XA PREPARE {xid}")
     return session
 
 
-def rows(node: Node) -> list[tuple[Any, ...]]:
+def rows(node: Instance) -> list[tuple[Any, ...]]:
     return ask(connect(node), "SELECT * FROM d.t ORDER BY id")
 
 
 class Crash:
     """A copy of the node's directory, as a crash at this moment would leave it; `between` changes it before it is opened."""
 
-    def __init__(self, node: Node, tmp_path: Path) -> None:
+    def __init__(self, node: Instance, tmp_path: Path) -> None:
         self.path = tmp_path / f"crash-{next(_NUMBERS)}"
         shutil.copytree(node.storage.directory.path, self.path, ignore=shutil.ignore_patterns("LOCK"))
 
-    def opened(self) -> Node:
-        return Node.open(self.path, Settings(data=self.path))
+    def opened(self) -> Instance:
+        return Instance.open(self.path, Settings(data=self.path))
 
 
-def gtrids(node: Node) -> set[str]:
+def gtrids(node: Instance) -> set[str]:
     return {gtrid for shard in node.storage.shards for gtrid in shard.prepared.gtrids()}
 
 
 @pytest.mark.parametrize("commit", [True, False])
-def test_any_session_may_end_it_after_a_crash(node: Node, tmp_path: Path, commit: bool) -> None:
+def test_any_session_may_end_it_after_a_crash(node: Instance, tmp_path: Path, commit: bool) -> None:
     session = prepared(node)
     assert rows(node) == BEFORE
     crashed = Crash(node, tmp_path).opened()
@@ -108,7 +108,7 @@ def test_any_session_may_end_it_after_a_crash(node: Node, tmp_path: Path, commit
     assert rows(node) == BEFORE
 
 
-def test_the_longest_names(node: Node, tmp_path: Path) -> None:
+def test_the_longest_names(node: Instance, tmp_path: Path) -> None:
     xid = f"'{'g' * 64}', '{'b' * 64}', 2147483647"
     session = prepared(node, xid=xid)
     session.close()
@@ -120,22 +120,22 @@ def test_the_longest_names(node: Node, tmp_path: Path) -> None:
     crashed.close()
 
 
-def test_a_stop_and_a_start_leave_it(node: Node, tmp_path: Path) -> None:
+def test_a_stop_and_a_start_leave_it(node: Instance, tmp_path: Path) -> None:
     prepared(node)
     shards = len(node.storage.shards)
     node.close()
     for _ in range(2):
-        again = Node.open(tmp_path / "data", Settings(data=tmp_path / "data"))
+        again = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data"))
         assert len(again.storage.shards) == shards
         assert ask(connect(again), "XA RECOVER FORMAT='SQL'") == [(7, 1, 1, "'x','y',7")]
         again.close()
-    again = Node.open(tmp_path / "data", Settings(data=tmp_path / "data"))
+    again = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data"))
     ask(connect(again), "XA COMMIT 'x', 'y'")
     assert rows(again) == AFTER
     again.close()
 
 
-def test_a_crash_before_all_shards_were_prepared_rolls_it_back(node: Node, tmp_path: Path) -> None:
+def test_a_crash_before_all_shards_were_prepared_rolls_it_back(node: Instance, tmp_path: Path) -> None:
     prepared(node)
     (gtrid,) = gtrids(node)
     for lacking in range(len(node.storage.shards)):
@@ -158,7 +158,7 @@ def _remove_prepared(path: Path, shard: int, gtrid: str) -> None:
 
 
 @pytest.mark.parametrize("node", [4], indirect=True)
-def test_a_crash_after_the_decision_commits_it(node: Node, tmp_path: Path) -> None:
+def test_a_crash_after_the_decision_commits_it(node: Instance, tmp_path: Path) -> None:
     prepared(node)
     (gtrid,) = gtrids(node)
     name = read_name(gtrid)
@@ -173,7 +173,7 @@ def test_a_crash_after_the_decision_commits_it(node: Node, tmp_path: Path) -> No
     crashed.close()
 
 
-def test_what_is_locked_and_not_written_stays_locked(node: Node, tmp_path: Path) -> None:
+def test_what_is_locked_and_not_written_stays_locked(node: Instance, tmp_path: Path) -> None:
     """A parent row must stay until its child is there, also when the crash lies between."""
     ask(
         connect(node), "CREATE TABLE d.p (id INT PRIMARY KEY)",
@@ -190,7 +190,7 @@ def test_what_is_locked_and_not_written_stays_locked(node: Node, tmp_path: Path)
     crashed.close()
 
 
-def test_a_number_that_was_generated_is_not_given_again(node: Node, tmp_path: Path) -> None:
+def test_a_number_that_was_generated_is_not_given_again(node: Instance, tmp_path: Path) -> None:
     ask(connect(node), "CREATE TABLE d.a (id INT PRIMARY KEY AUTO_INCREMENT, v INT)", "INSERT INTO d.a (v) VALUES (1), (2)")
     prepared(node, change="INSERT INTO d.a (v) VALUES (3), (4), (5), (6)")
     crashed = Crash(node, tmp_path).opened()
@@ -201,7 +201,7 @@ def test_a_number_that_was_generated_is_not_given_again(node: Node, tmp_path: Pa
 
 
 @pytest.mark.parametrize("isolation", ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"])
-def test_isolation_levels(node: Node, tmp_path: Path, isolation: str) -> None:
+def test_isolation_levels(node: Instance, tmp_path: Path, isolation: str) -> None:
     session = connect(node)
     ask(session, f"SET SESSION TRANSACTION ISOLATION LEVEL {isolation}", "XA START 'i'", "SELECT SUM(v) FROM d.t",
         "UPDATE d.t SET v = v + 1 WHERE id = 1", "INSERT INTO d.t VALUES (100, 1)", "XA END 'i'", "XA PREPARE 'i'")  # fmt: skip
@@ -216,7 +216,7 @@ def test_isolation_levels(node: Node, tmp_path: Path, isolation: str) -> None:
 
 
 @pytest.mark.parametrize("node", [4], indirect=True)
-def test_what_a_crash_left_of_others_waits_for_one_that_has_the_shard(node: Node, tmp_path: Path) -> None:
+def test_what_a_crash_left_of_others_waits_for_one_that_has_the_shard(node: Instance, tmp_path: Path) -> None:
     """A decided transaction is finished when the SERIALIZABLE one that was prepared meanwhile is, and nobody sees half of it."""
     table = node.storage.catalog.relation("d", "t")
     for number, shard in enumerate(node.storage.shards):
@@ -239,7 +239,7 @@ def test_what_a_crash_left_of_others_waits_for_one_that_has_the_shard(node: Node
         shard.prepared.rollback("fauna-test-1")
 
 
-def test_a_session_that_goes_while_it_prepares_leaves_it_prepared(node: Node) -> None:
+def test_a_session_that_goes_while_it_prepares_leaves_it_prepared(node: Instance) -> None:
     session = connect(node)
     ask(session, "XA START 'g'", "UPDATE d.t SET v = 11", "XA END 'g'")
     xa = session.transactions
@@ -258,7 +258,7 @@ def test_a_session_that_goes_while_it_prepares_leaves_it_prepared(node: Node) ->
     assert rows(node) == AFTER
 
 
-def test_reset_and_close_leave_what_is_prepared_and_nothing_else(node: Node) -> None:
+def test_reset_and_close_leave_what_is_prepared_and_nothing_else(node: Instance) -> None:
     session = connect(node)
     ask(session, "XA START 'r'", "UPDATE d.t SET v = 11")
     session.reset()
@@ -272,7 +272,7 @@ def test_reset_and_close_leave_what_is_prepared_and_nothing_else(node: Node) -> 
     assert rows(node) == AFTER
 
 
-def test_temporary_tables_are_refused_and_the_transaction_goes_on(node: Node) -> None:
+def test_temporary_tables_are_refused_and_the_transaction_goes_on(node: Instance) -> None:
     session = connect(node)
     ask(session, "USE d", "CREATE TEMPORARY TABLE tmp (a INT)", "XA START 't'")
     assert refused(session, "CREATE TEMPORARY TABLE tmp2 (a INT)") == 1235
@@ -283,7 +283,7 @@ def test_temporary_tables_are_refused_and_the_transaction_goes_on(node: Node) ->
     assert rows(node) == AFTER
 
 
-def test_a_failed_prepare_rolls_back_on_every_shard(node: Node) -> None:
+def test_a_failed_prepare_rolls_back_on_every_shard(node: Instance) -> None:
     session = connect(node)
     ask(session, "XA START 'f'", "UPDATE d.t SET v = 11", "XA END 'f'")
 

@@ -15,7 +15,7 @@ from typing import Any, Final
 import apsw
 
 from fauna.session.instance import instance as node_module
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
 
 _STEPS: Final = 10  # counted at once
@@ -63,7 +63,7 @@ class Meter:
 
 
 @contextmanager
-def metered_node(path: Path, meter: Meter, *, shards: int = 1) -> Iterator[Node]:
+def metered_node(path: Path, meter: Meter, *, shards: int = 1) -> Iterator[Instance]:
     """A node whose connections are all watched."""
     configure = node_module.configure
 
@@ -73,7 +73,7 @@ def metered_node(path: Path, meter: Meter, *, shards: int = 1) -> Iterator[Node]
 
     node_module.configure = watched
     try:
-        node = Node.open(path, Settings(data=path, shards=shards))
+        node = Instance.open(path, Settings(data=path, shards=shards))
         try:
             yield node
         finally:

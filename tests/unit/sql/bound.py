@@ -13,7 +13,7 @@ from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.session.binding import bind, bind_context
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.query import QueryBinder
@@ -32,7 +32,7 @@ TABLES = (
 class Bench:
     """Binds and runs statements in one session."""
 
-    def __init__(self, node: Node) -> None:
+    def __init__(self, node: Instance) -> None:
         self.node = node
         info = ClientInfo(connection_id=1, user="root", host="localhost", database=None)
         self.session: Session = Session(node, info)

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from fauna.errors import SqlError
 from fauna.ir.expressions import Const
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.sql.bind.access import access_rules
 from fauna.sqltypes import Kind
 from tests.unit.sql.bound import Bench
@@ -19,7 +19,7 @@ from tests.unit.sql.bound import Bench
 
 @pytest.fixture(scope="module")
 def bench(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bench]:
-    node = Node.open(tmp_path_factory.mktemp("bind") / "data")
+    node = Instance.open(tmp_path_factory.mktemp("bind") / "data")
     made = Bench(node)
     yield made
     made.session.close()

@@ -7,13 +7,13 @@ from collections.abc import Iterator
 import pytest
 
 from fauna import native
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from tests.unit.sql.bound import Bench
 
 
 @pytest.fixture(scope="module")
 def bench(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bench]:
-    node = Node.open(tmp_path_factory.mktemp("emit") / "data")
+    node = Instance.open(tmp_path_factory.mktemp("emit") / "data")
     made = Bench(node)
     yield made
     made.session.close()

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from fauna.catalog.charsets import COLLATIONS, string_codec
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.sql.runtime.collation import _must_table, _pads, compare, is_supported, levels_of, like
 from fauna.sql.runtime.index_bounds import HIGH, LOW, like_bound
 from tests.unit.sql.bound import Bench
@@ -25,7 +25,7 @@ CHARACTERS = "aaAAbBsSzZiI \t0äÄåßæéıİяЯ\xa0\xad\u0301ﬃ你😀"
 
 @pytest.fixture(scope="module")
 def bench(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bench]:
-    node = Node.open(tmp_path_factory.mktemp("ranges") / "data")
+    node = Instance.open(tmp_path_factory.mktemp("ranges") / "data")
     made = Bench(node)
     yield made
     made.session.close()

@@ -14,7 +14,7 @@ import pytest
 from fauna.catalog.collation_revisions import REVISED
 from fauna.errors import SqlError
 from fauna.execute.engine import configure
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import ClientInfo, Session
 from fauna.settings import Settings
 from fauna.sql.runtime.collation import compare, contractions_of, like, sort_key
@@ -28,7 +28,7 @@ CONTRACTING = "lLł·\u0387иИӥй\u0306\u0301 aเแกขอ\u0cc6\u0cc2\u0c
 
 class Database:
     def __init__(self, directory: Path, shards: int = 1) -> None:
-        self._node = Node.open(directory, Settings(shards=shards))
+        self._node = Instance.open(directory, Settings(shards=shards))
         self._session = Session(self._node, ClientInfo(connection_id=1, user="root", host="localhost", database=None))
         self(f"CREATE DATABASE IF NOT EXISTS d COLLATE {MYSQL}")
         self("USE d")

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from fauna.errors import SqlError
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from tests.unit.sql.bound import Bench
 
 PACKET = 64 << 20
@@ -15,7 +15,7 @@ PACKET = 64 << 20
 
 @pytest.fixture(scope="module")
 def bench(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bench]:
-    node = Node.open(tmp_path_factory.mktemp("values") / "data")
+    node = Instance.open(tmp_path_factory.mktemp("values") / "data")
     made = Bench(node)
     made.run("CREATE TABLE doc (id INT PRIMARY KEY, j JSON)")
     made.run(

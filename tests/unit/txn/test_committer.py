@@ -21,7 +21,7 @@ from fauna.shard.data_directory import DataDirectory
 from fauna.shard.deadlocks import WaitGraph
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, MatchCheck, TableAccess, Terms
-from fauna.shard.sqlite.shard import Callbacks, NodeParts, SqliteShard
+from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.sqltypes import MustWait, Ticket
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
@@ -54,7 +54,7 @@ class Database:
         graph, self.clock = WaitGraph(), HybridClock()
         self.shards = [
             SqliteShard(
-                self.directory, number, callbacks=Callbacks(self._filling(number)), sync=self._syncing(number), node=NodeParts(graph, self.clock),
+                self.directory, number, callbacks=Callbacks(self._filling(number)), sync=self._syncing(number), node=InstanceParts(graph, self.clock),
                 threads=False,
             )
             for number in range(shards)

@@ -13,7 +13,7 @@ from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.text_rows import Row
 from fauna.router.metadata.schema_tracker import SHARED, LocalCatalog, Named
 from fauna.router.rewrite.hashed_columns import hashed_tables
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 
 KEPT: Final = 1000  # a node that is further behind reads everything
 LOG: Final = f"{SHARED}.definitions"
@@ -42,20 +42,20 @@ class Definitions:
     number  of the last change that is known here
     """
 
-    def __init__(self, node: Node, ask: Callable[[str], Sequence[Row]]) -> None:
+    def __init__(self, instance: Instance, ask: Callable[[str], Sequence[Row]]) -> None:
         self.number = 0
         self._ask = ask
         self._reading = threading.Lock()
-        self._node = node
+        self._instance = instance
         self._seen: object = None
         self._hashed: frozenset[tuple[str, str]] = frozenset()
         self._has_functions = False
         self._ddl_count: str | None = None  # the primary's, when all definitions were last compared
-        self._catalog = LocalCatalog(node, ask, self._definer, self._options)
+        self._catalog = LocalCatalog(instance, ask, self._definer, self._options)
 
     def hashed_tables(self) -> frozenset[tuple[str, str]]:
         """Those with HASHED columns."""
-        if self._node.storage.catalog is not self._seen:
+        if self._instance.storage.catalog is not self._seen:
             self._survey()
         return self._hashed
 
@@ -64,7 +64,7 @@ class Definitions:
         return bool(self.hashed_tables()) or self._has_functions
 
     def _survey(self) -> None:
-        catalog = self._node.storage.catalog
+        catalog = self._instance.storage.catalog
         self._hashed = hashed_tables(catalog)
         self._has_functions = any(database.functions for database in catalog.databases.values())
         self._seen = catalog
@@ -125,7 +125,7 @@ class Definitions:
         """If a table with policies is gone, any new table may be that one renamed: then none is published."""
         changed = self._catalog.outdated(self._catalog.all_relations())
         if any(not text and self._catalog.options_of(each) for each, text in changed.items()):
-            catalog = self._node.storage.catalog
+            catalog = self._instance.storage.catalog
             return {each: text for each, text in changed.items() if text and catalog.relation(*each[:2]) is not None}
         return changed
 

@@ -18,7 +18,7 @@ from fauna.parser.lexer import tokenize
 from fauna.router.backend.text_rows import Row
 from fauna.router.rewrite.hashed_columns import known_again
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 
 log = logging.getLogger("fauna")
@@ -50,7 +50,7 @@ class LocalCatalog:
     """Used by one thread at a time."""
 
     def __init__(
-        self, node: Node, ask: Callable[[str], Sequence[Row]], definer: Callable[[Named], str | None],
+        self, instance: Instance, ask: Callable[[str], Sequence[Row]], definer: Callable[[Named], str | None],
         options: Callable[[], Mapping[tuple[str, str], str]],
     ) -> None:  # fmt: skip
         """ask: runs a statement at the primary, and waits; definer: of a view, as CREATE VIEW has him: there all are the same;
@@ -59,7 +59,7 @@ class LocalCatalog:
         self._options: Mapping[tuple[str, str], str] = {}
         self._ask = ask
         self._definer = definer
-        self._session = Session(node, ClientInfo(0, "root", "localhost", None))
+        self._session = Session(instance, ClientInfo(0, "root", "localhost", None))
         self._run("SET foreign_key_checks = 0, sql_mode = ''")
         self._known: dict[Named, str] = {}
         self._shown: dict[Named, str] = {}  # of tables and views: the server's own text, as last read

@@ -146,7 +146,7 @@ class HashedText:
     async def _make(self, values: list[tuple[ast.Expr, str]]) -> None:
         loads = "NO_AUTO_VALUE_ON_ZERO" in self._session.scope.settings.sql_mode
         work: list[Callable[[], None]] = []
-        cost = self._session.node.means.hashing.cost
+        cost = self._session.instance.means.hashing.cost
         for value, column in values:
             if isinstance(value, (ast.DefaultValue, ast.InsertedValue, ast.Marker)):
                 continue
@@ -169,7 +169,7 @@ class HashedText:
     async def _do(self, work: Sequence[Callable[[], None]]) -> None:
         """In the threads that hash for all."""
         if work:
-            batch = self._session.node.means.hashing.begin(work, self._session.watch.stop_reason)
+            batch = self._session.instance.means.hashing.begin(work, self._session.watch.stop_reason)
             await asyncio.to_thread(batch.ticket.wait)
             if batch.problem is not None:
                 raise batch.problem

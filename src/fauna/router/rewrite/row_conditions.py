@@ -63,7 +63,7 @@ class RowConditions:
     def _of_view(self, view: View) -> RowConditions:
         if view.security == "INVOKER":
             return self
-        definer = self._session.node.accounts.readers.definer(view.definer)
+        definer = self._session.instance.accounts.readers.definer(view.definer)
         return RowConditions(self._session, definer, self._applying, self._matches)
 
     def on_rows(self, table: Table, commands: Iterable[Command]) -> ast.Expr | None:

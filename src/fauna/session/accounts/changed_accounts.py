@@ -26,7 +26,7 @@ def change(session: State, changed: Callable[[AclSnapshot], AclSnapshot]) -> Non
     ticket = session.transactions.commit()
     if ticket is not None:
         ticket.wait()
-    accounts = session.node.accounts
+    accounts = session.instance.accounts
     changed(accounts.acl)  # fails here, and hashes passwords here, while nobody waits for the shard
     record = hooks.line(session)
     by = f"{session.client.user}@{session.client.host}"

@@ -99,7 +99,7 @@ def _insert(session: State, table: str, statement: ast.Insert) -> Result:
         raise error("VIEW_INVALID", mysql_tables.SCHEMA, table)  # as in MariaDB; it is a table in dumps that make it
     if statement.query is not None or statement.on_duplicate:
         raise unsupported(f"INSERT … SELECT and ON DUPLICATE KEY UPDATE for mysql.{table}")
-    if session.node.audit.rules.on:
+    if session.instance.audit.rules.on:
         hooks.stated(session, statement)
     rows = _rows(session, table, statement)
     if table == "proc":

@@ -60,7 +60,7 @@ def _may_set_options(session: State, name: Name) -> None:
     """Check a GRANT with REQUIRE or limits.  As in MariaDB, changing another existing account takes UPDATE on `mysql`."""
     if not name.host:
         raise error("PASSWORD_NO_MATCH")
-    is_own_or_new = name == current_account(session) or name not in session.node.accounts.acl.accounts
+    is_own_or_new = name == current_account(session) or name not in session.instance.accounts.acl.accounts
     if lacks(session, RequiredPrivilege("UPDATE", "mysql")) and (not is_own_or_new or lacks(session, RequiredPrivilege("CREATE USER"))):
         raise error("DBACCESS_DENIED", *current_account(session), "mysql")
 
@@ -124,7 +124,7 @@ def revoke_proxy(session: State, statement: RevokeProxy) -> Result:
 def _may_grant_proxy(session: State, on: Name) -> None:
     """Who may do everything, who is it himself, and who has it WITH GRANT OPTION: for the account, or for all."""
     own = current_account(session)
-    proxies = (session.node.accounts.acl.document(own) or Document()).proxies
+    proxies = (session.instance.accounts.acl.document(own) or Document()).proxies
     if not (session.security.granted_privileges is None or on == own or proxies.get(on) or proxies.get(_ANYBODY)):
         raise error("ACCESS_DENIED_HERE", own.user, session.client.host)
 

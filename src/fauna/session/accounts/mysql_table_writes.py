@@ -39,7 +39,7 @@ def write(session: State, table: str, statement: ast.Update | ast.Delete) -> Res
     if session.statement.inline:
         raise MustMove
     session.must_be_writable()
-    if session.node.audit.rules.on:
+    if session.instance.audit.rules.on:
         hooks.stated(session, statement)
     return _delete(session, table, statement) if isinstance(statement, ast.Delete) else _update(session, table, statement)
 
@@ -64,12 +64,12 @@ def _delete(session: State, table: str, statement: ast.Delete) -> Result:
         return left
 
     if found and table in DELETED:
-        before = session.node.accounts.acl
+        before = session.instance.accounts.acl
         gone = [name for name in before.accounts if name not in changed(before).accounts]
         must_be_unnamed(session, "DELETE", gone)
         change(session, changed)
     if notes:
-        session.node.sessions.renamed(ROOT_EVERYWHERE, ROOT_HERE)
+        session.instance.sessions.renamed(ROOT_EVERYWHERE, ROOT_HERE)
     for note in notes:
         session.diagnostics.context.warn_error(note, "Note")
     return session.done(affected=len(found))

@@ -31,7 +31,7 @@ def account_of(session: State, name: AccountName) -> Name:
 def existing(session: State, account: Name) -> Name:
     """Whom a statement means that makes nobody: `root`@`localhost`, which tutorials name, is the root for everywhere while there
     is no other."""
-    accounts = session.node.accounts.acl.accounts
+    accounts = session.instance.accounts.acl.accounts
     return ROOT_EVERYWHERE if account == ROOT_HERE and ROOT_HERE not in accounts and ROOT_EVERYWHERE in accounts else account
 
 
@@ -48,7 +48,7 @@ def account_or_role(session: State, acl: AclSnapshot, name: AccountName) -> Name
 
 def definer_named(session: State, name: AccountName) -> Name:
     """Return the account or role that DEFINER = names."""
-    return account_of(session, name) if name == CURRENT_ROLE else account_or_role(session, session.node.accounts.acl, name)
+    return account_of(session, name) if name == CURRENT_ROLE else account_or_role(session, session.instance.accounts.acl, name)
 
 
 def lacks(session: State, requirement: RequiredPrivilege) -> bool:

@@ -24,7 +24,7 @@ class NewPasswords:
     too.  What takes long is done once, though a change is worked out twice."""
 
     def __init__(self, session: State) -> None:
-        self._accounts = session.node.accounts
+        self._accounts = session.instance.accounts
         self._plain: dict[Name, str] = {}
         self._stored: dict[tuple[str, str], str] = {}
         self._compared: dict[tuple[str, str], bool] = {}

@@ -159,7 +159,7 @@ def set_default_role(session: State, statement: SetDefaultRole) -> Result:
 
 
 def _must_have(session: State, name: Name, role: str) -> None:
-    acl = session.node.accounts.acl
+    acl = session.instance.accounts.acl
     document = acl.document(name)
     if role not in acl.roles or role == PUBLIC:
         raise error("INVALID_ROLE", role)

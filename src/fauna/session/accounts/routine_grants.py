@@ -44,7 +44,7 @@ def routine_dropped(session: State, statement: ast.DropProcedure) -> None:
             acl = acl.with_document(holder, replace(document, grants=grants))
         return acl
 
-    if _holders(session.node.accounts.acl, level):
+    if _holders(session.instance.accounts.acl, level):
         _change(session, changed)
 
 
@@ -59,4 +59,4 @@ def _level(session: State, statement: ast.CreateProcedure | ast.DropProcedure) -
 
 
 def _change(session: State, changed: Callable[[AclSnapshot], AclSnapshot]) -> None:
-    session.node.accounts.change(changed, by=f"{session.client.user}@{session.client.host}")
+    session.instance.accounts.change(changed, by=f"{session.client.user}@{session.client.host}")

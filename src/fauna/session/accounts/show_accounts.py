@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def show(session: State, statement: ast.Show) -> Result:
-    acl = session.node.accounts.acl
+    acl = session.instance.accounts.acl
     name, lines = (_grants if statement.what == "GRANTS" else _create_user)(session, statement, acl)
     head = ("Grants" if statement.what == "GRANTS" else "CREATE USER") + f" for {'@'.join(name) if name.host else name.user}"
     column = ResultColumn(head, varchar(1024), False, org_name=head)
@@ -59,7 +59,7 @@ def _create_user(session: State, statement: ast.Show, acl: AclSnapshot) -> tuple
 
 def _quick(session: State) -> Quick:
     """For who may do everything, so that a dump of accounts loads into MariaDB with their passwords."""
-    known = session.node.accounts.known
+    known = session.instance.accounts.known
 
     def quick(account: StoredAccount) -> str:
         digests = known.of(account) if session.security.granted_privileges is None else None

@@ -115,7 +115,7 @@ def alter_user(session: State, statement: AlterUser) -> Result:
     change(session, changed)
     passwords.remember()
     for name in specs:
-        session.node.accounts.blocked.forget(name)
+        session.instance.accounts.blocked.forget(name)
     return told(session, notes)
 
 
@@ -173,11 +173,11 @@ def rename_user(session: State, statement: RenameUser) -> Result:
             acl = acl.without_accounts([before]).with_account(renamed)
         return acl
 
-    changed(session.node.accounts.acl)  # an error comes before anything is done
+    changed(session.instance.accounts.acl)  # an error comes before anything is done
     with following(session, pairs):
         change(session, changed)
     for before, after in pairs:
-        session.node.sessions.renamed(before, after)
+        session.instance.sessions.renamed(before, after)
     return told(session, ())
 
 

@@ -81,7 +81,7 @@ def planned(session: State, plan: Plan) -> None:
     named = {(requirement.database, requirement.table): None for requirement in requirements.tables}
     named |= {(requirement.database, requirement.table): None for view in requirements.views for requirement in view.requirements}
     tables = [f"{database}.{table}" for database, table in named]
-    if not session.node.audit.rules.wants(session.client.user, DML, writes=not isinstance(plan, QueryPlan), tables=tables):
+    if not session.instance.audit.rules.wants(session.client.user, DML, writes=not isinstance(plan, QueryPlan), tables=tables):
         return
     secret = any(_keeps_secrets(session.catalog, *name) for name in named) or _may_pass_secrets(session, plan, named)
     if isinstance(before, Note) and before.row is None:  # a part of a statement that is recorded
@@ -98,10 +98,10 @@ def stated(session: State, statement: ast.Statement) -> None:
         return  # its plan tells
     event, objects = _event_of(statement), _objects(session, statement)
     about_audit = isinstance(statement, ast.SetStatement) and _sets_audit(statement)
-    if not (about_audit or session.node.audit.rules.wants(session.client.user, event, writes=True, tables=objects)):
+    if not (about_audit or session.instance.audit.rules.wants(session.client.user, event, writes=True, tables=objects)):
         return
     if isinstance(statement, ast.CallProcedure) and ".".join(statement.name).lower() in _ASKED_AGAIN:
-        session.node.audit.add(_record(session, Note(event, objects, "passwords"), DONE), counted=True)
+        session.instance.audit.add(_record(session, Note(event, objects, "passwords"), DONE), counted=True)
         return
     hidden: Hidden = "passwords"
     if event != DCL and (_secret_names(session) or _defines_secrets(session.statement.text)):
@@ -196,7 +196,7 @@ def line(session: State) -> tuple[str, tuple[Stored, ...]] | None:
     note = session.statement.note
     if not isinstance(note, Note) or note.row is not None:
         return None
-    found = session.node.audit.line(_record(session, note, DONE))
+    found = session.instance.audit.line(_record(session, note, DONE))
     if found is not None:
         note.row = found[1]
     return found
@@ -208,7 +208,7 @@ def sealed(session: State) -> None:
     if found is not None:
         besides = session.transactions.besides
         besides.lines.append(found)
-        besides.placed = session.node.audit.placed
+        besides.placed = session.instance.audit.placed
 
 
 def failed(session: State, problem: BaseException) -> None:
@@ -218,7 +218,7 @@ def failed(session: State, problem: BaseException) -> None:
     if isinstance(note, Note):
         note.errno = errno
         return
-    audit, text = session.node.audit, session.statement.text
+    audit, text = session.instance.audit, session.statement.text
     event = DML if text.lstrip().upper().startswith(_ROWS) else OTHER
     wanted = session.security.audited and audit.rules.wants(session.client.user, event, writes=True, tables=("*.*",))
     if wanted or errno in _DENIED:
@@ -232,9 +232,9 @@ def ended(session: State) -> None:
     assert isinstance(note, Note)
     session.statement.note = None
     if note.errno:
-        session.node.audit.add(_record(session, note, failed_with(note.errno)))
+        session.instance.audit.add(_record(session, note, failed_with(note.errno)))
     elif note.row is None:
-        session.node.audit.add(_record(session, note, DONE))
+        session.instance.audit.add(_record(session, note, DONE))
 
 
 def left(session: State, outcome: str) -> None:
@@ -245,11 +245,11 @@ def left(session: State, outcome: str) -> None:
     if isinstance(note, Note) and any(row is note.row for row in rows):
         rows = [row for row in rows if row is not note.row]
         note.row = None
-    session.node.audit.left(rows, outcome)
+    session.instance.audit.left(rows, outcome)
 
 
 def _record(session: State, note: Note, outcome: str) -> Record:
-    client, audit = session.client, session.node.audit
+    client, audit = session.client, session.instance.audit
     text = masked(
         session.statement.text, session.scope.flags, hidden=note.hidden, characters_max=audit.rules.characters_max or 1024
     )

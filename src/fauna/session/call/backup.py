@@ -22,10 +22,10 @@ STATUS_COLUMNS: Final = tuple([ResultColumn(each.name, _TYPES[str(each.type)], F
 def start(session: State, target: str, full: int | None, passphrase_file: str | None, key_file: str | None) -> Result:
     """Begin to add to the backup in directory `target`; full: not 0: with copies of the files anew.  Error 1105 when
     it cannot begin."""
-    settings = session.node.settings
+    settings = session.instance.settings
     try:
         secret = secret_of(passphrase_file or "", key_file or "", settings.backup_passphrase, settings.backup_key_file)
-        session.node.backups.start(Path(target), secret, full=bool(full))
+        session.instance.backups.start(Path(target), secret, full=bool(full))
     except BackupError as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
     return status(session)
@@ -33,12 +33,12 @@ def start(session: State, target: str, full: int | None, passphrase_file: str | 
 
 def status(session: State) -> Result:
     """How far what was asked for last is."""
-    return _row(session, session.node.backups.progress())
+    return _row(session, session.instance.backups.progress())
 
 
 def archive_status(session: State) -> Result:
     """How far what the server takes by itself is."""
-    return _row(session, session.node.backups.archive_progress())
+    return _row(session, session.instance.backups.archive_progress())
 
 
 def _row(session: State, progress: Progress) -> Result:
@@ -47,5 +47,5 @@ def _row(session: State, progress: Progress) -> Result:
 
 
 def stop(session: State) -> Result:
-    session.node.backups.stop()
+    session.instance.backups.stop()
     return status(session)

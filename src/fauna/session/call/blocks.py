@@ -103,7 +103,7 @@ def shard_file(session: State, shard: int) -> Result:
 
 
 def _chain(session: State) -> ChainServices:
-    found = session.node.chain
+    found = session.instance.chain
     if found is None:
         raise unsupported("following: this database has no chain")
     return found

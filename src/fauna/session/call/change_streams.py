@@ -105,7 +105,7 @@ def changes(session: State, args: Args) -> Result:
     stream = session.calls.stream
     if not isinstance(stream, OpenStream) or not stream.serves(begin, tables):
         close(session)
-        chain = session.node.chain
+        chain = session.instance.chain
         if chain is None:
             raise unsupported("fauna.changes in a database without a chain")
         reader = chain.changes.open(begin, tables, visible=RowVisibility(session).told)
@@ -151,11 +151,11 @@ def history(session: State, args: Args) -> Result:
     schema, name = _table(session, args[0][1])
     must_hold(session, (RequiredPrivilege("SELECT", schema, name),))
     session.transactions.must_open_tables()  # before any row is read: the error must not tell that a hidden row exists
-    chain = session.node.chain
+    chain = session.instance.chain
     if chain is None:
         raise unsupported("fauna.history in a database without a chain")
     access = _HistoryAccess(session)
-    secrets = row_history.Secrets(access.reveal, session.node.secrets.find, access.today)
+    secrets = row_history.Secrets(access.reveal, session.instance.secrets.find, access.today)
     found = row_history.row_history(session.storage.shards, chain.past, schema, name, args[1:], secrets)
     zone = session.current_scope().settings.time_zone
     versions = _seen(session, found)
@@ -203,7 +203,7 @@ class _HistoryAccess:
         if not column.is_encrypted:
             return stored
         key = [] if column.is_deterministic else [row[part.physical] for part in key_columns(table)]
-        return session.node.secrets.decrypt(stored, table.secret_name(column), *key)
+        return session.instance.secrets.decrypt(stored, table.secret_name(column), *key)
 
 
 def _local(value: Stored, sql_type: SqlType, zone: str) -> Stored:

@@ -34,10 +34,10 @@ def prove(session: State, block: int, shard: int | None, change: int | None, giv
     source = _source(session, shard or 0)
     try:
         signed = _checkpoint_for(session, source, block) if given is None else _given(given)
-        consistency.must_be_of(signed, session.node.checkpoints.database)
+        consistency.must_be_of(signed, session.instance.checkpoints.database)
         head = signed.head_of(source.shard)
         consistency.must_continue(head, source)
-        made = proof.make(session.node.checkpoints.database, source, block, change, head.height)
+        made = proof.make(session.instance.checkpoints.database, source, block, change, head.height)
     except ProofError as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
     return _document(session, "proof", made.to_text())
@@ -56,7 +56,7 @@ def make_checkpoint(session: State) -> Result:
 def show_key(session: State) -> Result:
     """checkpoint_key(): by what key others know our checkpoints."""
     try:
-        key = session.node.checkpoints.public_key()
+        key = session.instance.checkpoints.public_key()
     except ProofError as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
     row = (checkpoint.key_id(key), key.hex(), public_pem(key))
@@ -68,7 +68,7 @@ def prove_consistency(session: State, given: str) -> Result:
     sources = _sources(session)
     try:
         earlier = _given(given)
-        consistency.must_be_of(earlier, session.node.checkpoints.database)
+        consistency.must_be_of(earlier, session.instance.checkpoints.database)
         made = consistency.make(earlier, _new_checkpoint(session), sources)
     except ProofError as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
@@ -76,7 +76,7 @@ def prove_consistency(session: State, given: str) -> Result:
 
 
 def _sources(session: State) -> Sequence[ChainSource]:
-    found = session.node.checkpoints.sources()
+    found = session.instance.checkpoints.sources()
     if not found:
         raise unsupported("proofs and checkpoints: this database has no chain")
     return found
@@ -102,7 +102,7 @@ def _checkpoint_for(session: State, source: ChainSource, block: int) -> Checkpoi
     height = source.height()
     if not 1 <= block <= height:
         raise ProofError(f"shard {source.shard} has no block {block}, it has {height}", "blocks count from 1")
-    found = session.node.checkpoints.covering(source.shard, block)
+    found = session.instance.checkpoints.covering(source.shard, block)
     if found is not None and consistency.continues(found.head_of(source.shard), source):
         return found
     return _new_checkpoint(session)
@@ -110,11 +110,11 @@ def _checkpoint_for(session: State, source: ChainSource, block: int) -> Checkpoi
 
 def _new_checkpoint(session: State) -> Checkpoint:
     session.must_be_writable()
-    return session.node.checkpoints.make()
+    return session.instance.checkpoints.make()
 
 
 def _document(session: State, name: str, text: str) -> Result:
-    if len(text) > session.node.settings.max_allowed_packet:
+    if len(text) > session.instance.settings.max_allowed_packet:
         raise error("TOO_LONG_STRING")
     row: tuple[Stored, ...] = (text,)
     return Result((ResultColumn(name, _DOCUMENT, False),), iter([row]), status=session.status, ready=True)

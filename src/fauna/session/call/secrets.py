@@ -50,21 +50,21 @@ def shred(session: State, args: Args) -> Result:
     columns = [column for column in table.columns if column.is_encrypted]
     if not columns:
         raise error("UNKNOWN_ERROR", f"{table.schema}.{table.name} has no ENCRYPTED column: there is no key to destroy")
-    if session.node.chain is None:
+    if session.instance.chain is None:
         raise unsupported("fauna.shred in a database without a chain")
     if all(column.is_deterministic for column in columns):
         raise unsupported("fauna.shred of ENCRYPTED DETERMINISTIC columns, which have one key for all rows")
-    node = session.node
+    instance = session.instance
     found = _find_row(session, table, args[1:])
-    count = sum([node.secrets.shred(str(origin), list(row.keys), row.values) for origin, row in found.items()])
+    count = sum([instance.secrets.shred(str(origin), list(row.keys), row.values) for origin, row in found.items()])
     if not count:
         raise error("NO_ROW_KEY", f"{table.schema}.{table.name}", ", ".join([str(value) for _, value in args[1:]]))
-    assert node.secrets.keys is not None
+    assert instance.secrets.keys is not None
     rows: list[tuple[Stored, ...]] = []
-    for folder in (str(node.storage.directory.path.absolute()), *node.secrets.keys.folders()):
+    for folder in (str(instance.storage.directory.path.absolute()), *instance.secrets.keys.folders()):
         problem = ""
         try:
-            write_list(node.secrets.keys, node.storage.database, Path(folder))
+            write_list(instance.secrets.keys, instance.storage.database, Path(folder))
         except OSError as failed:
             problem = f"{failed.strerror}: copy the list there by hand, or take a backup there"
         rows.append((count, folder, problem))
@@ -76,12 +76,12 @@ def rotate(session: State, file: str | None) -> Result:
     server's settings lead to now.  Others go on meanwhile."""
     session.must_be_writable()
     try:
-        new = find_master_key(file, "", "") if file else master_key_of(session.node.settings)
+        new = find_master_key(file, "", "") if file else master_key_of(session.instance.settings)
     except StartError as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
     if new is None:
         raise error("CANNOT_FIND_MASTER_KEY")
-    count = session.node.secrets.rotate(new)
+    count = session.instance.secrets.rotate(new)
     return Result(_ROTATED_COLUMNS, iter([(count, new.name)]), status=session.status, ready=True)
 
 
@@ -89,7 +89,7 @@ def row_keys(session: State, after: int, shredded: int) -> Result:
     """row_keys(after, shredded): for followers, the wrapped keys that were written after a change, see
     `access.secrets.key_lines`; then
     the numbers and times of all that were destroyed, if there are not as many as `shredded`."""
-    keys = session.node.secrets.keys
+    keys = session.instance.secrets.keys
     if keys is None or (keys.change, keys.shredded_count()) == (after, shredded):
         return Result(_KEYS_COLUMNS, status=session.status, ready=True)
     destroyed = keys.shredded() if keys.shredded_count() != shredded else []
@@ -134,7 +134,7 @@ class _Row:
 
 def _find_row(session: State, table: Table, args: Args) -> dict[int, _Row]:
     """Find the row under each id that its values are bound to.  There are several if an older release truncated the table."""
-    key, find = table.primary_key, session.node.secrets.find
+    key, find = table.primary_key, session.instance.secrets.find
     columns = [table.by_name[part.column.lower()] for part in key.parts] if key is not None else []
     if not columns:
         raise unsupported("fauna.shred of a table without a primary key")
@@ -150,7 +150,7 @@ def _find_row(session: State, table: Table, args: Args) -> dict[int, _Row]:
         row.keys.add(tuple([stored.get(part.physical) for part in columns]))
         row.look(column, stored)
 
-    chain = session.node.chain
+    chain = session.instance.chain
     if chain is not None:
         with contextlib.suppress(SqlError):  # it is not in the past that is kept
             row_history(session.storage.shards, chain.past, table.schema, table.name, args, Secrets(look, find))
@@ -160,4 +160,4 @@ def _find_row(session: State, table: Table, args: Args) -> dict[int, _Row]:
 def _stored(session: State, table: Table, column: Column, source: SqlType, value: Stored) -> Stored:
     convert = store_conversion(source, column.sql_type, StoreLabel(table.schema, table.name, column.name))
     stored = value if value is None or convert is None else convert(value)
-    return session.node.secrets.find(stored, table.secret_name(column)) if column.is_deterministic else stored
+    return session.instance.secrets.find(stored, table.secret_name(column)) if column.is_deterministic else stored

@@ -126,7 +126,7 @@ def _verify(session: State, table: str | None) -> Result:
         _must_hold(session, "verify", "SELECT")
         must_see_all(session, session.catalog.secured_tables(), "fauna.verify")
     try:
-        report = session.node.verifier.verify(table, stop=lambda: session.watch.stop_reason() is not None)
+        report = session.instance.verifier.verify(table, stop=lambda: session.watch.stop_reason() is not None)
     except Stopped:
         raise session.watch.stop_reason() or error("QUERY_INTERRUPTED") from None
     except CannotVerify as problem:
@@ -177,8 +177,8 @@ class _Procedure:
 def _reshards(do: Callable[..., None]) -> Callable[..., Result]:
     def run(session: State, *args: Any) -> Result:
         session.must_be_writable()
-        do(session.node.mover, *args)
-        return _status(session, session.node.mover.progress())
+        do(session.instance.mover, *args)
+        return _status(session, session.instance.mover.progress())
 
     return run
 
@@ -194,7 +194,7 @@ def _starts(make: Callable[..., Goal]) -> Callable[..., Result]:
 
 
 def _prune(session: State) -> Result:
-    chain = session.node.chain
+    chain = session.instance.chain
     if chain is None:
         raise unsupported("fauna.prune() of a database without a chain")
     session.must_be_writable()
@@ -225,7 +225,7 @@ _PROCEDURES: Final = {
     "shards_add": _Procedure("SUPER", (int,), _starts(goal.add)),
     "shards_move": _Procedure("SUPER", (str, int), _starts(goal.move)),
     "shards_split": _Procedure("SUPER", (int,), _starts(goal.split)),
-    "shards_status": _Procedure("PROCESS", (), lambda session: _status(session, session.node.mover.progress())),
+    "shards_status": _Procedure("PROCESS", (), lambda session: _status(session, session.instance.mover.progress())),
     "shards_stop": _Procedure("SUPER", (), _reshards(Mover.stop)),
     "verify": _Procedure(ON_TABLES, (str,), _verify, optional=1),
     "changes": _Procedure(ON_TABLES, None, change_streams.changes),

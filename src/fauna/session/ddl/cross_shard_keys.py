@@ -111,7 +111,7 @@ def find_duplicate(session: State, transaction: Transaction, catalog: Catalog, t
 
 @contextmanager
 def _scratch(session: State) -> Iterator[Scratch]:
-    scratches = session.node.means.scratches
+    scratches = session.instance.means.scratches
     scratch = scratches.take()
     try:
         yield scratch

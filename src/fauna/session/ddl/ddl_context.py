@@ -61,11 +61,11 @@ def ddl_context(session: State) -> DdlContext:
         temporaries=session.temporaries.by_name,
         must_be_setting=must_variable,
         words=lambda: rules_of_new_keys(session),
-        row_ids=session.node.numbers.row_ids,
+        row_ids=session.instance.numbers.row_ids,
         granted_privileges=DefinerPrivileges(
             must_govern=lambda table: must_hold(session, [RequiredPrivilege(each, table.schema, table.name) for each in GOVERNING]),
             grantee=lambda name: grantee(session, name),
-            must_have_master_key=session.node.secrets.open,
+            must_have_master_key=session.instance.secrets.open,
             may_decrypt=session.security.may_decrypt,
         ),
     )
@@ -83,7 +83,7 @@ def _store_expression(session: State) -> Callable[[SqlType, SqlType, str, str], 
 
 def grantee(session: State, name: AccountName) -> Name:
     """Whom a policy is for, or an error that there is no such account or role."""
-    acl = session.node.accounts.acl
+    acl = session.instance.accounts.acl
     found = account_or_role(session, acl, name)
     embedded = found == session.security.account and session.client.account is None
     if acl.document(found) is None and found != Name(PUBLIC) and not embedded:

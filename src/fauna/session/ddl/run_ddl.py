@@ -77,12 +77,12 @@ def run(session: State, statement: ast.Statement) -> Result:
 
     def publish() -> None:
         """With the locks in hand: else it might put this catalog in the place of a later one."""
-        session.node.numbers.auto_increments.forget(session.storage.catalog, plan.catalog)
+        session.instance.numbers.auto_increments.forget(session.storage.catalog, plan.catalog)
         session.storage.catalog = plan.catalog
         if isinstance(statement, ast.CreateSequence) and statement.alter:
             changed = plan.catalog.relation(statement.sequence.schema or session.database or "", statement.sequence.name)
             if isinstance(changed, SqlSequence):
-                session.node.numbers.sequences.forget(changed.id)
+                session.instance.numbers.sequences.forget(changed.id)
 
     if plan.commits:
         transaction.published = publish
@@ -105,7 +105,7 @@ def run(session: State, statement: ast.Statement) -> Result:
     commits = (plan.commits or ends_transaction) and session.transactions.explicit
     durable = session.transactions.commit() if commits else session.transactions.end_statement()
     if isinstance(statement, _OF_EVENTS):
-        session.node.event_runs.changed()
+        session.instance.event_runs.changed()
     session.temporaries.by_name = dict(plan.temporaries)
     session.variables.schema_chosen = session.variables.schema_chosen or session.database != plan.database
     session.database = plan.database
@@ -186,7 +186,7 @@ def _dropping_later(session: State, plan: DdlPlan, *, only_empty: bool) -> DdlPl
                 reading on the same connection"""
     kept = {table.physical for table in plan.temporaries.values()}
     dropped = [table for table in session.temporaries.by_name.values() if table.physical not in kept]
-    session.node.sessions.temporaries_left += dropped
+    session.instance.sessions.temporaries_left += dropped
     if not only_empty:
         return plan
     emptying = {f"DROP TABLE {table.physical}": f"DELETE FROM {table.physical} WHERE 1" for table in dropped}
@@ -311,9 +311,9 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
 
 def drop_temporaries(session: State) -> None:
     """At the session's end its temporary tables go; those that cannot, because others write for too long, go with the next."""
-    if not (session.temporaries.by_name or session.node.sessions.temporaries_left) or session.node.sessions.closing:
+    if not (session.temporaries.by_name or session.instance.sessions.temporaries_left) or session.instance.sessions.closing:
         return
-    left, session.node.sessions.temporaries_left = session.node.sessions.temporaries_left, []
+    left, session.instance.sessions.temporaries_left = session.instance.sessions.temporaries_left, []
     tables = [*session.temporaries.by_name.values(), *left]
     session.temporaries.by_name = {}
     try:
@@ -323,4 +323,4 @@ def drop_temporaries(session: State) -> None:
         session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
     except (SqlError, EngineError):
         session.transactions.rollback()
-        session.node.sessions.temporaries_left += tables
+        session.instance.sessions.temporaries_left += tables

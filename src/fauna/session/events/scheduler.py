@@ -22,7 +22,7 @@ from fauna.parser import ast, parse_body, parse_flags_of
 from fauna.parser.ast.events import AlterEvent, DropEvent
 from fauna.printable import printable
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.routines.frame import Frame
 from fauna.session.routines.interpreter import Running
 from fauna.session.routines.linked import Linked, Surroundings
@@ -51,20 +51,20 @@ Key = tuple[str, str]
 class EventScheduler:
     """Of a node.  Safe to use from any thread."""
 
-    def __init__(self, node: Node) -> None:
-        self._node = node
+    def __init__(self, instance: Instance) -> None:
+        self._instance = instance
         self._changed = threading.Condition()
         self._thread: threading.Thread | None = None
         self._closing = False
         self._due: dict[Key, tuple[Event, str]] = {}
         self._running: dict[int, Session] = {}
         self._room = threading.Semaphore(RUNNING_MAX)
-        node.event_runs.changed, node.event_runs.close = self.changed, self.close
+        instance.event_runs.changed, instance.event_runs.close = self.changed, self.close
         self.changed()
 
     @property
     def _is_on(self) -> bool:
-        return self._node.variables.values["event_scheduler"] == "ON" and not self._node.storage.read_only
+        return self._instance.variables.values["event_scheduler"] == "ON" and not self._instance.storage.read_only
 
     def changed(self) -> None:
         """There are other events, or they are to run from now on, or no more."""
@@ -110,7 +110,7 @@ class EventScheduler:
             self._due = {}
             return None
         found: dict[Key, tuple[Event, str]] = {}
-        for database in self._node.storage.catalog.databases.values():
+        for database in self._instance.storage.catalog.databases.values():
             for key, event in database.events.items():
                 if event.status != "ENABLED":
                     continue
@@ -131,7 +131,7 @@ class EventScheduler:
         key, now = (event.schema, event.name.lower()), _now().strftime(_FORM)
         following = "" if event.execute_at else next_time(event, max(now, moment.strftime(_FORM)))
         self._due[key] = event, following
-        self._node.event_runs.last[key] = now
+        self._instance.event_runs.last[key] = now
         self._room.acquire()
         if self._closing:
             self._room.release()
@@ -144,7 +144,7 @@ class EventScheduler:
         number = next(_connection_ids)
         user, _, host = event.definer.rpartition("@")
         try:
-            session = Session(self._node, ClientInfo(number, user, host, event.schema))
+            session = Session(self._instance, ClientInfo(number, user, host, event.schema))
             self._running[number] = session
             try:
                 with suppress(_Stopped):
@@ -163,8 +163,8 @@ class EventScheduler:
 
     def _carry_out(self, session: Session, event: Event) -> None:
         try:
-            session.statement = Statement(event.body, (), False, self._node.storage.clock.now_us() / 1_000_000)
-            running = Running(session, Frame(_linked(self._node, event), []))
+            session.statement = Statement(event.body, (), False, self._instance.storage.clock.now_us() / 1_000_000)
+            running = Running(session, Frame(_linked(self._instance, event), []))
             while True:
                 if self._closing:
                     raise _Stopped
@@ -183,13 +183,13 @@ class EventScheduler:
     def _log_failure(self, event: Event, problem: SqlError) -> None:
         """Log the error.  The log is not encrypted, so a database with secrets logs no message that may quote a value."""
         message = problem.message
-        if problem.errno not in _QUOTES_NO_VALUE and (keyring.is_sealing() or secret_names(self._node.storage.catalog)):
+        if problem.errno not in _QUOTES_NO_VALUE and (keyring.is_sealing() or secret_names(self._instance.storage.catalog)):
             message = f"error {problem.errno} ({problem.sqlstate}); the message is withheld because it may quote a secret value"
         _LOG.warning("event %s failed: %s", printable(f"{event.schema}.{event.name}"), printable(message))
 
     def _complete(self, session: Session, event: Event) -> None:
         """It has run for the last time: it goes, or is kept and disabled."""
-        if self._node.storage.catalog.event(event.schema, event.name) is not event:
+        if self._instance.storage.catalog.event(event.schema, event.name) is not event:
             return
         name = ast.TableName(event.name, event.schema)
         statement = AlterEvent(name, status="DISABLED", definer=_account(event)) if event.preserve else DropEvent(name, True)
@@ -215,9 +215,9 @@ def _account(event: Event) -> tuple[str, str]:
     return user, host
 
 
-def _linked(node: Node, event: Event) -> Linked:
+def _linked(instance: Instance, event: Event) -> Linked:
     code = compile_body(parse_body(event.body, parse_flags_of(event.sql_mode)), Place("EVENT", event.name))
     connection = event.collation_connection
     settings = (event.sql_mode, event.character_set_client, charset_of(connection).name, connection)
-    collation = event.database_collation or node.storage.catalog.databases[event.schema].collation
+    collation = event.database_collation or instance.storage.catalog.databases[event.schema].collation
     return Linked(code, Surroundings(event.schema, settings, event.definer, collation), event.name)

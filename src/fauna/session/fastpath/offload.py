@@ -24,7 +24,7 @@ def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], quer
     """For texts that differ from this one only in literals which its plan takes as they are; and their template."""
     scope = session.scope
     normalized = normalize(text, scope.flags)
-    cached = session.node.plans.kept(normalized.digest, scope.key, normalized) if normalized is not None else None
+    cached = session.instance.plans.kept(normalized.digest, scope.key, normalized) if normalized is not None else None
     if normalized is None or cached is None:
         return None
     plan = plain_query(session, cached.plan)

@@ -138,13 +138,13 @@ def _is_assignment(slot: Slot, column: Column, table: Table, given: SqlType) -> 
 def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
     """None: nothing was done, though the row may be locked."""
     transactions = session.transactions
-    if not may_run(session, kept.scope_key, kept.requirements) or session.scope.old_slots or session.node.variables.values["read_only"]:
+    if not may_run(session, kept.scope_key, kept.requirements) or session.scope.old_slots or session.instance.variables.values["read_only"]:
         return None
     if not transactions.explicit or transactions.read_only or transactions.is_xa:
         return None
     values = kept.arguments.read(packet)
     rowid = values[kept.key_at] if values is not None else None
-    if rowid is None or kept.counted is not None and not session.node.numbers.auto_increments.is_behind(kept.counted, rowid):
+    if rowid is None or kept.counted is not None and not session.instance.numbers.auto_increments.is_behind(kept.counted, rowid):
         return None
     statement = begin(session, kept.text)
     context = session.new_context(storing=True)

@@ -62,7 +62,7 @@ if TYPE_CHECKING:
 SHARD_READERS = 8  # threads that read shards for queries over several
 
 
-class Node:
+class Instance:
     """Its parts, made in order, and closed.  What they do they do themselves, handed those of the others that they need.
 
     secrets   what encrypts and decrypts the values of ENCRYPTED columns
@@ -136,22 +136,22 @@ class Node:
         return self.chain.past if self.chain is not None else None
 
     @classmethod
-    def open(cls, path: str | Path, settings: Settings | None = None) -> Node:
+    def open(cls, path: str | Path, settings: Settings | None = None) -> Instance:
         """Open or make the database in directory `path`.  StartError when that cannot be."""
         settings = settings or Settings(data=Path(path))
         with room_to_start(path):
             directory = open_directory(path, settings.key)
             try:
-                node = cls(directory, settings)
+                instance = cls(directory, settings)
             except BaseException:
                 directory.close()
                 raise
-        if node.storage.has_coordinator:
-            node.mover.resume()
-        if node.chain is not None and settings.retention_interval:
-            node.chain.prune(settings.retention_interval)
-        node.start_background()
-        return node
+        if instance.storage.has_coordinator:
+            instance.mover.resume()
+        if instance.chain is not None and settings.retention_interval:
+            instance.chain.prune(settings.retention_interval)
+        instance.start_background()
+        return instance
 
     def follow(self, address: Address) -> None:
         """Apply what the server at `address` commits, from now on."""

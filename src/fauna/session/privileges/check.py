@@ -36,7 +36,7 @@ def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
     for view in requirements.views:
         if view.definer:
             _must_have_definer(session, view.definer)
-        whose = granted_privileges if not view.definer else session.node.accounts.acl.definer_privileges(view.definer)
+        whose = granted_privileges if not view.definer else session.instance.accounts.acl.definer_privileges(view.definer)
         if whose is not None and whose.first_lacking(view.requirements) is not None:
             raise error("VIEW_INVALID", view.schema, view.name)
         # A function that the definer has put into the view must not be handed what only the reader may decrypt.
@@ -61,7 +61,7 @@ def must_keep_masks(session: State, copies: Iterable[tuple[RequiredPrivilege, Re
 def _must_have_definer(session: State, definer: str) -> None:
     """Error 1449, for who may know of other accounts."""
     try:
-        must_exist(session.node.accounts.acl, definer)
+        must_exist(session.instance.accounts.acl, definer)
     except SqlError:
         if lacks(session, RequiredPrivilege("SUPER")):
             raise error("ACCESS_DENIED_GLOBALLY", *session.security.effective) from None

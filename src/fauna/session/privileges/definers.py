@@ -53,7 +53,7 @@ def must_exist(acl: AclSnapshot, definer: str) -> None:
 def note_missing(session: State, definer: str) -> None:
     """A note that nobody can do yet what is made in that name."""
     try:
-        must_exist(session.node.accounts.acl, definer)
+        must_exist(session.instance.accounts.acl, definer)
     except SqlError as problem:
         session.diagnostics.context.warn_error(problem, "Note")
 
@@ -62,7 +62,7 @@ def note_missing(session: State, definer: str) -> None:
 def in_the_name_of(session: State, definer: str) -> Iterator[None]:
     """Act with the definer's privileges inside; "" keeps the current ones."""
     if definer:
-        must_exist(session.node.accounts.acl, definer)
+        must_exist(session.instance.accounts.acl, definer)
     security = session.security
     before = security.principal
     try:

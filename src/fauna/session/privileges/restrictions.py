@@ -18,7 +18,7 @@ def must_be_free(session: State) -> None:
     """Before a command that is no statement: the error for who is killed or must change his password."""
     if session.killed:
         raise error("CONNECTION_KILLED")
-    account = session.node.accounts.acl.accounts.get(session.security.account)
+    account = session.instance.accounts.acl.accounts.get(session.security.account)
     if account is not None and session.client.account is not None and is_expired(account.document.options):
         raise error("MUST_CHANGE_PASSWORD")
 
@@ -29,14 +29,14 @@ def must_go_on(session: State, text: str, *, again: bool) -> None:
     again: it is the same one, which had to wait or to go to another thread."""
     if session.killed:
         raise error("CONNECTION_KILLED")
-    account = session.node.accounts.acl.accounts.get(session.security.account)
+    account = session.instance.accounts.acl.accounts.get(session.security.account)
     if account is None or session.client.account is None:
         return
     options = account.document.options
     if is_expired(options) and not _changes_password(session, text):
         raise error("MUST_CHANGE_PASSWORD")
     if not again and is_limited(options):
-        session.node.sessions.admission.count(session.security.account, options, text)
+        session.instance.sessions.admission.count(session.security.account, options, text)
 
 
 def _changes_password(session: State, text: str) -> bool:

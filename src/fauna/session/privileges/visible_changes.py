@@ -13,26 +13,26 @@ from fauna.session.privileges.row_visibility import RowVisibility
 from fauna.session.session import Session
 
 if TYPE_CHECKING:
-    from fauna.session.instance.instance import Node
+    from fauna.session.instance.instance import Instance
 
 
 class VisibleChanges:
     """A source of one user's streams."""
 
-    def __init__(self, node: Node, source: ChangeSource, user: str, host: str) -> None:
-        self._node = node
+    def __init__(self, instance: Instance, source: ChangeSource, user: str, host: str) -> None:
+        self._instance = instance
         self._source = source
         self._client = user, host
 
     def open(self, position: str | None, tables: Sequence[str]) -> ChangeReader:
-        return self._source.open(position, tables, visible=_VisibilityFilter(self._node, *self._client).told)
+        return self._source.open(position, tables, visible=_VisibilityFilter(self._instance, *self._client).told)
 
 
 class _VisibilityFilter:
     """That of a session which is made for the first event.  It reads single rows, and holds nothing in between."""
 
-    def __init__(self, node: Node, user: str, host: str) -> None:
-        self._node = node
+    def __init__(self, instance: Instance, user: str, host: str) -> None:
+        self._instance = instance
         self._user = user
         self._host = host
         self._session: Session | None = None
@@ -41,12 +41,12 @@ class _VisibilityFilter:
 
     def told(self, event: Told) -> Told | None:
         if self._session is None or self._rows is None:
-            account = self._node.accounts.find(self._user, self._host)
+            account = self._instance.accounts.find(self._user, self._host)
             name = account.name if account is not None else Name(self._user, self._host)
-            self._session = Session(self._node, ClientInfo(0, self._user, self._host, None, account=name))
-            self._node.sessions.closed(self._session)  # it is no connection, to be counted or killed
+            self._session = Session(self._instance, ClientInfo(0, self._user, self._host, None, account=name))
+            self._instance.sessions.closed(self._session)  # it is no connection, to be counted or killed
             self._rows = RowVisibility(self._session)
-        if self._acl is not self._node.accounts.acl:  # nobody else tells it of changed accounts
-            self._acl = self._node.accounts.acl
+        if self._acl is not self._instance.accounts.acl:  # nobody else tells it of changed accounts
+            self._acl = self._instance.accounts.acl
             self._session.refresh_privileges()
         return self._rows.told(event)

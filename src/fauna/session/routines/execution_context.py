@@ -54,7 +54,7 @@ def exchange(session: State, other: Inside) -> Inside:
         other = other._replace(principal=present.principal)
     if present == other:
         return present
-    origin, hops, acl = session.scope, session.bodies.hops, session.node.accounts.acl
+    origin, hops, acl = session.scope, session.bodies.hops, session.instance.accounts.acl
     is_current = not session.scope_is_old and origin.catalog is session.storage.catalog
     known = hops.get(other) if is_current else None
     if isinstance(known, Hop) and known.origin is origin and known.acl is acl:

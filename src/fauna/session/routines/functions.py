@@ -65,7 +65,7 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
     """Run it.  Errors and waits are the whole statement's."""
     call = _signature(signature)
     if not schema:
-        return python_functions.value_of(session.node.functions.by_name[name.upper()], list(zip(call.types, values, strict=True)))
+        return python_functions.value_of(session.instance.functions.by_name[name.upper()], list(zip(call.types, values, strict=True)))
     security, before = session.security, session.security.policy_for
     try:
         if call.in_policy:
@@ -95,7 +95,7 @@ def _stored_value(session: State, schema: str, name: str, label: str, call: _Sig
         value = _at_once(found, first)
         if value is not SLOWLY:
             if found.surroundings.definer:
-                must_exist(session.node.accounts.acl, found.surroundings.definer)
+                must_exist(session.instance.accounts.acl, found.surroundings.definer)
             return value  # type: ignore[no-any-return]
     frame = Frame(found, first)
     frame.invoker = invoker

@@ -30,7 +30,7 @@ def isolated(session: State, *, in_policy: bool) -> Iterator[None]:
     try:
         yield
     finally:
-        session.node.sessions.temporaries_left += [table for name, table in temporaries.by_name.items() if name in hidden]
+        session.instance.sessions.temporaries_left += [table for name, table in temporaries.by_name.items() if name in hidden]
         temporaries.by_name = {**temporaries.by_name, **hidden}
         values["system_versioning_asof"] = as_of
         session.scope_changed()

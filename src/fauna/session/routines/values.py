@@ -126,7 +126,7 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         found = reading.read_in_body(session, transaction, statement, plan.distribution, args, reads, of_target=of_target)
     else:
         params = statement.params.build(args, session.supply)
-        found = session.node.means.without_tables.query(statement.sql, params, inline=False, watch=session.watch)
+        found = session.instance.means.without_tables.query(statement.sql, params, inline=False, watch=session.watch)
     rows: list[Row] = list(found)
     if session.diagnostics.context.insert_id is not None:
         session.diagnostics.last_insert_id = session.diagnostics.context.insert_id

@@ -70,7 +70,7 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
         raise unsupported(type(statement).__name__)
     if kind.long and running.inline:
         raise MustMove
-    if session.node.audit.rules.on:
+    if session.instance.audit.rules.on:
         hooks.stated(session, statement)
     if kind.writes:
         session.must_be_writable()
@@ -101,10 +101,10 @@ def _kill(session: State, statement: ast.Kill) -> Result:
     _, value = evaluate(session, statement.connection)
     if not isinstance(value, int):
         raise error("NO_SUCH_THREAD", value)
-    owner = session.node.sessions.owner(value)
+    owner = session.instance.sessions.owner(value)
     if owner is not None and owner != session.security.effective and lacks(session, RequiredPrivilege("CONNECTION ADMIN", instead=("SUPER",))):
         raise error("KILL_DENIED", value)
-    session.node.sessions.kill(value, query_only=statement.query_only)
+    session.instance.sessions.kill(value, query_only=statement.query_only)
     return session.done()
 
 

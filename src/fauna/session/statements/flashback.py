@@ -83,9 +83,9 @@ def _begin(session: State) -> Transaction:
 
 
 def _past(session: State) -> Past:
-    if session.node.past is None:
+    if session.instance.past is None:
         raise unsupported("FLASHBACK: this database has no chain")
-    return session.node.past
+    return session.instance.past
 
 
 def _end(session: State, changes: int) -> Result:

@@ -57,7 +57,7 @@ def start(session: State, statement: ast.LoadData) -> Any:
     """Ask the client for the file; the rows are inserted when its bytes come."""
     if not statement.local:
         raise unsupported("LOAD DATA without LOCAL")
-    if not session.node.variables.values["local_infile"]:
+    if not session.instance.variables.values["local_infile"]:
         raise error("LOCAL_INFILE_DISABLED")
     if not session.client.local_infile:
         raise error("UNKNOWN_ERROR", "LOAD DATA LOCAL is switched off at the client")

@@ -31,7 +31,7 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
     audits = any(isinstance(item, ast.SetSystemVariable) and item.name.lower().startswith(AUDIT) for item in statement.items)
     if audits and session.statement.inline:
         raise MustMove
-    before = dict(session.variables.values), dict(session.variables.user_defined), dict(session.node.variables.values)
+    before = dict(session.variables.values), dict(session.variables.user_defined), dict(session.instance.variables.values)
     ticket = None
     try:
         for item in statement.items:
@@ -42,21 +42,21 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
             else:
                 ticket = _set_variable(session, item) or ticket
     except BaseException:
-        session.variables.values, session.variables.user_defined, session.node.variables.values = before
+        session.variables.values, session.variables.user_defined, session.instance.variables.values = before
         session.variables.names_set = {}
         raise
     if not all(isinstance(item, ast.SetSystemVariable) and item.name.lower() in _OF_NO_PLAN for item in statement.items):
         session.scope_changed()
     if audits:
         try:
-            session.node.audit.follow(session.node.variables.values)
+            session.instance.audit.follow(session.instance.variables.values)
         except BaseException:
-            session.node.variables.values = before[2]
+            session.instance.variables.values = before[2]
             raise
-        if session.statement.note is None and session.node.audit.rules.on:
+        if session.statement.note is None and session.instance.audit.rules.on:
             hooks.stated(session, statement)  # with this it begins
-    if session.node.variables.values["event_scheduler"] != before[2]["event_scheduler"]:
-        session.node.event_runs.changed()
+    if session.instance.variables.values["event_scheduler"] != before[2]["event_scheduler"]:
+        session.instance.event_runs.changed()
     result = session.done()
     result.durable = ticket
     return result
@@ -91,7 +91,7 @@ def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
     if of_server:
         if name == "read_only" and session.storage.read_only:
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
-        session.node.variables.set(given, value)
+        session.instance.variables.set(given, value)
         return None
     if item.for_next_transaction:
         value = checked(variable, value, given)

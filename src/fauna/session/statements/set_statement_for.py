@@ -24,7 +24,7 @@ _DIGEST: Final = "FOR "  # no statement begins with it
 
 def settings_of(session: State, normalized: Normalized) -> Settings | None:
     """What a text sets; None: it is no SET STATEMENT … FOR a query, or one whose plan is not kept."""
-    flags, plans = session.current_scope().flags, session.node.plans
+    flags, plans = session.current_scope().flags, session.instance.plans
     key = (normalized.digest, flags)
     if key not in plans.settings:
         plans.keep_settings(key, _kept(parse_full(normalized.text, flags, markers=False)))

@@ -48,7 +48,7 @@ def rules_of_new_keys(session: State) -> Rules:
         table = _table(session, get(variable))
         if table is not None:
             plan = _plan(session, table)
-            if get(variable) != session.node.variables.get(variable):  # the server's own choice holds for everybody
+            if get(variable) != session.instance.variables.get(variable):  # the server's own choice holds for everybody
                 must_hold_all(session, plan.requirements)
             return rules.stopping(_words(session, plan))
     return rules

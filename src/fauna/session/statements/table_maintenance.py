@@ -31,20 +31,20 @@ def flush(session: State, statement: ast.Flush) -> Result:
     if statement.read_lock:
         lock_for_flush(session, statement)
     if "USER_RESOURCES" in statement.what:
-        session.node.sessions.admission.forget()
+        session.instance.sessions.admission.forget()
     if "PRIVILEGES" in statement.what:
-        session.node.accounts.blocked.forget()
-        if any(account.document.until_flush for account in session.node.accounts.acl.accounts.values()):
+        session.instance.accounts.blocked.forget()
+        if any(account.document.until_flush for account in session.instance.accounts.acl.accounts.values()):
             change(session, AclSnapshot.flushed)
     if "STATUS" in statement.what:
-        session.node.sessions.restart(session.status_counters)
+        session.instance.sessions.restart(session.status_counters)
     if "USER_VARIABLES" in statement.what:
         session.variables.user_defined.clear()
         session.scope_changed()
     if "SSL" in statement.what:
         _read_certificate(session)
     if "HOSTS" in statement.what:
-        session.node.accounts.delays.forget()
+        session.instance.accounts.delays.forget()
     ticket = session.transactions.commit()
     result = session.done()
     result.durable = ticket
@@ -53,7 +53,7 @@ def flush(session: State, statement: ast.Flush) -> Result:
 
 def _read_certificate(session: State) -> None:
     try:
-        session.node.read_certificate()
+        session.instance.read_certificate()
     except (OSError, ValueError) as problem:  # an SSLError is an OSError
         raise error("UNKNOWN_ERROR", f"Failed to refresh SSL, error: {problem}") from None
 

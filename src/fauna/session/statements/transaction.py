@@ -89,7 +89,7 @@ def set_transaction(session: State, statement: ast.SetTransaction) -> Result:
     if statement.scope is None:
         session.transactions.set_next(statement.isolation, statement.read_only)
         return session.done()
-    target: Any = session.node.variables if statement.scope == "GLOBAL" else session.variables
+    target: Any = session.instance.variables if statement.scope == "GLOBAL" else session.variables
     if statement.isolation is not None:
         target.set("transaction_isolation", statement.isolation.replace(" ", "-"))
     if statement.read_only is not None:

@@ -212,7 +212,7 @@ def start(session: State, statement: ast.XaStart) -> Result:
     if isinstance(session.transactions, XaTransactions):
         session.transactions.own = own
     else:
-        session.transactions = XaTransactions(session.transactions, session.node.xids, own)
+        session.transactions = XaTransactions(session.transactions, session.instance.xids, own)
     return session.done()
 
 
@@ -259,7 +259,7 @@ def _outside(session: State) -> bool:
 
 def _ended(session: State, ending: Ending, xid: Xid, own: Own | None, *, commit: bool) -> Result:
     if ending is Ending.BY_NAME:
-        durable: Ticket | None = _end_by_name(session.node.xids, xid, commit=commit)
+        durable: Ticket | None = _end_by_name(session.instance.xids, xid, commit=commit)
     else:
         transactions = _of(session)
         durable = _end_own(transactions, ending, commit=commit)
@@ -300,7 +300,7 @@ def recover(session: State, statement: ast.XaRecover) -> Result:
     data = ResultColumn("data", SqlType(Kind.VARBINARY, 128, scale=39) if form == "RAW" else varchar(285), False)
     columns = (*[ResultColumn(name, _NUMBER, False) for name in ("formatID", "gtrid_length", "bqual_length")], data)
     rows: list[Row] = [
-        (xid.format_id, len(xid.gtrid), len(xid.bqual), _shown(xid, form)) for xid in session.node.xids.prepared()
+        (xid.format_id, len(xid.gtrid), len(xid.bqual), _shown(xid, form)) for xid in session.instance.xids.prepared()
     ]
     return Result(columns, iter(rows), status=session.status, ready=True)
 

@@ -25,7 +25,7 @@ from fauna.follow import status as follower_status
 from fauna.session.accounts import show_policies
 from fauna.session.accounts.names import lacks
 from fauna.session.ddl.table_expressions import compile_expression, parse_expression
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.privileges.row_visibility import is_held
 from fauna.session.state import State
 from fauna.session.status.open_transactions import open_transactions, with_waits
@@ -43,7 +43,7 @@ SIZES_INLINE_MAX = 4
 
 def info_context(session: State) -> InfoContext:
     """Return what the current principal sees.  Its callbacks may be called after a view's definer has been left."""
-    node, reader = session.node, session.security.reader()
+    instance, reader = session.instance, session.security.reader()
     only_of = session.security.effective.user if session.security.definer else session.client.user
     return InfoContext(
         session.catalog if session.security.granted_privileges is None else seen_by(session.security.granted_privileges, session.catalog),
@@ -54,16 +54,16 @@ def info_context(session: State) -> InfoContext:
         partial(status_rows, session),
         lambda: (),
         partial(_processes, session, only_of if lacks(session, RequiredPrivilege("PROCESS")) else None),
-        node.accounts.acl,
+        instance.accounts.acl,
         session.security.role,
         lambda: session.now()[:19],
         SERVER_VERSION,
         next_auto_increment=partial(_next_auto_increment, session),
         user_variables=lambda: [(name, *kept) for name, kept in session.variables.user_defined.items()],
-        names_of=node.names.of,
+        names_of=instance.names.of,
         granted_privileges=session.security.granted_privileges,
         is_hidden=lambda name: session.storage.catalog.database(name) is not None,
-        last_executed=node.event_runs.last_executed,
+        last_executed=instance.event_runs.last_executed,
         transactions=partial(open_transactions, session),
         partition_rows=partial(_partition_rows, session, reader),
     )
@@ -71,7 +71,7 @@ def info_context(session: State) -> InfoContext:
 
 def _processes(session: State, only_of: str | None) -> list[Process]:
     """List the connections of one user, or of all."""
-    found = with_waits(session, session.node.sessions.processes(session.storage.catalog))
+    found = with_waits(session, session.instance.sessions.processes(session.storage.catalog))
     return [process for process in found if only_of in (None, process.user)]
 
 
@@ -82,7 +82,7 @@ def info_argument(session: State) -> Any:
 
 def show_context(session: State) -> ShowContext:
     warnings = session.diagnostics.context.warnings
-    follower = session.node.follower
+    follower = session.instance.follower
     return ShowContext(
         info_context(session),
         warnings,
@@ -97,13 +97,13 @@ def show_context(session: State) -> ShowContext:
 def fauna_rows(name: str, session: State) -> str:
     """All rows of a table of `fauna`, as a JSON array; of one whose rows are made while they are read, the time up to
     which they are."""
-    node = session.node
+    instance = session.instance
     if name in fauna_schema.STREAMED:
         return _settled(session)
     if name == "checkpoints":
-        outcomes = node.witness.outcomes() if node.witness is not None else {}
+        outcomes = instance.witness.outcomes() if instance.witness is not None else {}
         try:
-            kept = node.checkpoints.kept()
+            kept = instance.checkpoints.kept()
         except CheckpointError as problem:
             raise error("UNKNOWN_ERROR", str(problem)) from None
         return json.dumps(list(fauna_schema.checkpoints(kept, outcomes)))
@@ -112,15 +112,15 @@ def fauna_rows(name: str, session: State) -> str:
     if name == "audit":
         return "[]"
     if name == "follower":
-        return json.dumps(list(follower_status.rows(node.follower.status())) if node.follower is not None else [])
-    return json.dumps(list(fauna_schema.shards(node.storage.catalog.slots, partial(_shard_facts, node))))
+        return json.dumps(list(follower_status.rows(instance.follower.status())) if instance.follower is not None else [])
+    return json.dumps(list(fauna_schema.shards(instance.storage.catalog.slots, partial(_shard_facts, instance))))
 
 
 def _settled(session: State) -> str:
     """Up to now; "0" without a chain."""
     if session.statement.inline:
         raise MustMove
-    chain = session.node.chain
+    chain = session.instance.chain
     if chain is None:
         return "0"
     past = chain.past
@@ -129,15 +129,15 @@ def _settled(session: State) -> str:
     return str(now_us)
 
 
-def _shard_facts(node: Node, number: int) -> fauna_schema.ShardFacts:
-    shard, rows = node.storage.shards[number], 0
-    for table in node.storage.catalog.tables():
+def _shard_facts(instance: Instance, number: int) -> fauna_schema.ShardFacts:
+    shard, rows = instance.storage.shards[number], 0
+    for table in instance.storage.catalog.tables():
         if placement_of(table).kind != "SINGLE" or number == SINGLE_SHARD:
             sql = f"SELECT count(*) FROM {table.physical}"
             rows += int(list(shard.autocommit_query(sql, (), inline=False))[0][0])  # type: ignore[arg-type]
     files = [path for path in (shard.path, Path(f"{shard.path}-wal")) if path.exists()]
     size = sum(path.stat().st_size for path in files)
-    return fauna_schema.ShardFacts(rows, size, shard.position, time.monotonic() - node.sessions.started)
+    return fauna_schema.ShardFacts(rows, size, shard.position, time.monotonic() - instance.sessions.started)
 
 
 # ── tables ───────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -181,7 +181,7 @@ def _partition_rows(session: State, reader: Reader, table: Table) -> dict[tuple[
 
 
 def _next_auto_increment(session: State, table: Table) -> int:
-    following = session.node.numbers.auto_increments.peek(table) or 0
+    following = session.instance.numbers.auto_increments.peek(table) or 0
     if following:
         return following
     kept = "SELECT next FROM auto_increment WHERE table_id = ?1"

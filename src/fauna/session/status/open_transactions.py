@@ -35,7 +35,7 @@ def waiting_count(session: State) -> int:
 
 
 def _running(session: State) -> list[tuple[Connected, Transaction]]:
-    found = [(each, each.transactions.current) for each in session.node.sessions.listed()]
+    found = [(each, each.transactions.current) for each in session.instance.sessions.listed()]
     return [(each, transaction) for each, transaction in found if transaction is not None and not each.killed]
 
 
@@ -85,7 +85,7 @@ def _time(session: State, moment: float) -> str:
 
 def with_waits(session: State, processes: list[Process]) -> list[Process]:
     """With what each waits for, and who waits for it, as their State."""
-    if not any(each.transactions.current is not None for each in session.node.sessions.listed()):
+    if not any(each.transactions.current is not None for each in session.instance.sessions.listed()):
         return processes
     states: dict[int, str] = {}
     waiting: dict[int, str | None] = {}

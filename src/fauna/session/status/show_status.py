@@ -18,7 +18,7 @@ from fauna.session.status.session_counters import shown
 
 def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
     """Clients of a query node share connections to the primary, so that has no counters of theirs."""
-    rows, of_primary = _counted_here(session, scope), session.node.sessions.counters.of_primary
+    rows, of_primary = _counted_here(session, scope), session.instance.sessions.counters.of_primary
     if of_primary is None:
         return rows
     sees_stats = scope != "SESSION" and session.watch.counts_stats
@@ -28,7 +28,7 @@ def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
 
 def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
     """Ssl_… is the session's own, whatever the scope."""
-    node, sessions = session.node, session.node.sessions
+    instance, sessions = session.instance, session.instance.sessions
     counters = sessions.counters
     offloaded_count = counters.offloaded_count()
     queries = counters.questions + offloaded_count.selects
@@ -41,7 +41,7 @@ def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
     return [
         *counted,
         *[(name, "0") for name in NEVER],
-        *_paging([shard.paging() for shard in node.storage.shards]),
+        *_paging([shard.paging() for shard in instance.storage.shards]),
         ("Aborted_clients", str(counters.aborted_clients)),
         ("Aborted_connects", str(counters.aborted_connects)),
         ("Bytes_received", str(received)),
@@ -50,7 +50,7 @@ def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
         ("Innodb_row_lock_current_waits", str(waiting_count(session))),
         ("Max_used_connections", str(counters.connections_max)),
         ("Open_files", str(_open_files())),
-        ("Prepared_stmt_count", str(node.sessions.prepared_count.count)),
+        ("Prepared_stmt_count", str(instance.sessions.prepared_count.count)),
         ("Queries", str(queries)),
         ("Questions", str(questions)),
         ("Ssl_cipher", session.client.tls_cipher),
@@ -60,9 +60,9 @@ def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
         ("Threads_created", "0"),
         ("Threads_connected", str(len(sessions))),
         ("Threads_running", str(sessions.running)),
-        ("Uptime", str(int(time.monotonic() - node.sessions.started))),
+        ("Uptime", str(int(time.monotonic() - instance.sessions.started))),
         ("Uptime_since_flush_status", str(int(time.monotonic() - sessions.flushed))),
-        *(follower_status.variables(node.follower.status()) if node.follower is not None else ()),
+        *(follower_status.variables(instance.follower.status()) if instance.follower is not None else ()),
     ]
 
 

@@ -76,7 +76,7 @@ class Callbacks:
 
 
 @dataclass(frozen=True, slots=True)
-class NodeParts:
+class InstanceParts:
     """What all shards of a node share.  grown: called after each commit, when others see it; foundation: what commits rest on."""
 
     waits: WaitGraph
@@ -98,7 +98,7 @@ class SqliteShard(ShardParts):
         callbacks: Callbacks = Callbacks(),  # noqa: B008 (it cannot change)
         settings: EngineSettings | None = None,
         sync: Callable[[int], None] = sync_data,
-        node: NodeParts | None = None,
+        node: InstanceParts | None = None,
         threads: bool = True,
     ) -> None:
         """node: None: it is a node of its own."""
@@ -110,7 +110,7 @@ class SqliteShard(ShardParts):
         self._closed = False
         self._refusal = ""  # why nothing is written any more
         self.recent_commits = RecentCommits(self.settings)
-        node = node or NodeParts(WaitGraph(), HybridClock())
+        node = node or InstanceParts(WaitGraph(), HybridClock())
         self.starts = node.starts
         self.queue = WriteQueue(timer=threads, waits=node.waits)
         self.row_locks = RowLocks(timer=threads, waits=node.waits)

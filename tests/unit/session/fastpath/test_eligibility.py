@@ -11,7 +11,7 @@ from fauna.parser import parse
 from fauna.plan.query import QueryPlan
 from fauna.session.binding import bind
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
@@ -49,7 +49,7 @@ MAY_NOT = [
 
 @pytest.fixture
 def root(tmp_path: Path) -> Session:
-    node = Node.open(tmp_path / "data", Settings(data=tmp_path / "data", master_key="m" * 32))
+    node = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data", master_key="m" * 32))
     session = Session(node, ClientInfo(1, "root", "localhost", None))
     run_on(session, "CREATE DATABASE d")
     session.use("d")
@@ -70,7 +70,7 @@ def may(session: Session, text: str) -> bool:
 def test_each_feature(root: Session) -> None:
     assert [text for text in MAY if not may(root, text)] == []
     assert [text for text in MAY_NOT if may(root, text)] == []
-    root.node.close()
+    root.instance.close()
 
 
 def test_row_policies(root: Session) -> None:
@@ -79,9 +79,9 @@ def test_row_policies(root: Session) -> None:
     run_on(root, "CREATE POLICY p ON t USING (n = 1)")
     run_on(root, "ALTER TABLE t ENABLE ROW LEVEL SECURITY")
     run_on(root, "CREATE TABLE free (id INT PRIMARY KEY)")
-    ann = Session(root.node, ClientInfo(2, "ann", "localhost", None, account=Name("ann", "%")))
+    ann = Session(root.instance, ClientInfo(2, "ann", "localhost", None, account=Name("ann", "%")))
     ann.use("d")
     assert not may(ann, "SELECT a FROM t WHERE id = 1")
     assert not may(ann, "SELECT id FROM free WHERE id IN (SELECT id FROM t)")
     assert may(ann, "SELECT id FROM free")
-    root.node.close()
+    root.instance.close()

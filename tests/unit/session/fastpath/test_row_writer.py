@@ -13,7 +13,7 @@ from fauna.chain.encoding import decode_change, split_payload
 from fauna.chain.packing import unpacked
 from fauna.chain.unpacking import ZstdUnpacker
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
@@ -46,8 +46,8 @@ COLUMNS = {
 
 
 @contextmanager
-def opened(directory: Path) -> Iterator[tuple[Node, Session]]:
-    node = Node.open(directory, Settings(data=directory))
+def opened(directory: Path) -> Iterator[tuple[Instance, Session]]:
+    node = Instance.open(directory, Settings(data=directory))
     session = Session(node, ClientInfo(1, "root", "localhost", None))
     try:
         run_on(session, "CREATE DATABASE d")

@@ -15,7 +15,7 @@ import fauna
 from fauna.chain.checkpoint import key_id, parse
 from fauna.chain.checkpoints import FILE
 from fauna.errors import SqlError, StartError
-from fauna.session.instance.instance import Node, started_witness
+from fauna.session.instance.instance import Instance, started_witness
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.chain.chains import ListChain, insert
@@ -23,14 +23,14 @@ from tests.unit.session.shards.test_shards import ask, connect
 
 
 @pytest.fixture
-def node(tmp_path: Path) -> Iterator[Node]:
-    made = Node.open(tmp_path / "data")
+def node(tmp_path: Path) -> Iterator[Instance]:
+    made = Instance.open(tmp_path / "data")
     yield made
     made.close()
 
 
 @pytest.fixture
-def chains(node: Node) -> list[ListChain]:
+def chains(node: Instance) -> list[ListChain]:
     made = [ListChain(shard, node.checkpoints.database) for shard in range(2)]
     made[0].fill(9)
     made[1].seal(insert("t1", 5, (5, "five")), insert("t1", 6, (6, "six")))
@@ -39,7 +39,7 @@ def chains(node: Node) -> list[ListChain]:
 
 
 @pytest.fixture
-def session(node: Node) -> Session:
+def session(node: Instance) -> Session:
     return connect(node)
 
 
@@ -53,7 +53,7 @@ def quoted(text: str) -> str:
     return "'" + text.replace("\\", "\\\\").replace("'", "''") + "'"
 
 
-def test_a_real_chain_is_proved(node: Node, session: Session, tmp_path: Path) -> None:
+def test_a_real_chain_is_proved(node: Instance, session: Session, tmp_path: Path) -> None:
     ask(session, "CREATE DATABASE d")
     ask(session, "CREATE TABLE d.t (id INT PRIMARY KEY, v VARCHAR(9))")
     early = document(session, "checkpoint()")
@@ -69,7 +69,7 @@ def test_a_real_chain_is_proved(node: Node, session: Session, tmp_path: Path) ->
 
 
 def test_without_chains_it_is_not_supported(tmp_path: Path) -> None:
-    node = Node.open(tmp_path / "data", Settings(data=tmp_path / "data", chain=False))
+    node = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data", chain=False))
     try:
         refused_without_chains(connect(node))
     finally:
@@ -117,7 +117,7 @@ def test_consistency_from_a_kept_checkpoint(session: Session, chains: list[ListC
     assert [each.height for each in later.shards] == [409, 1]
 
 
-def test_rewritten_history_is_named(session: Session, chains: list[ListChain], node: Node) -> None:
+def test_rewritten_history_is_named(session: Session, chains: list[ListChain], node: Instance) -> None:
     kept = document(session, "checkpoint()")
     rewritten = ListChain(0, node.checkpoints.database)
     rewritten.seal(insert("t1", 1, (1, "not what it was")))
@@ -137,7 +137,7 @@ def test_what_cannot_be_asked(session: Session, chains: list[ListChain], tmp_pat
     file = tmp_path / "kept.json"
     file.write_text(kept)
     foreign = ListChain(0).fill(3)
-    other = Node.open(tmp_path / "other")
+    other = Instance.open(tmp_path / "other")
     other.checkpoints.sources = lambda: [foreign]
     elsewhere = other.checkpoints.make().to_text()
     other.close()
@@ -165,7 +165,7 @@ def test_what_cannot_be_asked(session: Session, chains: list[ListChain], tmp_pat
         assert caught.value.errno == errno, call
 
 
-def test_the_table_of_checkpoints(session: Session, chains: list[ListChain], node: Node) -> None:
+def test_the_table_of_checkpoints(session: Session, chains: list[ListChain], node: Instance) -> None:
     assert ask(session, "SELECT * FROM fauna.checkpoints") == []
     made = parse(document(session, "checkpoint()"))
     chains[1].fill(1)
@@ -193,7 +193,7 @@ def test_a_damaged_file_of_checkpoints_is_said(session: Session, chains: list[Li
             ask(session, statement)
 
 
-def test_a_node_that_is_read_only_makes_none(session: Session, chains: list[ListChain], node: Node) -> None:
+def test_a_node_that_is_read_only_makes_none(session: Session, chains: list[ListChain], node: Instance) -> None:
     document(session, "checkpoint()")
     node.storage.read_only = True
     document(session, "proof(9)")
@@ -207,7 +207,7 @@ def test_the_schedule_goes_where_the_settings_say(tmp_path: Path) -> None:
     target = tmp_path / "witness"
     target.mkdir()
     data = tmp_path / "data"
-    node = Node.open(data, Settings(data=data, checkpoint_target=str(target), checkpoint_interval=0))
+    node = Instance.open(data, Settings(data=data, checkpoint_target=str(target), checkpoint_interval=0))
     chain = ListChain(0, node.checkpoints.database).fill(3)
     node.checkpoints.sources = lambda: [chain]
     node.witness = witness = started_witness(replace(node.settings, checkpoint_interval=3600), node.checkpoints)
@@ -224,5 +224,5 @@ def test_the_schedule_goes_where_the_settings_say(tmp_path: Path) -> None:
 def test_a_target_that_cannot_be_used_stops_the_start(tmp_path: Path) -> None:
     settings: dict[str, Any] = {"data": tmp_path / "data", "checkpoint_target": "https://host/", "checkpoint_ca": "missing.pem"}
     with pytest.raises(StartError, match="checkpoint_target: the certificate authority 'missing.pem' cannot be read"):
-        Node.open(tmp_path / "data", Settings(**settings))
-    Node.open(tmp_path / "data").close()
+        Instance.open(tmp_path / "data", Settings(**settings))
+    Instance.open(tmp_path / "data").close()

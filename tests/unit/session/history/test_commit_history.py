@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from fauna.errors import SqlError
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.shards.test_resharding import reshard
@@ -18,14 +18,14 @@ from tests.unit.session.shards.test_shards import ask, connect, opened
 
 
 @pytest.fixture(params=[1, 4])
-def node(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Node]:
+def node(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Instance]:
     made = opened(tmp_path / "data", request.param)
     yield made
     made.close()
 
 
 @pytest.fixture
-def session(node: Node) -> Session:
+def session(node: Instance) -> Session:
     made = connect(node)
     for text in (
         "CREATE DATABASE shop",
@@ -98,7 +98,7 @@ def test_a_key_goes_and_another_has_its_name(session: Session) -> None:
         assert ask(session, f"SELECT id FROM stock {clause} WHERE n = 0 AND name = 'n0'") == [(0,)]
 
 
-def test_a_transaction_has_one_time(session: Session, node: Node) -> None:
+def test_a_transaction_has_one_time(session: Session, node: Instance) -> None:
     ask(session, "INSERT INTO stock (id, n) VALUES (1, 1), (2, 2), (3, 3), (4, 4)")
     for text in ("START TRANSACTION", "UPDATE stock SET n = n + 10", "DELETE FROM stock WHERE id = 2", "COMMIT"):
         ask(session, text)
@@ -107,7 +107,7 @@ def test_a_transaction_has_one_time(session: Session, node: Node) -> None:
     assert ask(session, f"SELECT COUNT(*) FROM stock FOR SYSTEM_TIME AS OF '{times[0][0]}'") == [(3,)]
 
 
-def test_a_commit_that_ends_just_now_is_not_overlooked(session: Session, node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_commit_that_ends_just_now_is_not_overlooked(session: Session, node: Instance, monkeypatch: pytest.MonkeyPatch) -> None:
     """It had its time before the past was asked for, and was visible only after somebody had begun to look."""
     assert node.past is not None
     node.past.catch_up(node.past.now_us())
@@ -126,7 +126,7 @@ def test_a_commit_that_ends_just_now_is_not_overlooked(session: Session, node: N
     assert not shard.past.is_known(node.past.now_us() + 60_000_000)
 
 
-def test_a_snapshot_does_not_hold_the_past_back(session: Session, node: Node) -> None:
+def test_a_snapshot_does_not_hold_the_past_back(session: Session, node: Instance) -> None:
     ask(session, "INSERT INTO stock (id, n) VALUES (1, 1), (2, 2)")
     other = connect(node, "shop")
     both = "SELECT s.n, p.n FROM stock s JOIN stock FOR SYSTEM_TIME AS OF NOW(6) p USING (id) ORDER BY id"
@@ -190,7 +190,7 @@ def test_rows_are_found_where_they_were_before_they_moved(tmp_path: Path) -> Non
 
 def test_a_database_without_a_chain_has_no_past(tmp_path: Path) -> None:
     path = tmp_path / "data"
-    node = Node.open(path, Settings(data=path, chain=False))
+    node = Instance.open(path, Settings(data=path, chain=False))
     session = connect(node)
     for text in ("CREATE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)"):
         ask(session, text)

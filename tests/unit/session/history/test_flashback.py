@@ -11,21 +11,21 @@ import pytest
 
 from fauna.clock import shown
 from fauna.errors import SqlError
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.shards.test_shards import ask, connect
 
 
 @pytest.fixture(params=[1, 4])
-def node(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Node]:
-    made = Node.open(tmp_path / "data", Settings(data=tmp_path / "data", shards=request.param))
+def node(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Instance]:
+    made = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data", shards=request.param))
     yield made
     made.close()
 
 
 @pytest.fixture
-def session(node: Node) -> Session:
+def session(node: Instance) -> Session:
     session = connect(node)
     ask(session, "CREATE DATABASE d")
     ask(session, "USE d")
@@ -34,7 +34,7 @@ def session(node: Node) -> Session:
     return session
 
 
-def now(node: Node) -> str:
+def now(node: Instance) -> str:
     return shown(node.storage.clock.next_us())
 
 
@@ -48,7 +48,7 @@ def rows(session: Session) -> list[tuple[object, ...]]:
     return ask(session, "SELECT * FROM t ORDER BY id")
 
 
-def last_transaction(node: Node, table: str = "t") -> str:
+def last_transaction(node: Instance, table: str = "t") -> str:
     """The name of the latest transaction."""
     shard = max(node.storage.shards, key=lambda each: each.time_us)
     header = shard.chain.header(shard.height)
@@ -56,7 +56,7 @@ def last_transaction(node: Node, table: str = "t") -> str:
     return header.transaction
 
 
-def test_a_table_goes_back(node: Node, session: Session) -> None:
+def test_a_table_goes_back(node: Instance, session: Session) -> None:
     ask(session, "INSERT INTO t VALUES (1, 'a', 1.5), (2, 'B', 2), (3, 'c', NULL)")
     before, then = rows(session), now(node)
     ask(session, "UPDATE t SET v = 'b' WHERE id = 2")  # the same by its collation, and yet another value
@@ -70,7 +70,7 @@ def test_a_table_goes_back(node: Node, session: Session) -> None:
     assert ask(session, f"SELECT * FROM t FOR SYSTEM_TIME AS OF TIMESTAMP '{then}' ORDER BY id") == before
 
 
-def test_random_changes_go_back(node: Node, session: Session) -> None:
+def test_random_changes_go_back(node: Instance, session: Session) -> None:
     dice = random.Random(5)
     states = []
     for _ in range(40):
@@ -86,7 +86,7 @@ def test_random_changes_go_back(node: Node, session: Session) -> None:
         assert rows(session) == state
 
 
-def test_a_truncated_table_comes_back(node: Node, session: Session) -> None:
+def test_a_truncated_table_comes_back(node: Instance, session: Session) -> None:
     ask(session, "INSERT INTO t VALUES (1, 'a', 1), (2, 'b', 2)")
     before, then = rows(session), now(node)
     ask(session, "TRUNCATE TABLE t")
@@ -94,7 +94,7 @@ def test_a_truncated_table_comes_back(node: Node, session: Session) -> None:
     assert rows(session) == before
 
 
-def test_a_table_that_cannot_go_back(node: Node, session: Session) -> None:
+def test_a_table_that_cannot_go_back(node: Instance, session: Session) -> None:
     early = now(node)
     ask(session, "INSERT INTO t VALUES (1, 'a', 1)")
     ask(session, "CREATE TABLE u (id INT PRIMARY KEY)")
@@ -109,7 +109,7 @@ def test_a_table_that_cannot_go_back(node: Node, session: Session) -> None:
     refused(session, "FLASHBACK TABLE t", 1064, "syntax")
 
 
-def test_a_table_without_a_primary_key_goes_back(node: Node, session: Session) -> None:
+def test_a_table_without_a_primary_key_goes_back(node: Instance, session: Session) -> None:
     ask(session, "CREATE TABLE k (v VARCHAR(9), w INT AS (length(v)) VIRTUAL, x INT AS (length(v)) STORED)")
     ask(session, "INSERT INTO k (v) VALUES ('a'), ('a'), ('bb'), (NULL)")
     before, then = sorted(map(str, ask(session, "SELECT * FROM k"))), now(node)
@@ -119,7 +119,7 @@ def test_a_table_without_a_primary_key_goes_back(node: Node, session: Session) -
     assert sorted(map(str, ask(session, "SELECT * FROM k"))) == before
 
 
-def test_a_parent_cannot_leave_its_children(node: Node, session: Session) -> None:
+def test_a_parent_cannot_leave_its_children(node: Instance, session: Session) -> None:
     empty = now(node)
     ask(session, "CREATE TABLE c (id INT PRIMARY KEY, t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE)")
     ask(session, "INSERT INTO t VALUES (1, 'a', 1)")
@@ -128,7 +128,7 @@ def test_a_parent_cannot_leave_its_children(node: Node, session: Session) -> Non
     assert len(rows(session)) == 1 and len(ask(session, "SELECT * FROM c")) == 1
 
 
-def test_a_transaction_is_undone(node: Node, session: Session) -> None:
+def test_a_transaction_is_undone(node: Instance, session: Session) -> None:
     ask(session, "INSERT INTO t VALUES (1, 'a', 1), (2, 'b', 2), (3, 'c', 3)")
     before = rows(session)
     ask(session, "BEGIN")
@@ -143,7 +143,7 @@ def test_a_transaction_is_undone(node: Node, session: Session) -> None:
     refused(session, f"FLASHBACK TRANSACTION '{name}'", 1020, r"d\.t\(id=\d")
 
 
-def test_later_changes_are_in_the_way(node: Node, session: Session) -> None:
+def test_later_changes_are_in_the_way(node: Instance, session: Session) -> None:
     ask(session, "INSERT INTO t VALUES (1, 'a', 1), (2, 'b', 2)")
     ask(session, "UPDATE t SET n = 10 WHERE id <= 2")
     name = last_transaction(node)

@@ -14,7 +14,7 @@ import pytest
 from fauna.clock import HybridClock, ManualClock
 from fauna.errors import SqlError
 from fauna.execute.engine import configure
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from fauna.txn.retention import Pruner, Retention
@@ -26,14 +26,14 @@ DAY_US = 86_400_000_000
 
 
 @pytest.fixture(params=[1, 4])
-def node(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Node]:
+def node(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Instance]:
     made = opened(tmp_path / "data", request.param)
     yield made
     made.close()
 
 
 @pytest.fixture
-def session(node: Node) -> Session:
+def session(node: Instance) -> Session:
     made = connect(node)
     ask(made, "CREATE DATABASE shop")
     ask(made, "USE shop")
@@ -46,7 +46,7 @@ def now(session: Session) -> str:
     return str(text)
 
 
-def later(node: Node, days: float) -> None:
+def later(node: Instance, days: float) -> None:
     """For retention so many days pass."""
     clock = HybridClock(ManualClock(node.storage.clock.now_us() + round(days * DAY_US)))
     node.chain.retention = Retention(lambda: node.storage.shards, lambda: node.storage.catalog, clock)
@@ -68,7 +68,7 @@ def refused(session: Session, text: str) -> SqlError:
 # ── the option ──
 
 
-def test_it_is_shown_and_can_be_changed(session: Session, node: Node) -> None:
+def test_it_is_shown_and_can_be_changed(session: Session, node: Instance) -> None:
     def shown(table: str = "log") -> str:
         return str(ask(session, f"SHOW CREATE TABLE {table}")[0][1])
 
@@ -124,7 +124,7 @@ def test_it_survives_a_restart(tmp_path: Path) -> None:
 # ── pruning ──
 
 
-def test_only_what_is_older_goes_and_the_present_stays(session: Session, node: Node) -> None:
+def test_only_what_is_older_goes_and_the_present_stays(session: Session, node: Instance) -> None:
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '30 days'")
     ask(session, "CREATE TABLE kept (id INT PRIMARY KEY, n INT)")
     for table in ("log", "kept"):
@@ -144,7 +144,7 @@ def test_only_what_is_older_goes_and_the_present_stays(session: Session, node: N
     assert len(ask(session, "SELECT * FROM log FOR SYSTEM_TIME ALL")) == 6
 
 
-def test_the_past_before_the_limit_is_error_1525_also_in_a_plan_that_is_there(session: Session, node: Node) -> None:
+def test_the_past_before_the_limit_is_error_1525_also_in_a_plan_that_is_there(session: Session, node: Instance) -> None:
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 day'")
     ask(session, "INSERT INTO log VALUES (1, 1), (2, 1), (3, 1), (4, 1)")
     early = now(session)
@@ -164,7 +164,7 @@ def test_the_past_before_the_limit_is_error_1525_also_in_a_plan_that_is_there(se
     assert refused(session, "SELECT * FROM log").errno == 1525
 
 
-def test_a_dropped_table_keeps_its_changes_as_long_as_it_said(session: Session, node: Node) -> None:
+def test_a_dropped_table_keeps_its_changes_as_long_as_it_said(session: Session, node: Instance) -> None:
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '10 days'")
     ask(session, "CREATE TABLE kept (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '10 days'")
     ask(session, "ALTER TABLE kept SYSTEM_VERSIONING_RETENTION = 'forever'")
@@ -182,7 +182,7 @@ def test_a_dropped_table_keeps_its_changes_as_long_as_it_said(session: Session, 
     assert pruned(session) == {}
 
 
-def test_what_alter_has_copied_follows_too(session: Session, node: Node) -> None:
+def test_what_alter_has_copied_follows_too(session: Session, node: Instance) -> None:
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY, n INT, w INT) SYSTEM_VERSIONING_RETENTION = '10 days'")
     ask(session, "INSERT INTO log VALUES (1, 1, 1), (2, 1, 1), (3, 1, 1)")
     ask(session, "ALTER TABLE log DROP COLUMN w")
@@ -194,7 +194,7 @@ def test_what_alter_has_copied_follows_too(session: Session, node: Node) -> None
     assert ask(session, "SELECT * FROM diary") == [(7, 7)]
 
 
-def test_checkpoints_and_proofs_hold(session: Session, node: Node) -> None:
+def test_checkpoints_and_proofs_hold(session: Session, node: Instance) -> None:
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 day'")
     ask(session, "INSERT INTO log VALUES (1, 1), (2, 1)")
     [(first,)] = ask(session, "CALL fauna.checkpoint()")
@@ -247,13 +247,13 @@ def test_verification_finds_what_is_pruned_before_its_time(tmp_path: Path) -> No
 
 
 def test_without_a_chain_there_is_nothing_to_prune(tmp_path: Path) -> None:
-    node = Node.open(tmp_path / "data", Settings(data=tmp_path / "data", chain=False))
+    node = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data", chain=False))
     session = connect(node)
     assert refused(session, "CALL fauna.prune()").errno == 1235
     node.close()
 
 
-def test_the_thread_prunes_by_itself_and_ends_when_told_to(session: Session, node: Node) -> None:
+def test_the_thread_prunes_by_itself_and_ends_when_told_to(session: Session, node: Instance) -> None:
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 day'")
     ask(session, "INSERT INTO log VALUES (1, 1), (2, 1)")
     later(node, 2)
@@ -275,7 +275,7 @@ def test_the_thread_prunes_by_itself_and_ends_when_told_to(session: Session, nod
     assert pruned(session) == {}
 
 
-def test_no_versions_are_kept_for_tables_that_keep_everything(session: Session, node: Node) -> None:
+def test_no_versions_are_kept_for_tables_that_keep_everything(session: Session, node: Instance) -> None:
     """They cost as much as the writes themselves."""
     retention, [first, *_] = node.chain.retention, node.storage.shards
     assert retention is not None
@@ -309,7 +309,7 @@ def test_the_thread_prunes_a_table_that_ended_before_it_came(tmp_path: Path) -> 
     node.close()
 
 
-def test_pruning_is_stopped_with_an_error(session: Session, node: Node) -> None:
+def test_pruning_is_stopped_with_an_error(session: Session, node: Instance) -> None:
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 day'")
     ask(session, "INSERT INTO log VALUES (1, 1), (2, 1)")
     later(node, 2)
@@ -325,7 +325,7 @@ def test_pruning_is_stopped_with_an_error(session: Session, node: Node) -> None:
 class Overtaken:
     """The past of a node, in which pruning comes between the moment a reader is let in and the moment its rows are open."""
 
-    def __init__(self, node: Node, prune: Callable[[], object]) -> None:
+    def __init__(self, node: Instance, prune: Callable[[], object]) -> None:
         assert node.past is not None
         self._real = node.past
         self._prune = prune
@@ -358,7 +358,7 @@ READERS = (
 @pytest.mark.parametrize("transaction", [False, True], ids=["alone", "in a transaction"])
 @pytest.mark.parametrize("reader", READERS)
 def test_who_is_overtaken_by_pruning_is_told_so(
-    session: Session, node: Node, reader: str, transaction: bool, known: bool
+    session: Session, node: Instance, reader: str, transaction: bool, known: bool
 ) -> None:
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 day'")
     ask(session, "CREATE TABLE copy (id INT PRIMARY KEY, n INT)")
@@ -386,7 +386,7 @@ def test_who_is_overtaken_by_pruning_is_told_so(
     assert ask(session, "SELECT 1") == [(1,)]
 
 
-def test_rows_that_are_open_are_complete_though_pruning_comes(session: Session, node: Node) -> None:
+def test_rows_that_are_open_are_complete_though_pruning_comes(session: Session, node: Instance) -> None:
     """More than are fetched at once."""
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 day'")
     ask(session, "INSERT INTO log VALUES " + ", ".join(f"({i}, 1)" for i in range(4000)))

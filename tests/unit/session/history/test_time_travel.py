@@ -12,7 +12,7 @@ from fauna.parser import parse
 from fauna.parser.normalize import normalize
 from fauna.plan.query import QueryPlan
 from fauna.session.binding import bind
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.sqltypes import INT_TYPE, MustMove, varchar
 from tests.unit.session.recorded_past import RecordedPast, us
@@ -31,9 +31,9 @@ def at(time: str) -> str:
 class Past:
     """A session, and the history of its node."""
 
-    def __init__(self, node: Node) -> None:
+    def __init__(self, node: Instance) -> None:
         self.history = RecordedPast(node)
-        self.node = node
+        self.instance = node
         self.session: Session = connect(node)
         self.ask("CREATE DATABASE shop", "USE shop")
 
@@ -275,7 +275,7 @@ def test_the_past_is_the_same_in_every_transaction(past: Past) -> None:
     past.until("14:00:00", "CREATE TABLE stock (id INT PRIMARY KEY, n INT)", "INSERT INTO stock VALUES (1, 1), (2, 2)")
     past.ask("START TRANSACTION", "SELECT COUNT(*) FROM stock", "UPDATE stock SET n = 99 WHERE id = 1")
     assert past.ask("SELECT n FROM stock FOR SYSTEM_TIME AS OF NOW(6) WHERE id = 1") == [(1,)]
-    other = connect(past.node, "shop")
+    other = connect(past.instance, "shop")
     ask(other, "UPDATE stock SET n = 20 WHERE id = 2")
     past.history.record("15:00:00")
     assert past.ask("SELECT n FROM stock FOR SYSTEM_TIME AS OF NOW(6) ORDER BY id") == [(1,), (20,)]
@@ -388,7 +388,7 @@ def test_the_variable_is_an_instant(past: Past) -> None:
     assert past.ask("SHOW VARIABLES LIKE 'system_versioning_asof'") == [("system_versioning_asof", f"{DAY} 13:30:00.000000")]
     assert past.ask("SELECT n FROM item WHERE id = 1") == [(10,)]
     past.ask("SET GLOBAL system_versioning_asof = TIMESTAMP '2024-07-01 15:00:00'")
-    other = connect(past.node, "shop")
+    other = connect(past.instance, "shop")
     assert ask(other, "SELECT @@system_versioning_asof, COUNT(*) FROM item") == [(f"{DAY} 13:00:00.000000", 2)]
     other.close()
 
@@ -418,7 +418,7 @@ def test_one_plan_serves_all_times_of_one_catalog(past: Past) -> None:
     def plans() -> list[object]:
         normalized = normalize(text("00:00:00"), 0)
         assert normalized is not None
-        return [kept.plan for kept in past.node.plans.find_past(normalized.digest, past.session.scope.key)]
+        return [kept.plan for kept in past.instance.plans.find_past(normalized.digest, past.session.scope.key)]
 
     assert read("11:30:00") == [(1, 10, "lamp", 20)]
     of_then = plans()
@@ -459,7 +459,7 @@ def test_history_that_is_behind_is_waited_for_in_a_worker_thread(past: Past) -> 
 
 
 def test_without_history_there_is_no_time_travel(past: Past) -> None:
-    past.node.chain.past = None
+    past.instance.chain.past = None
     assert past.error(f"SELECT n FROM item {at('11:30:00')}") == 1235
 
 

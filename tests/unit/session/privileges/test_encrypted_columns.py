@@ -14,7 +14,7 @@ from fauna.client import database
 from fauna.client.database import Database
 from fauna.errors import FaunaError
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
@@ -260,7 +260,7 @@ def test_all_that_a_moved_row_ever_held_is_forgotten(db: Database) -> None:
 def test_masked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """To who lacks the DECRYPT right, whatever the way; values that are DETERMINISTIC can be asked for."""
     monkeypatch.setenv("FAUNADB_MASTER_KEY", "m" * 32)
-    node = Node.open(tmp_path / "data")
+    node = Instance.open(tmp_path / "data")
     root = Session(node, ClientInfo(1, "root", "localhost", None))
     for statement in (
         "CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY, s TEXT ENCRYPTED, m INT ENCRYPTED DETERMINISTIC)",

@@ -16,7 +16,7 @@ import pytest
 from fauna.access.acl import Name
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
@@ -39,7 +39,7 @@ BY_KEYS = {1062, 1451, 1452, 1369}
 
 @pytest.fixture(params=[1, 3], ids=["one shard", "3 shards"])
 def pair(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Pair]:
-    nodes = [Node.open(tmp_path / name, Settings(data=tmp_path / name, shards=request.param)) for name in ("guarded", "copied")]
+    nodes = [Instance.open(tmp_path / name, Settings(data=tmp_path / name, shards=request.param)) for name in ("guarded", "copied")]
     roots = [made(node, guarded=node is nodes[0]) for node in nodes]
     ann = Session(nodes[0], ClientInfo(2, "ann", "localhost", None, account=Name("ann", "%")))
     ann.use("d")
@@ -48,7 +48,7 @@ def pair(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Pair]:
         node.close()
 
 
-def made(node: Node, *, guarded: bool) -> Session:
+def made(node: Instance, *, guarded: bool) -> Session:
     """root's session in a database with the rows of ann, and where policies guard them others."""
     root = Session(node, ClientInfo(1, "root", "localhost", None))
     for text in ("CREATE USER ann", "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE TEMPORARY TABLES, SHOW VIEW ON *.* TO ann"):

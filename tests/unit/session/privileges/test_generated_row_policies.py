@@ -16,7 +16,7 @@ import pytest
 from fauna.access.acl import Name
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
@@ -55,7 +55,7 @@ def filling(*, guarded: bool) -> Iterator[str]:
 
 @pytest.fixture(params=[1, 3], ids=["one shard", "3 shards"])
 def pair(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Pair]:
-    node = Node.open(tmp_path / "data", Settings(data=tmp_path / "data", shards=request.param))
+    node = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data", shards=request.param))
     node.accounts.set_password("root", "%", "secret")
     root = Session(node, ClientInfo(1, "root", "localhost", None))
     for database in ("guarded", "copy"):

@@ -24,7 +24,7 @@ CHEAP = Cost(memory_kib=64, passes=1)
 @pytest.fixture
 def users(session: Session, monkeypatch: pytest.MonkeyPatch) -> Session:
     """A session with a table of users."""
-    monkeypatch.setattr(session.node.means.hashing, "cost", CHEAP)
+    monkeypatch.setattr(session.instance.means.hashing, "cost", CHEAP)
     run_on(session, "CREATE TABLE users (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(50), password VARCHAR(50) HASHED)")
     return session
 
@@ -105,7 +105,7 @@ def test_the_text_is_in_no_file(users: Session, tmp_path: Path) -> None:
     run_on(users, "INSERT INTO users (name, password) VALUES ('a', 'correct horse battery')")
     run_on(users, "UPDATE users SET password = 'staple under the bed' WHERE password = 'correct horse battery'")
     run_on(users, "INSERT INTO users (name, password) SELECT name, CONCAT('staple', ' over the bed') FROM users")
-    users.node.close()
+    users.instance.close()
     for file in tmp_path.rglob("*"):
         if file.is_file():
             content = file.read_bytes()
@@ -256,7 +256,7 @@ def test_texts_that_others_see(users: Session) -> None:
     run_on(users, "CREATE VIEW w AS SELECT * FROM m")
     for text in ("INSERT INTO m VALUES (1, 'hunter2')", "SELECT 1 FROM w WHERE id = 'hunter2'"):
         users.statement.text, users.statement.runs = text, True
-        (shown,) = [process.info for process in users.node.sessions.processes(users.storage.catalog) if process.info]
+        (shown,) = [process.info for process in users.instance.sessions.processes(users.storage.catalog) if process.info]
         assert "hunter2" not in shown and MASK in shown
     with pytest.raises(SqlError, match="near 'foo '<secret>''") as caught:
         users.execute("INSERT INTO m VALUES (1, 'a') foo 'hunter2'", inline=False)

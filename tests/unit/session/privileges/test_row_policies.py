@@ -12,7 +12,7 @@ import pytest
 from fauna.access.acl import Name
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
@@ -43,7 +43,7 @@ CREATE SQL SECURITY INVOKER VIEW d.by_invoker AS SELECT * FROM d.notes
 def as_(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[As]:
     """A session of root, ann (owner of two rows), bob (of one, and may lead), cat (of one), or eve (of none)."""
     shards, *secret = request.param
-    node = Node.open(tmp_path / "data", Settings(data=tmp_path / "data", shards=shards, master_key="m" * 32))
+    node = Instance.open(tmp_path / "data", Settings(data=tmp_path / "data", shards=shards, master_key="m" * 32))
     node.accounts.set_password("root", "%", "secret")
     numbers = iter(range(1, 1000))
 

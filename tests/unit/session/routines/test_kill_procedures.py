@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from fauna.errors import SqlError
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.shard.sqlite.chain.pruning import LOCK_WAIT_S
 from tests.unit.session.history.test_retention import later
@@ -18,7 +18,7 @@ from tests.unit.session.shards.test_shards import ask, connect, opened
 
 
 @pytest.fixture
-def node(tmp_path: Path) -> Iterator[Node]:
+def node(tmp_path: Path) -> Iterator[Instance]:
     made = opened(tmp_path / "data", 1)
     session = connect(made)
     ask(session, "CREATE DATABASE shop")
@@ -53,7 +53,7 @@ class Running:
         except SqlError as problem:
             self.outcome = problem.errno
 
-    def is_killed(self, node: Node) -> bool:
+    def is_killed(self, node: Instance) -> bool:
         """Whether it has ended.  A statement that has not begun yet does not notice a KILL, so ask again."""
         node.sessions.kill(self._session.client.connection_id, query_only=True)
         self._thread.join(0.1)
@@ -65,7 +65,7 @@ class Running:
         return self.outcome
 
 
-def test_prune_that_waits_for_the_write_lock(node: Node) -> None:
+def test_prune_that_waits_for_the_write_lock(node: Instance) -> None:
     writer, pruner = connect(node, "shop"), connect(node, "shop")
     ask(writer, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
     ask(writer, "START TRANSACTION")
@@ -78,7 +78,7 @@ def test_prune_that_waits_for_the_write_lock(node: Node) -> None:
     assert [row[3] for row in ask(pruner, "CALL fauna.prune()")] == [40]
 
 
-def test_prune_that_waits_for_another_one(node: Node) -> None:
+def test_prune_that_waits_for_another_one(node: Instance) -> None:
     pruner = connect(node, "shop")
     with node.storage.shards[0].pruning._lock:
         running = Running(pruner, "CALL fauna.prune()")

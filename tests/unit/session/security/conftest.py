@@ -14,4 +14,4 @@ from tests.unit.session.security.stories import Story
 def story(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Story]:
     made = Story(tmp_path / "data", request.param)
     yield made
-    made.node.close()
+    made.instance.close()

@@ -17,7 +17,7 @@ from fauna.errors import SqlError
 from fauna.result import Result
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 
@@ -41,8 +41,8 @@ _LINE = re.compile(r"(?:(\w+): )?(.*?)(?: +=> (.*))?")
 
 class Story:
     def __init__(self, path: Path, shards: int) -> None:
-        self.node = Node.open(path, Settings(data=path, shards=shards, master_key="m" * 32))
-        self.node.accounts.set_password("root", "%", "secret")
+        self.instance = Instance.open(path, Settings(data=path, shards=shards, master_key="m" * 32))
+        self.instance.accounts.set_password("root", "%", "secret")
         self._sessions: dict[str, Session] = {}
         self.tell(START)
 
@@ -50,7 +50,7 @@ class Story:
         if name not in self._sessions:
             user = name.rstrip("0123456789")
             client = ClientInfo(len(self._sessions) + 1, user, "localhost", None, account=Name(user, "%"))
-            self._sessions[name] = Session(self.node, client)
+            self._sessions[name] = Session(self.instance, client)
             if user in ("ann", "bob"):
                 self._sessions[name].use("d")
         return self._sessions[name]

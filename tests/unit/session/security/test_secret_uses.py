@@ -111,7 +111,7 @@ u: CREATE VIEW d.more AS SELECT * FROM d.t => 1142
 
 
 def test_secrets_in_expressions_views_and_policies(story: Story, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(story.node.means.hashing, "cost", Cost(memory_kib=64, passes=1))
+    monkeypatch.setattr(story.instance.means.hashing, "cost", Cost(memory_kib=64, passes=1))
     story.tell("REVOKE DECRYPT ON d.* FROM ann")
     for part in (HASHES, VIEWS, POLICIES):
         story.tell(part)

@@ -12,7 +12,7 @@ from fauna.access.acl import Name
 from fauna.errors import SqlError
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
 from tests.unit.session.running import run_on
@@ -24,9 +24,9 @@ PATIENTS = (
 
 
 @pytest.fixture(params=[1, 4], scope="module")
-def node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
+def node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Instance]:
     path = tmp_path_factory.mktemp("secrets")
-    opened = Node.open(path, Settings(data=path, shards=request.param, master_key="m" * 32))
+    opened = Instance.open(path, Settings(data=path, shards=request.param, master_key="m" * 32))
     session = Session(opened, ClientInfo(1, "root", "localhost", None))
     run(session, "CREATE USER u", "GRANT SELECT, INSERT, ALTER, CREATE, DROP ON d.* TO u", "GRANT ALL ON own.* TO u")
     run(session, "CREATE DATABASE own")
@@ -36,7 +36,7 @@ def node(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
 
 
 @pytest.fixture
-def root(node: Node) -> Iterator[Session]:
+def root(node: Instance) -> Iterator[Session]:
     session = Session(node, ClientInfo(2, "root", "localhost", None))
     run(session, "CREATE OR REPLACE DATABASE d", "USE d", PATIENTS, "INSERT INTO pa VALUES (1, 1, 'the secret', 'x')")
     yield session
@@ -55,7 +55,7 @@ def wait_for(condition: Callable[[], object]) -> None:
         time.sleep(0.02)
 
 
-def test_ddl_that_reads_a_secret_requires_decrypt(node: Node, root: Session) -> None:
+def test_ddl_that_reads_a_secret_requires_decrypt(node: Instance, root: Session) -> None:
     run(root, "GRANT DECRYPT (other) ON d.pa TO u")
     user = Session(node, ClientInfo(3, "u", "localhost", "d", account=Name("u", "%")))
     for action in (
@@ -80,7 +80,7 @@ def test_ddl_that_reads_a_secret_requires_decrypt(node: Node, root: Session) -> 
     assert run(root, "SELECT z, x FROM pb") == [("the secret", 2)]
 
 
-def test_policies_and_cascades_require_decrypt(node: Node, root: Session) -> None:
+def test_policies_and_cascades_require_decrypt(node: Instance, root: Session) -> None:
     run(root, "CREATE USER admin", "GRANT ALL ON own.* TO admin", "GRANT ALL ON d.* TO admin WITH GRANT OPTION")
     run(root, "REVOKE DECRYPT ON d.* FROM admin", "ALTER TABLE pa ADD m INT ENCRYPTED DETERMINISTIC UNIQUE")
     admin = Session(node, ClientInfo(3, "admin", "localhost", "d", account=Name("admin", "%")))
@@ -162,7 +162,7 @@ def test_temporary_tables_and_shredded_keys_are_masked(root: Session) -> None:
     assert "hunter3" not in recorded
 
 
-def test_failed_events_log_no_secret(node: Node, root: Session, caplog: pytest.LogCaptureFixture) -> None:
+def test_failed_events_log_no_secret(node: Instance, root: Session, caplog: pytest.LogCaptureFixture) -> None:
     run(root, "CREATE EVENT `e\nforged` ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO UPDATE pa SET n = diag")
     run(root, "CREATE EVENT f ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO DELETE FROM missing")
     EventScheduler(node)  # closed with the node

@@ -16,7 +16,7 @@ def story(tmp_path: Path) -> Iterator[Story]:
     made = Story(tmp_path / "data", 4)
     made.tell("CREATE TABLE other (n INT)\nCREATE TABLE source (id INT PRIMARY KEY) SELECT seq AS id FROM seq_1_to_200")
     yield made
-    made.node.close()
+    made.instance.close()
 
 
 def test_beside_another_writer(story: Story) -> None:

@@ -39,7 +39,7 @@ def table(session: Session) -> Table:
                 continue
             number = at * len(COLUMNS) + list(COLUMNS).index(name)
             run_on(session, f"INSERT INTO t (id, {name}) VALUES ({number}, {literal})")
-    found = session.node.storage.catalog.relation("d", "t")
+    found = session.instance.storage.catalog.relation("d", "t")
     assert isinstance(found, Table)
     return found
 

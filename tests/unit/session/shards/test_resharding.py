@@ -13,7 +13,7 @@ import pytest
 from fauna.errors import SqlError
 from fauna.execute.engine import COMPILER
 from fauna.session import evaluation
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.sql.distribute.place import rows_move, spread_tables
 from tests.unit.session.shards.test_shards import ask, connect, opened
@@ -29,7 +29,7 @@ CREATE TABLE note (id INT PRIMARY KEY AUTO_INCREMENT, text VARCHAR(20)) SINGLE
 """
 
 
-def fill(node: Node) -> None:
+def fill(node: Instance) -> None:
     session = connect(node)
     for statement in TABLES.split(";"):
         ask(session, statement)
@@ -42,7 +42,7 @@ def fill(node: Node) -> None:
 
 
 @pytest.fixture
-def node(tmp_path: Path) -> Iterator[Node]:
+def node(tmp_path: Path) -> Iterator[Instance]:
     made = opened(tmp_path / "data", 2)
     fill(made)
     yield made
@@ -50,13 +50,13 @@ def node(tmp_path: Path) -> Iterator[Node]:
 
 
 @pytest.fixture
-def session(node: Node) -> Session:
+def session(node: Instance) -> Session:
     return connect(node, "shop")
 
 
 def reshard(session: Session, call: str, *, wait: bool = True) -> None:
     ask(session, f"CALL fauna.{call}")
-    mover = session.node.mover
+    mover = session.instance.mover
     if wait:
         assert mover.wait(60)
         assert mover.progress().state == "done", mover.progress()
@@ -73,7 +73,7 @@ def all_there(session: Session) -> None:
         assert ask(session, f"SELECT name FROM user WHERE id = {n}") == [(f"u{n}",)]
 
 
-def misplaced(node: Node) -> list[object]:
+def misplaced(node: Instance) -> list[object]:
     owners = node.storage.catalog.slots.owners
     return [
         (table.name, row, shard.number)
@@ -85,7 +85,7 @@ def misplaced(node: Node) -> list[object]:
     ]
 
 
-def test_shards_are_added_filled_and_split(node: Node, session: Session, tmp_path: Path) -> None:
+def test_shards_are_added_filled_and_split(node: Instance, session: Session, tmp_path: Path) -> None:
     reshard(session, "shards_add(2)")
     assert [row[2] for row in ask(session, "SELECT * FROM fauna.shards")] == [4096] * 4
     all_there(session)
@@ -111,7 +111,7 @@ def test_shards_are_added_filled_and_split(node: Node, session: Session, tmp_pat
         again.close()
 
 
-def test_a_snapshot_reads_where_its_rows_were(node: Node, session: Session) -> None:
+def test_a_snapshot_reads_where_its_rows_were(node: Instance, session: Session) -> None:
     reader = connect(node, "shop")
     ask(reader, "START TRANSACTION")
     assert ask(reader, "SELECT COUNT(*) FROM user") == [(ROWS,)]
@@ -125,7 +125,7 @@ def test_a_snapshot_reads_where_its_rows_were(node: Node, session: Session) -> N
 
 
 @pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])
-def test_a_row_that_is_inserted_where_it_belongs_no_more_is_refused(node: Node, session: Session, level: str) -> None:
+def test_a_row_that_is_inserted_where_it_belongs_no_more_is_refused(node: Instance, session: Session, level: str) -> None:
     """Its slot goes to another shard between the INSERT and the COMMIT."""
     writers = []
     for n in range(1000, 1020):
@@ -150,7 +150,7 @@ def test_a_row_that_is_inserted_where_it_belongs_no_more_is_refused(node: Node, 
     assert ask(session, "SELECT COUNT(*) FROM note WHERE text LIKE 'later%'") == [(done,)]
 
 
-def test_rows_that_somebody_has_written_are_waited_for(node: Node, session: Session) -> None:
+def test_rows_that_somebody_has_written_are_waited_for(node: Instance, session: Session) -> None:
     writer = connect(node, "shop")
     ask(writer, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
     ask(writer, "START TRANSACTION")
@@ -166,7 +166,7 @@ def test_rows_that_somebody_has_written_are_waited_for(node: Node, session: Sess
     assert misplaced(node) == []
 
 
-def test_serializable_does_not_miss_what_comes_after_a_move(node: Node, session: Session) -> None:
+def test_serializable_does_not_miss_what_comes_after_a_move(node: Instance, session: Session) -> None:
     """It has read that a row is not there; the slot moves, and the row comes where it has not looked."""
     writer = connect(node, "shop")
     ask(writer, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
@@ -181,7 +181,7 @@ def test_serializable_does_not_miss_what_comes_after_a_move(node: Node, session:
     assert ask(session, "SELECT COUNT(*) FROM note") == [(2,)]
 
 
-def test_one_reshard_at_a_time_and_none_to_nowhere(node: Node, session: Session) -> None:
+def test_one_reshard_at_a_time_and_none_to_nowhere(node: Instance, session: Session) -> None:
     before = node.storage.catalog.slots
     for call, problem in [
         ("shards_move('0-9', 2)", "There is no shard 2: they are numbered from 0 to 1"),
@@ -207,7 +207,7 @@ def test_one_reshard_at_a_time_and_none_to_nowhere(node: Node, session: Session)
     all_there(session)
 
 
-def test_definitions_change_while_slots_move(node: Node, session: Session) -> None:
+def test_definitions_change_while_slots_move(node: Instance, session: Session) -> None:
     reshard(session, "shards_add(2)", wait=False)
     other = connect(node, "shop")
     for number in range(10):
@@ -225,7 +225,7 @@ def test_definitions_change_while_slots_move(node: Node, session: Session) -> No
 
 
 def test_a_crash_at_any_moment_leaves_every_row_once_and_the_next_start_goes_on(
-    node: Node, session: Session, tmp_path: Path
+    node: Instance, session: Session, tmp_path: Path
 ) -> None:
     """Copies of the files as they are at some moments of a move: with no process to close them, that is what a crash leaves."""
     copied: list[Path] = []
@@ -323,7 +323,7 @@ def test_a_foreign_key_that_several_shards_cannot_keep_leaves_one(tmp_path: Path
     node.close()
 
 
-def test_what_a_client_has_prepared_is_waited_for(node: Node, session: Session) -> None:
+def test_what_a_client_has_prepared_is_waited_for(node: Instance, session: Session) -> None:
     """Rows of XA PREPARE may be on slots that are to go: they go when it has ended."""
     ask(session, "CREATE TABLE item (id INT PRIMARY KEY, v INT)")
     ask(session, "INSERT INTO item VALUES " + ", ".join(f"({n}, 1)" for n in range(40)))
@@ -348,7 +348,7 @@ def test_what_a_client_has_prepared_is_waited_for(node: Node, session: Session) 
 
 
 def test_an_expression_outside_a_query_is_evaluated_while_slots_move(
-    node: Node, session: Session, monkeypatch: pytest.MonkeyPatch
+    node: Instance, session: Session, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """SET, CALL, DO: slots move after the expression has been planned."""
     read, other, moved = evaluation.reading.read, connect(node, "shop"), []

@@ -18,7 +18,7 @@ from fauna.parser import parse
 from fauna.plan.query import QueryPlan
 from fauna.session.binding import bind
 from fauna.session.client_info import ClientInfo
-from fauna.session.instance.instance import Node
+from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.session.transactions import Transactions
 from fauna.settings import Settings
@@ -38,11 +38,11 @@ CREATE TABLE note (id INT PRIMARY KEY) SINGLE
 """
 
 
-def opened(path: Path, shards: int = 0) -> Node:
-    return Node.open(path, Settings(data=path, shards=shards))
+def opened(path: Path, shards: int = 0) -> Instance:
+    return Instance.open(path, Settings(data=path, shards=shards))
 
 
-def connect(node: Node, database: str | None = None) -> Session:
+def connect(node: Instance, database: str | None = None) -> Session:
     return Session(node, ClientInfo(next(_NUMBERS), "root", "localhost", database, False, False, True, 45, {}))
 
 
@@ -51,7 +51,7 @@ def ask(session: Session, text: str) -> list[tuple[Any, ...]]:
 
 
 @pytest.fixture
-def node(tmp_path: Path) -> Iterator[Node]:
+def node(tmp_path: Path) -> Iterator[Instance]:
     made = opened(tmp_path / "data", SHARDS)
     session = connect(made)
     for statement in TABLES.split(";"):
@@ -62,7 +62,7 @@ def node(tmp_path: Path) -> Iterator[Node]:
 
 
 @pytest.fixture
-def plan_of(node: Node) -> Callable[[str], QueryPlan]:
+def plan_of(node: Instance) -> Callable[[str], QueryPlan]:
     session = connect(node, "shop")
 
     def plan(text: str) -> QueryPlan:
@@ -118,7 +118,7 @@ def test_any_shard_may_have_it(plan_of: Callable[[str], QueryPlan], query: str) 
     assert distribution.home((), lambda name: None) is None
 
 
-def test_an_in_list_goes_to_the_shards_of_its_keys(plan_of: Callable[[str], QueryPlan], node: Node) -> None:
+def test_an_in_list_goes_to_the_shards_of_its_keys(plan_of: Callable[[str], QueryPlan], node: Instance) -> None:
     distribution = plan_of("SELECT * FROM user WHERE id IN (1, 2, 1)").distribution
     assert distribution is not None
     both = [plan_of(f"SELECT * FROM user WHERE id = {key}").distribution for key in (1, 2)]
@@ -188,7 +188,7 @@ def test_gathered_rows_are_indexed_for_a_correlated_subquery(plan_of: Callable[[
     assert [len(gather.looked_up) for gather in distribution.gathers] == [0, 1]
 
 
-def test_explain_names_the_shards_and_what_is_pushed(node: Node) -> None:
+def test_explain_names_the_shards_and_what_is_pushed(node: Instance) -> None:
     session = connect(node, "shop")
 
     def extras(text: str) -> list[str]:
@@ -213,7 +213,7 @@ def test_explain_names_the_shards_and_what_is_pushed(node: Node) -> None:
 # ── rows and keys ──
 
 
-def test_rows_are_spread_and_copies_are_everywhere(node: Node) -> None:
+def test_rows_are_spread_and_copies_are_everywhere(node: Instance) -> None:
     session = connect(node, "shop")
     ask(session, "INSERT INTO user VALUES " + ", ".join(f"({n}, 'u{n}')" for n in range(200)))
     ask(session, "INSERT INTO country VALUES ('AT', 'Austria'), ('CH', 'Switzerland')")
@@ -233,7 +233,7 @@ def test_rows_are_spread_and_copies_are_everywhere(node: Node) -> None:
     assert ask(session, "SELECT id FROM user LIMIT 3") == [(0,), (1,), (2,)]
 
 
-def test_a_unique_key_holds_over_shards_and_goes_with_its_row(node: Node) -> None:
+def test_a_unique_key_holds_over_shards_and_goes_with_its_row(node: Instance) -> None:
     session = connect(node, "shop")
     for n in range(20):
         ask(session, f"INSERT INTO user VALUES ({n}, 'u{n}')")
@@ -246,7 +246,7 @@ def test_a_unique_key_holds_over_shards_and_goes_with_its_row(node: Node) -> Non
     assert ask(session, "SELECT COUNT(*) FROM user") == [(21,)]
 
 
-def test_rows_go_where_another_primary_key_puts_them(node: Node) -> None:
+def test_rows_go_where_another_primary_key_puts_them(node: Instance) -> None:
     session = connect(node, "shop")
     ask(session, "INSERT INTO user VALUES " + ", ".join(f"({n}, 'u{n}')" for n in range(100)))
     ask(session, "ALTER TABLE user DROP PRIMARY KEY, ADD PRIMARY KEY (name)")
@@ -264,7 +264,7 @@ def test_rows_go_where_another_primary_key_puts_them(node: Node) -> None:
     assert ask(session, "SELECT COUNT(*) FROM user WHERE id BETWEEN 10 AND 19") == [(10,)]
 
 
-def test_of_equal_texts_the_first_is_shown(node: Node) -> None:
+def test_of_equal_texts_the_first_is_shown(node: Instance) -> None:
     session = connect(node, "shop")
     ask(session, "CREATE TABLE word (id INT PRIMARY KEY, w VARCHAR(5))")
     ask(session, "INSERT INTO word VALUES (1, 'a'), (2, 'A'), (3, 'a '), (4, 'B'), (5, 'b'), (6, NULL), (7, NULL)")
@@ -276,7 +276,7 @@ def test_of_equal_texts_the_first_is_shown(node: Node) -> None:
 
 @pytest.mark.parametrize("autocommit", [0, 1])
 @pytest.mark.parametrize("definition", ["DROP TABLE item", "ALTER TABLE item ADD COLUMN x INT DEFAULT 7"])
-def test_a_definition_that_waits_for_a_row_of_one_shard_is_done_once(node: Node, autocommit: int, definition: str) -> None:
+def test_a_definition_that_waits_for_a_row_of_one_shard_is_done_once(node: Instance, autocommit: int, definition: str) -> None:
     """What it did on the other shards before it had to wait is undone: it begins anew when the row is free."""
     writer, definer = connect(node, "shop"), connect(node, "shop")
     ask(definer, f"SET autocommit = {autocommit}")
@@ -308,7 +308,7 @@ def test_a_definition_that_waits_for_a_row_of_one_shard_is_done_once(node: Node,
             ask(writer, "DROP TABLE item")
 
 
-def test_a_single_statement_that_waits_for_a_row_keeps_nobody_from_other_shards(node: Node) -> None:
+def test_a_single_statement_that_waits_for_a_row_keeps_nobody_from_other_shards(node: Instance) -> None:
     """Not even the transaction that has the row: each would wait for the other."""
     writer, updater = connect(node, "shop"), connect(node, "shop")
     ask(writer, "CREATE TABLE item (id INT PRIMARY KEY, v INT)")
@@ -361,7 +361,7 @@ def test_a_definition_does_not_undo_the_one_that_follows_at_once(
     node.close()
 
 
-def test_a_table_that_is_dropped_beside_a_temporary_one_is_dropped_everywhere(node: Node) -> None:
+def test_a_table_that_is_dropped_beside_a_temporary_one_is_dropped_everywhere(node: Instance) -> None:
     session = connect(node, "shop")
     ask(session, "CREATE TABLE item (id INT PRIMARY KEY)")
     ask(session, "CREATE TEMPORARY TABLE aside (id INT)")
@@ -373,7 +373,7 @@ def test_a_table_that_is_dropped_beside_a_temporary_one_is_dropped_everywhere(no
     session.close()
 
 
-def test_semi_joins_find_what_one_shard_finds(node: Node) -> None:
+def test_semi_joins_find_what_one_shard_finds(node: Instance) -> None:
     session = connect(node, "shop")
     ask(session, "DROP TABLE orders")
     ask(session, "CREATE TABLE orders (id INT PRIMARY KEY, user_id INT, total INT) PARTITION BY KEY (user_id)")
@@ -393,7 +393,7 @@ def test_semi_joins_find_what_one_shard_finds(node: Node) -> None:
         assert ask(session, f"SELECT COUNT(*) FROM user WHERE {condition}") == [(found,)], condition
 
 
-def test_the_tables_of_fauna_can_be_looked_up(node: Node) -> None:
+def test_the_tables_of_fauna_can_be_looked_up(node: Instance) -> None:
     session = connect(node, "shop")
     tables = [name for (name,) in ask(session, "SHOW TABLES FROM fauna")]
     assert tables == ["audit", "blocks", "changes", "checkpoints", "follower", "policies", "shards", "transactions"]
@@ -403,7 +403,7 @@ def test_the_tables_of_fauna_can_be_looked_up(node: Node) -> None:
         ask(session, "DESCRIBE fauna.nothing")
 
 
-def test_another_shard_key_and_another_name_at_once(node: Node) -> None:
+def test_another_shard_key_and_another_name_at_once(node: Instance) -> None:
     session = connect(node, "shop")
     with pytest.raises(Exception, match="1235"):
         ask(session, "ALTER TABLE user DROP PRIMARY KEY, RENAME TO person")
@@ -419,7 +419,7 @@ def copies(data: Path, to: Path) -> Path:
     return to
 
 
-def test_the_number_of_shards_stays(node: Node, tmp_path: Path) -> None:
+def test_the_number_of_shards_stays(node: Instance, tmp_path: Path) -> None:
     node.close()
     with pytest.raises(StartError, match="has 4 shards, not 2"):
         opened(tmp_path / "data", 2)
@@ -428,7 +428,7 @@ def test_the_number_of_shards_stays(node: Node, tmp_path: Path) -> None:
     again.close()
 
 
-def test_a_file_that_is_missing_or_another_one_is_refused_by_name(node: Node, tmp_path: Path) -> None:
+def test_a_file_that_is_missing_or_another_one_is_refused_by_name(node: Instance, tmp_path: Path) -> None:
     node.close()
     missing = copies(tmp_path / "data", tmp_path / "missing")
     (missing / "shard-2.db").unlink()
@@ -449,7 +449,7 @@ def test_a_file_that_is_missing_or_another_one_is_refused_by_name(node: Node, tm
         opened(mixed)
 
 
-def test_a_schema_change_that_reached_the_first_shard_reaches_the_others(node: Node, tmp_path: Path) -> None:
+def test_a_schema_change_that_reached_the_first_shard_reaches_the_others(node: Instance, tmp_path: Path) -> None:
     node.close()
     before = copies(tmp_path / "data", tmp_path / "before")
     again = opened(tmp_path / "data")
@@ -479,7 +479,7 @@ def test_a_schema_change_that_reached_the_first_shard_reaches_the_others(node: N
 
 
 @pytest.mark.parametrize("decided", [True, False])
-def test_what_was_prepared_is_finished_by_the_decision(node: Node, tmp_path: Path, decided: bool) -> None:
+def test_what_was_prepared_is_finished_by_the_decision(node: Instance, tmp_path: Path, decided: bool) -> None:
     """The process ends after every shard has prepared: with the record of the decision the rows are there, without it none is."""
     table = node.storage.catalog.relation("shop", "country")
     for number, shard in enumerate(node.storage.shards):
