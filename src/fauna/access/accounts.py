@@ -23,7 +23,7 @@ from fauna.access.passwords import (
     stored_password,
     verify_password,
 )
-from fauna.access.subjects import Readers
+from fauna.access.subjects import Subjects
 from fauna.catalog.schema import ScriptLine
 from fauna.errors import error
 from fauna.shard.shard import Isolation, Shard, Terms, lock_now
@@ -46,7 +46,7 @@ class Accounts:
     default_plugin  of an account that is made without one
     published       called when they have changed
     agree           on a cluster: changes the accounts of all its query nodes, and gives what `keep` takes
-    readers         whose rows each may see, where row policies hold
+    subjects         whose rows each may see, where row policies hold
     delays, host_names, blocked  of who tries to log in
     """
 
@@ -63,7 +63,7 @@ class Accounts:
         self.acl: AclSnapshot = AclSnapshot({}, {})
         self.reload()
         self.acl = self.acl.flushed()
-        self.readers: Readers = Readers(lambda: self.acl)
+        self.subjects: Subjects = Subjects(lambda: self.acl)
 
     def reload(self) -> None:
         """Read them as they are stored now."""

@@ -12,14 +12,14 @@ GOVERNING: Final = ("ALTER", "GRANT OPTION")
 """The privileges on a table with which one may decide about its policies, and to whom they therefore say nothing."""
 
 
-class Reader:
+class Subject:
     """An account with the role that it has taken.  While no account changes it is the same object each time, which is part of
     what plans are kept by."""
 
-    def __init__(self, readers: Readers, acl: AclSnapshot, name: Name, role: str, granted_privileges: GrantedPrivileges | None) -> None:
+    def __init__(self, subjects: Subjects, acl: AclSnapshot, name: Name, role: str, granted_privileges: GrantedPrivileges | None) -> None:
         self.name = name
         self.role = role
-        self.definer = readers.definer
+        self.definer = subjects.definer
         self._granted_privileges = granted_privileges
         document = acl.document(name)
         granted = acl.reached(document) if document is not None else []
@@ -50,26 +50,26 @@ class Reader:
         return any(Name(*name) in mine for name in names)
 
 
-class Readers:
+class Subjects:
     """Of the accounts that there are now."""
 
     def __init__(self, acl: Callable[[], AclSnapshot]) -> None:
         self._acl = acl
-        self._known: tuple[AclSnapshot, dict[tuple[str, ...], Reader]] = (acl(), {})
+        self._known: tuple[AclSnapshot, dict[tuple[str, ...], Subject]] = (acl(), {})
 
-    def of(self, name: Name, role: str) -> Reader:
+    def of(self, name: Name, role: str) -> Subject:
         """A session's."""
         return self._find("", *name, role)
 
-    def definer(self, name: str) -> Reader:
+    def definer(self, name: str) -> Subject:
         """Who has made a view or a procedure, `user@host`."""
         return self._find("definer", name)
 
-    def program(self, name: Name) -> Reader:
+    def program(self, name: Name) -> Subject:
         """Who has the files itself, and all that is in them."""
         return self._find("program", *name)
 
-    def _find(self, *key: str) -> Reader:
+    def _find(self, *key: str) -> Subject:
         acl, (of, known) = self._acl(), self._known
         if of is not acl:
             known = {}
@@ -77,13 +77,13 @@ class Readers:
         found = known.get(key)
         return found if found is not None else known.setdefault(key, self._made(acl, key))
 
-    def _made(self, acl: AclSnapshot, key: tuple[str, ...]) -> Reader:
+    def _made(self, acl: AclSnapshot, key: tuple[str, ...]) -> Subject:
         if key[0] == "definer":
             user, _, host = key[1].rpartition("@")
             account = acl.definer(key[1])
             name = account.name if account is not None else Name(user, host)
-            return Reader(self, acl, name, "", acl.definer_privileges(key[1]))
+            return Subject(self, acl, name, "", acl.definer_privileges(key[1]))
         name = Name(key[1], key[2])
         if key[0] == "program":
-            return Reader(self, acl, name, "", None)
-        return Reader(self, acl, name, key[3], acl.granted_privileges(name, key[3]))
+            return Subject(self, acl, name, "", None)
+        return Subject(self, acl, name, key[3], acl.granted_privileges(name, key[3]))

@@ -128,7 +128,7 @@ class Permission:
                     yield found
             elif isinstance(node, ast.TableName) and isinstance(tree, OF_ROWS):
                 relation = catalog.relation(node.schema or schema, node.name)
-                exempt = isinstance(relation, Table) and not seen and not is_held(self._session.security.reader(), relation)
+                exempt = isinstance(relation, Table) and not seen and not is_held(self._session.security.subject(), relation)
                 if not exempt and id(relation) not in seen:
                     seen.add(id(relation))
                     for inner in _trees_of(relation):

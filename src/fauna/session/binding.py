@@ -72,7 +72,7 @@ def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None
         COMPILER,
         again=RebindOptions(session.statement.wide, by_row),
         volatile=by_row or postponed,
-        policies=RowPolicies(session.security.reader()),
+        policies=RowPolicies(session.security.subject()),
         row_count=partial(_ESTIMATED_ROWS, session),
         program=session.instance.functions.by_name,
         evaluate=partial(_CONSTANT_VALUE, session),

@@ -180,11 +180,11 @@ class State:
             max_join_size=None if values["sql_big_selects"] else values["max_join_size"],
             as_of=values["system_versioning_asof"] != DEFAULT,
             client=values["character_set_client"],
-            reader=self.security.reader() if catalog.is_secured else None,
+            subject=self.security.subject() if catalog.is_secured else None,
             functions=FunctionSettings(values["lc_time_names"], values["default_regex_flags"], values["default_week_format"]),
             max_allowed_packet=values["max_allowed_packet"],
         )
-        self.watch.counts_stats = settings.reader is None or settings.reader.holds_everything
+        self.watch.counts_stats = settings.subject is None or settings.subject.holds_everything
         transaction = self.transactions.current
         if transaction is not None and not transaction.spans_shards and self.storage.gate is not None:
             self._left_alone()

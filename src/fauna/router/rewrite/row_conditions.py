@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import reduce
 from typing import Final
 
-from fauna.access.subjects import Reader
+from fauna.access.subjects import Subject
 from fauna.catalog.policies import Policy
 from fauna.catalog.schema import MASK, Table, View
 from fauna.errors import error, unsupported
@@ -34,10 +34,10 @@ class RowConditions:
     What HASHED columns hold is hidden with the rows; matches: see `hashed_columns`; None: they are asked for by this node."""
 
     def __init__(
-        self, session: Session, reader: Reader | None = None, applying: tuple[int, ...] = (), matches: Matches | None = None
+        self, session: Session, subject: Subject | None = None, applying: tuple[int, ...] = (), matches: Matches | None = None
     ) -> None:
         self._session = session
-        self._reader = reader or session.security.reader()
+        self._subject = subject or session.security.subject()
         self._applying = applying
         self._matches = matches
 
@@ -51,7 +51,7 @@ class RowConditions:
     def hold_on(self, relation: object) -> bool:
         """Whether some rows may be hidden from it, be it behind a view."""
         if isinstance(relation, Table):
-            return policies_for(self._reader, relation, "SELECT") is not None or bool(self._masked(relation))
+            return policies_for(self._subject, relation, "SELECT") is not None or bool(self._masked(relation))
         if not isinstance(relation, View):
             return False
         inner = self._of_view(relation)
@@ -63,7 +63,7 @@ class RowConditions:
     def _of_view(self, view: View) -> RowConditions:
         if view.security == "INVOKER":
             return self
-        definer = self._session.instance.accounts.readers.definer(view.definer)
+        definer = self._session.instance.accounts.subjects.definer(view.definer)
         return RowConditions(self._session, definer, self._applying, self._matches)
 
     def on_rows(self, table: Table, commands: Iterable[Command]) -> ast.Expr | None:
@@ -130,12 +130,12 @@ class RowConditions:
         return rebuilt(changed, shorter)
 
     def _met(self, table: Table, command: Command, *, new: bool) -> ast.Expr | None:
-        policies = policies_for(self._reader, table, command)
+        policies = policies_for(self._subject, table, command)
         if policies is None:
             return None
         if table.id in self._applying:
             raise error("POLICY_RECURSION", f"{table.schema}.{table.name}")
-        inner = RowConditions(self._session, self._reader, (*self._applying, table.id), None)
+        inner = RowConditions(self._session, self._subject, (*self._applying, table.id), None)
         found = [(each, inner._expression(table, each, new=new)) for each in policies]
         permissive = [expr for policy, expr in found if expr is not None and not policy.restrictive]
         if not permissive:
@@ -171,7 +171,7 @@ class RowConditions:
         if not isinstance(node, ast.Call) or node.name not in OF_THE_CLIENT:
             return None
         if node.name in ("CURRENT_USER", "CURRENT_ROLE"):
-            value: object = "@".join(self._reader.name) if node.name == "CURRENT_USER" else self._reader.role or None
+            value: object = "@".join(self._subject.name) if node.name == "CURRENT_USER" else self._subject.role or None
         else:
             value = evaluate(self._session, node)[1]
         kinds = {str: ast.LiteralKind.STRING, int: ast.LiteralKind.INTEGER}

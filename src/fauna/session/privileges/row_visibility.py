@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from fauna.access.history_privileges import need_of_past
 from fauna.access.privileges import GrantedPrivileges
-from fauna.access.subjects import Reader
+from fauna.access.subjects import Subject
 from fauna.catalog.schema import Table
 from fauna.changes import event as events
 from fauna.changes.transaction_events import Told
@@ -121,13 +121,13 @@ def must_read_past(session: State, then: Table) -> Table:
     return fate.table
 
 
-def is_held(reader: Reader, table: Table) -> bool:
+def is_held(subject: Subject, table: Table) -> bool:
     """Tell whether the table's row policies apply to the reader."""
-    return table.row_security.enabled and not reader.passes_by(table.schema, table.name, forced=table.row_security.forced)
+    return table.row_security.enabled and not subject.passes_by(table.schema, table.name, forced=table.row_security.forced)
 
 
 def must_see_all(session: State, tables: Iterable[Table], what: str) -> None:
     """Error 1142 for whom row policies hold on one of the tables, of what works on all rows."""
     for table in tables:
-        if is_held(session.security.reader(), table):
+        if is_held(session.security.subject(), table):
             raise error("POLICY_HOLDS", what, table.schema, table.name)

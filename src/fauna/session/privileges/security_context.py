@@ -9,7 +9,7 @@ from typing import NamedTuple
 from fauna.access.accounts import Accounts
 from fauna.access.acl import NO_PRIVILEGES, Name, AclSnapshot
 from fauna.access.privileges import GrantedPrivileges
-from fauna.access.subjects import Reader
+from fauna.access.subjects import Subject
 from fauna.session.client_info import ClientInfo
 from fauna.session.privileges.account_rules import is_restricted
 
@@ -114,11 +114,11 @@ class SecurityContext:
             return None
         return acl.granted_privileges(self.account, self.role) if self._dropped_in is None else NO_PRIVILEGES
 
-    def reader(self) -> Reader:
+    def subject(self) -> Subject:
         """Whose rows it may see now."""
-        readers = self._accounts.readers
+        subjects = self._accounts.subjects
         if self.definer and not self.role:
-            return readers.definer(self.definer)
+            return subjects.definer(self.definer)
         if self.definer or self._client.account is not None:
-            return readers.of(self.effective, self.role)
-        return readers.program(self.account)
+            return subjects.of(self.effective, self.role)
+        return subjects.program(self.account)

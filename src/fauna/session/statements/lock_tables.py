@@ -114,9 +114,9 @@ def _add_policy_tables(session: State, wanted: dict[TableKey, bool]) -> None:
 
 def _read_by_policies(session: State, table: Table) -> Iterator[TableKey]:
     """Yield the tables and views in the policies that hold for the session."""
-    reader, parse = session.security.reader(), bind_context(session, SlotTypes()).parse_view
+    subject, parse = session.security.subject(), bind_context(session, SlotTypes()).parse_view
     for command in ("SELECT", "INSERT", "UPDATE", "DELETE"):
-        for text in [text for policy in policies_for(reader, table, command) or () for text in policy.texts]:
+        for text in [text for policy in policies_for(subject, table, command) or () for text in policy.texts]:
             named = [node.table for node in walk(parse(f"SELECT {text}")) if isinstance(node, ast.NamedTable)]
             yield from [(each.schema or table.schema, each.name) for each in named]
 

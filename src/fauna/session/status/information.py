@@ -12,7 +12,7 @@ from typing import Any
 import apsw
 
 from fauna.access.privileges import RequiredPrivilege
-from fauna.access.subjects import Reader
+from fauna.access.subjects import Subject
 from fauna.access.visibility import seen_by
 from fauna.catalog.partitions import number as partition_number
 from fauna.catalog.partitions import sub_number
@@ -43,13 +43,13 @@ SIZES_INLINE_MAX = 4
 
 def info_context(session: State) -> InfoContext:
     """Return what the current principal sees.  Its callbacks may be called after a view's definer has been left."""
-    instance, reader = session.instance, session.security.reader()
+    instance, subject = session.instance, session.security.subject()
     only_of = session.security.effective.user if session.security.definer else session.client.user
     return InfoContext(
         session.catalog if session.security.granted_privileges is None else seen_by(session.security.granted_privileges, session.catalog),
         session.security.effective,
         session.database,
-        _Statistics(session, reader),
+        _Statistics(session, subject),
         session.variables.rows,
         partial(status_rows, session),
         lambda: (),
@@ -65,7 +65,7 @@ def info_context(session: State) -> InfoContext:
         is_hidden=lambda name: session.storage.catalog.database(name) is not None,
         last_executed=instance.event_runs.last_executed,
         transactions=partial(open_transactions, session),
-        partition_rows=partial(_partition_rows, session, reader),
+        partition_rows=partial(_partition_rows, session, subject),
     )
 
 
@@ -146,18 +146,18 @@ def _shard_facts(instance: Instance, number: int) -> fauna_schema.ShardFacts:
 class _Statistics:
     """Sizes of tables for one question.  They are read from the shards, so the event loop does it for a few at most."""
 
-    __slots__ = ("_left", "_reader", "_session")
+    __slots__ = ("_left", "_subject", "_session")
 
-    def __init__(self, session: State, reader: Reader) -> None:
+    def __init__(self, session: State, subject: Subject) -> None:
         self._session = session
-        self._reader = reader
+        self._subject = subject
         self._left = SIZES_INLINE_MAX
 
     def __call__(self, table: Table) -> TableStatistics:
         self._left -= 1
         if self._left < 0 and self._session.statement.inline:
             raise MustMove
-        if is_held(self._reader, table):
+        if is_held(self._subject, table):
             return TableStatistics()  # how many rows there are is nobody's business who does not see them
         try:
             size = size_of(table, readers_of(self._session, table))
@@ -166,8 +166,8 @@ class _Statistics:
         return TableStatistics(size.rows, size.data_bytes, size.index_bytes)
 
 
-def _partition_rows(session: State, reader: Reader, table: Table) -> dict[tuple[int, int], int]:
-    if table.partitioning is None or is_held(reader, table):
+def _partition_rows(session: State, subject: Subject, table: Table) -> dict[tuple[int, int], int]:
+    if table.partitioning is None or is_held(subject, table):
         return {}
     if session.statement.inline:
         raise MustMove

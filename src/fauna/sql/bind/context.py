@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from fauna.access.subjects import Reader
+from fauna.access.subjects import Subject
 from fauna.catalog.schema import Catalog, Table
 from fauna.parser import ast
 from fauna.plan.compiler import Compiler
@@ -27,7 +27,7 @@ class SessionScope:
     as_of      system_versioning_asof is set; to what, is an argument of the plan
     client     character_set_client
     functions  the variables that functions depend on
-    reader     who reads, as long as there are row policies"""
+    subject     who reads, as long as there are row policies"""
 
     database: str | None = None
     sql_mode: frozenset[str] = frozenset()
@@ -41,7 +41,7 @@ class SessionScope:
     max_join_size: int | None = None
     version: str = ""
     client: str = "utf8mb4"
-    reader: Reader | None = None
+    subject: Subject | None = None
     functions: FunctionSettings = DEFAULT_SETTINGS
     max_allowed_packet: int = 1 << 30
 
@@ -71,11 +71,11 @@ class SlotTypes:
 
 @dataclass(frozen=True, slots=True)
 class RowPolicies:
-    """reader    whose rows are read: of who runs the statement, in a view of its definer; None: all
+    """subject    whose rows are read: of who runs the statement, in a view of its definer; None: all
     applying  ids of the tables whose row policies are being bound
     """
 
-    reader: Reader | None = None
+    subject: Subject | None = None
     applying: tuple[int, ...] = ()
 
 

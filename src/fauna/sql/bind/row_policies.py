@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, Literal
 
-from fauna.access.subjects import Reader
+from fauna.access.subjects import Subject
 from fauna.catalog.policies import Policy
 from fauna.catalog.schema import Column, Table
 from fauna.errors import CONDITIONS, SqlError, error
@@ -76,8 +76,8 @@ def _parsed(context: BindContext, text: str) -> ast.Expr:
 
 def _that_hold(context: BindContext, table: Table, command: Command) -> list[Policy] | None:
     """Those of the table for who runs the statement, or has made the view that names it; None: nothing is asked."""
-    reader = context.policies.reader
-    found = policies_for(reader, table, command) if reader is not None else None
+    subject = context.policies.subject
+    found = policies_for(subject, table, command) if subject is not None else None
     if found is None:
         return None
     if table.id in context.policies.applying:
@@ -85,15 +85,15 @@ def _that_hold(context: BindContext, table: Table, command: Command) -> list[Pol
     return found
 
 
-def policies_for(reader: Reader, table: Table, command: Command) -> list[Policy] | None:
+def policies_for(subject: Subject, table: Table, command: Command) -> list[Policy] | None:
     """Those that hold for it; None: nothing is asked."""
     if not table.row_security.enabled or table.temporary:
         return None
-    if reader.passes_by(table.schema, table.name, forced=table.row_security.forced):
+    if subject.passes_by(table.schema, table.name, forced=table.row_security.forced):
         return None
     return [
         policy for policy in table.row_security.policies
-        if policy.command in (command, "ALL") and (not policy.to or reader.is_among(policy.to, restrictive=policy.restrictive))
+        if policy.command in (command, "ALL") and (not policy.to or subject.is_among(policy.to, restrictive=policy.restrictive))
     ]  # fmt: skip
 
 
@@ -135,9 +135,9 @@ def _unmasked(node: Typed) -> Typed:
 
 def _of_reader(context: BindContext, expr: ast.Expr) -> ast.Expr:
     """CURRENT_USER() and CURRENT_ROLE() are those whose rows they are: in a view its definer's."""
-    reader = context.policies.reader
-    assert reader is not None
-    names = {"CURRENT_USER": "@".join(reader.name), "CURRENT_ROLE": reader.role or None}
+    subject = context.policies.subject
+    assert subject is not None
+    names = {"CURRENT_USER": "@".join(subject.name), "CURRENT_ROLE": subject.role or None}
 
     def own(node: object) -> object | None:
         if not isinstance(node, ast.Call) or node.name not in _OWN:
@@ -152,15 +152,15 @@ def _of_reader(context: BindContext, expr: ast.Expr) -> ast.Expr:
 
 def has_hidden_rows(context: BindContext) -> bool:
     """Tell whether policies restrict the reader in any table that has been bound."""
-    reader = context.policies.reader
-    return reader is not None and any(policies_for(reader, table, "SELECT") is not None for table, _ in context.tables.values())
+    subject = context.policies.subject
+    return subject is not None and any(policies_for(subject, table, "SELECT") is not None for table, _ in context.tables.values())
 
 
 def must_pass_by_all(context: BindContext) -> None:
     """Error 1142 for whom policies hold on any table: of what has the rows of all."""
-    reader = context.policies.reader
+    subject = context.policies.subject
     for table in context.catalog.secured_tables():
-        if reader is not None and not reader.passes_by(table.schema, table.name, forced=table.row_security.forced):
+        if subject is not None and not subject.passes_by(table.schema, table.name, forced=table.row_security.forced):
             raise error("POLICY_HOLDS", "fauna.changes", table.schema, table.name)
 
 
@@ -175,7 +175,7 @@ def as_now(
     home = named if not now.row_security.enabled and isinstance(named, Table) and named.row_security.enabled else now
     if not home.row_security.enabled:
         return home, columns
-    if context.scope.reader is None:  # no table has policies today, so that plans are not kept by reader
+    if context.scope.subject is None:  # no table has policies today, so that plans are not kept by reader
         context.volatile = True
     numbers = {**computed, **{node.column.number: node for _, node in columns if isinstance(node, ColumnRef) and node.column}}
     names = {name.lower(): node for name, node in columns}

@@ -29,8 +29,8 @@ def in_view(context: BindContext, view: View, period: Period | None) -> BindCont
 
 
 def policies_in(view: View, policies: RowPolicies) -> RowPolicies:
-    if policies.reader and view.security == "DEFINER":
-        return replace(policies, reader=policies.reader.definer(view.definer))
+    if policies.subject and view.security == "DEFINER":
+        return replace(policies, subject=policies.subject.definer(view.definer))
     return policies
 
 

@@ -120,7 +120,7 @@ def past_table(context: BindContext, table: Table, period: Period, now: Table) -
     special = _masked_now(now) | {column.number for column in table.columns if column.is_encrypted}
     if not at_once and now.row_security.enabled:
         special |= _younger_than_rows(past, table, period)
-    asked = context.policies.reader is not None and not context.policies.reader.holds_everything
+    asked = context.policies.subject is not None and not context.policies.subject.holds_everything
     known = [_known(column) for column in table.columns if asked and column.number in special]
     versions = tuple(_versions(context, table, now, period, pseudo, known))
     # Of a range there may be several versions of a row: no key holds.  And there are no other indexes than those of unique keys.
