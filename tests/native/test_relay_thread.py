@@ -15,7 +15,7 @@ import pytest
 from fauna import native
 from fauna.cluster.tls import server_context, client_context
 from fauna.result.offload import OffloadedSocket
-from fauna.router.backend.response_parser import DONE, FIRST, ReplyEnd
+from fauna.router.backend.response_parser import DONE, FIRST, ResponseParser
 from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
 from tests.unit.cluster.test_tls_connection import cluster as certificates_in
 from tests.unit.router.test_response_parser import CASES, COLUMN, END, ok, packets
@@ -146,7 +146,7 @@ def test_damaged_replies():
         assert (told, left.reply, left.under_way) in ((reply, b"", NOT_UNDER_WAY), (b"", reply, 0))
         if told:
             given += 1
-            end = ReplyEnd(deprecate_eof)
+            end = ResponseParser(deprecate_eof)
             assert end.feed(told) == DONE and not end.error
             assert (left.status, left.warnings, left.insert_id) == (end.status, end.warnings, end.insert_id)
     assert 500 < given < 2_000

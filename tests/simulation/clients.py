@@ -16,7 +16,7 @@ from fauna.errors import FaunaError, SqlError
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, MatchCheck, Params, Statements, TableAccess
 from fauna.sqltypes import MustWait, Ticket
-from fauna.txn.distributed_transaction import SpreadTransaction
+from fauna.txn.distributed_transaction import DistributedTransaction
 
 ACCOUNTS = 3  # on each shard
 START_AMOUNT = 100
@@ -75,13 +75,13 @@ class Refused(Exception):
     """The statement fails: what it wants to write is taken."""
 
 
-Statement = Callable[[SpreadTransaction, Effects], None]
+Statement = Callable[[DistributedTransaction, Effects], None]
 
 
 class Client:
     def __init__(
         self, number: int, shards: int, dice: random.Random, say: Callable[[str], None], ticks: count[int],
-        begin: Callable[[Isolation, float, Watch], SpreadTransaction], check_sum: Callable[[str, int], None],
+        begin: Callable[[Isolation, float, Watch], DistributedTransaction], check_sum: Callable[[str, int], None],
         books: list[Record],
     ) -> None:  # fmt: skip
         self.number = number
@@ -93,7 +93,7 @@ class Client:
         self._check_sum = check_sum
         self._books = books
         self._watch = Watch()
-        self.transaction: SpreadTransaction | None = None
+        self.transaction: DistributedTransaction | None = None
         self._isolation = Isolation.READ_COMMITTED
         self.record = Record(0)
         self._savepoints: list[tuple[str, Effects]] = []
@@ -228,7 +228,7 @@ class Client:
     def _set_savepoint(self) -> tuple[str, Statement]:
         name = self._dice.choice("st")
 
-        def run(transaction: SpreadTransaction, effects: Effects) -> None:
+        def run(transaction: DistributedTransaction, effects: Effects) -> None:
             transaction.savepoint(name)
             self._savepoints = [each for each in self._savepoints if each[0] != name] + [(name, effects.copy())]
 
@@ -239,7 +239,7 @@ class Client:
         name, saved = self._savepoints[at]
         back = self._dice.random() < 0.7
 
-        def run(transaction: SpreadTransaction, effects: Effects) -> None:
+        def run(transaction: DistributedTransaction, effects: Effects) -> None:
             if back:
                 transaction.rollback_to(name)
                 del self._savepoints[at + 1 :]
@@ -255,7 +255,7 @@ class Client:
         first, second = self._account(), self._account()
         amount, by_point = self._dice.randint(1, 9), self._dice.random() < 0.4
 
-        def run(transaction: SpreadTransaction, effects: Effects) -> None:
+        def run(transaction: DistributedTransaction, effects: Effects) -> None:
             if by_point:
                 # Two statements of the session; between them it is as if there had been a pause.
                 self._add_to_row(transaction, effects, first, -amount, second, amount)
@@ -266,7 +266,7 @@ class Client:
 
         return f"{amount} from {first} to {second}{' by rowid' if by_point else ''}", run
 
-    def _add(self, transaction: SpreadTransaction, effects: Effects, account: int, amount: int) -> None:
+    def _add(self, transaction: DistributedTransaction, effects: Effects, account: int, amount: int) -> None:
         writer = transaction.writer(account % self._shards)
         writer.branch.lock()
         match = MatchCheck("SELECT rowid FROM account WHERE id = ?1", (account,), "account")
@@ -276,7 +276,7 @@ class Client:
         effects.move(account, amount)
 
     def _add_to_row(
-        self, transaction: SpreadTransaction, effects: Effects, first: int, less: int, second: int, more: int
+        self, transaction: DistributedTransaction, effects: Effects, first: int, less: int, second: int, more: int
     ) -> None:
         rows = []
         for account in (first, second):
@@ -297,7 +297,7 @@ class Client:
         shard, amount = self._dice.randrange(self._shards), self._dice.randint(1, 9)
         first, second = (self._shards * each + shard for each in self._dice.sample(range(ACCOUNTS), 2))
 
-        def run(transaction: SpreadTransaction, effects: Effects) -> None:
+        def run(transaction: DistributedTransaction, effects: Effects) -> None:
             writer = transaction.writer(shard)
             writer.branch.lock()
             params = (first, second, amount)
@@ -315,7 +315,7 @@ class Client:
         name = f"n{self._dice.randrange(NAMES)}"
         key = ("item", "item_name", name)
 
-        def run(transaction: SpreadTransaction, effects: Effects) -> None:
+        def run(transaction: DistributedTransaction, effects: Effects) -> None:
             home = item % self._shards
             with _Statement(transaction):
                 transaction.writer(home).claim([key])
@@ -332,7 +332,7 @@ class Client:
     def _sell(self) -> tuple[str, Statement]:
         item, account = self._dice.randrange(ITEMS), self._account()
 
-        def run(transaction: SpreadTransaction, effects: Effects) -> None:
+        def run(transaction: DistributedTransaction, effects: Effects) -> None:
             with _Statement(transaction):
                 writer = transaction.writer(item % self._shards)
                 writer.branch.lock()
@@ -347,7 +347,7 @@ class Client:
     def _top_up(self) -> tuple[str, Statement]:
         item, account, more = self._dice.randrange(ITEMS), self._account(), self._dice.randint(1, 9)
 
-        def run(transaction: SpreadTransaction, effects: Effects) -> None:
+        def run(transaction: DistributedTransaction, effects: Effects) -> None:
             with _Statement(transaction):
                 writer = transaction.writer(item % self._shards)
                 writer.branch.lock()
@@ -361,7 +361,7 @@ class Client:
     def _count_up(self) -> tuple[str, Statement]:
         shard, top = self._dice.randrange(self._shards), next(self._ticks)
 
-        def run(transaction: SpreadTransaction, effects: Effects) -> None:
+        def run(transaction: DistributedTransaction, effects: Effects) -> None:
             writer = transaction.writer(shard)
             writer.branch.lock()
             writer.write("UPDATE counter SET top = max(top, ?1)", (top,))
@@ -372,7 +372,7 @@ class Client:
     def _lock(self) -> tuple[str, Statement]:
         account, shared = self._account(), self._dice.random() < 0.5
 
-        def run(transaction: SpreadTransaction, effects: Effects) -> None:
+        def run(transaction: DistributedTransaction, effects: Effects) -> None:
             sql, low = "SELECT rowid FROM account WHERE id = ?1", (account,)
             writer = transaction.writer(account % self._shards)
             match = MatchCheck(sql, low, "account")
@@ -382,7 +382,7 @@ class Client:
         return f"account {account} is locked{' shared' if shared else ''}", run
 
     def _look(self) -> tuple[str, Statement]:
-        def run(transaction: SpreadTransaction, effects: Effects) -> None:
+        def run(transaction: DistributedTransaction, effects: Effects) -> None:
             if not transaction.reads_latest:
                 branches: Callable[[int], Statements] = transaction.reader
             elif transaction.has_written:
@@ -395,18 +395,18 @@ class Client:
 
         return "adds all up", run
 
-    def _mark(self, transaction: SpreadTransaction, effects: Effects) -> None:
+    def _mark(self, transaction: DistributedTransaction, effects: Effects) -> None:
         with _Statement(transaction):
             for shard in effects.shards(self._shards):
                 transaction.writer(shard).write("INSERT INTO mark VALUES (?1)", (self.record.number,))
         self.record.shards = effects.shards(self._shards)
 
-    def _commit_it(self, transaction: SpreadTransaction, effects: Effects) -> None:
+    def _commit_it(self, transaction: DistributedTransaction, effects: Effects) -> None:
         ticket = transaction.commit()
         self.record.fate = Fate.COMMITTING
         self._commit = self._awaited = ticket
 
-    def _roll_back(self, transaction: SpreadTransaction, effects: Effects) -> None:
+    def _roll_back(self, transaction: DistributedTransaction, effects: Effects) -> None:
         transaction.rollback()
         self._over(Fate.ABSENT)
 
@@ -414,7 +414,7 @@ class Client:
 class _Statement:
     """Several writes that are one statement."""
 
-    def __init__(self, transaction: SpreadTransaction) -> None:
+    def __init__(self, transaction: DistributedTransaction) -> None:
         self.transaction = transaction
 
     def __enter__(self) -> None:

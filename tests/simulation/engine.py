@@ -34,7 +34,7 @@ from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
-from fauna.txn.distributed_transaction import SharedParts, SpreadTransaction
+from fauna.txn.distributed_transaction import SharedParts, DistributedTransaction
 from tests.simulation.clients import ACCOUNTS, ITEMS, START_AMOUNT, SUM, Client, Fate, Record, Torn, read
 from tests.simulation.disk import Crash, Disk
 
@@ -158,9 +158,9 @@ class World:
 
         return configure
 
-    def _begin(self, isolation: Isolation, lock_wait_timeout_s: float, watch: Watch) -> SpreadTransaction:
+    def _begin(self, isolation: Isolation, lock_wait_timeout_s: float, watch: Watch) -> DistributedTransaction:
         parts = SharedParts(lambda: self.shards, self.fence_state, self.committer, self.clock, lambda: self.slots)
-        return SpreadTransaction(parts, Terms(isolation, lock_wait_timeout_s=lock_wait_timeout_s, watch=watch))
+        return DistributedTransaction(parts, Terms(isolation, lock_wait_timeout_s=lock_wait_timeout_s, watch=watch))
 
     def drop(self) -> None:
         """The process is gone: nothing is finished or told."""

@@ -14,7 +14,7 @@ from fauna.access.acl import ROOT_S, Document, Name, AclSnapshot, StoredAccount
 from fauna.access.blocked_accounts import BlockedAccounts
 from fauna.access.host_names import HostNames
 from fauna.access.login_delays import LoginDelays
-from fauna.access.password_cache import KnownPasswords
+from fauna.access.password_cache import PasswordCache
 from fauna.access.passwords import (
     CACHING_SHA2_PASSWORD,
     MYSQL_NATIVE_PASSWORD,
@@ -50,7 +50,7 @@ class Accounts:
     delays, host_names, blocked  of who tries to log in
     """
 
-    def __init__(self, shard: Shard, known: KnownPasswords, default_plugin: str) -> None:
+    def __init__(self, shard: Shard, known: PasswordCache, default_plugin: str) -> None:
         self._shard = shard
         self.default_plugin = default_plugin
         self.known = known

@@ -58,7 +58,7 @@ class Digests:
         return cls(sha256(sha256(clear).digest()).digest(), sha1(sha1(clear).digest()).digest())
 
 
-class KnownPasswords:
+class PasswordCache:
     """The digests of at most 1,024 accounts, the ones seen last.  Safe to use from any thread.
 
     Each is kept under the stored hash that its password was verified with: a changed password is not known.

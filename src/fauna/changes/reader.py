@@ -34,7 +34,7 @@ from fauna.shard.reading_blocks import Blocks, Chain
 from fauna.shard.row_versions import Past as RowVersions
 from fauna.sql import fauna_schema
 from fauna.ticket import TimedWait
-from fauna.txn.commit_notifier import Growth
+from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.history import Past
 
 _DEFINITIONS_MAX: Final = 8
@@ -72,7 +72,7 @@ class ChangeSource:
         shards: Callable[[], Sequence[Shard]],
         past: Past,
         clock: HybridClock,
-        growth: Growth,
+        growth: CommitNotifier,
         catalog: Callable[[], Catalog],
         columns: StoredColumns,
         name: str,

@@ -11,7 +11,7 @@ from fauna.cli.doctor import FREE_MIN_BYTES, Finding, data_node_findings
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
 from fauna.cluster.mariadb.versions import release_of
-from fauna.cluster.status import NodeStatus, Reached
+from fauna.cluster.status import NodeStatus, ClusterTarget
 from fauna.cluster.tls import CERTIFICATE
 from fauna.cluster.topology import GROUP, Group, State
 from fauna.errors import FaunaError, StartError
@@ -21,7 +21,7 @@ _LAG_MS_MAX: Final = 10_000
 _CLOCK_MS_MAX: Final = 500
 
 
-def examine(cluster: Reached, local: LocalCluster | None) -> Iterator[Finding]:
+def examine(cluster: ClusterTarget, local: LocalCluster | None) -> Iterator[Finding]:
     """Every check; each says by itself what is wrong, so none hides another.  local: it is on this machine, with its files."""
     nodes = cluster.statuses()
     yield _coordinator(nodes)
@@ -78,7 +78,7 @@ def _coordinator(nodes: list[NodeStatus]) -> Finding:
     return Finding("coordinator", "ok", f"{len(members)} members are up")
 
 
-def _group(cluster: Reached, nodes: list[NodeStatus]) -> Iterator[Finding]:
+def _group(cluster: ClusterTarget, nodes: list[NodeStatus]) -> Iterator[Finding]:
     try:
         coordinator = cluster.coordinator.open()
         try:

@@ -22,7 +22,7 @@ from fauna.cluster.mariadb.clone import RESTORED, pieces, replace_with
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.sql import InDoubt
 from fauna.cluster.peer_client import Peers
-from fauna.cluster.peer_handlers import Answers, Promises, replica_user
+from fauna.cluster.peer_handlers import PeerHandlers, Promises, replica_user
 from fauna.cluster.topology import Group, State
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
@@ -58,7 +58,7 @@ class Agent:
         self.leader_lease = LeaderLease(
             coordinator, node.name, fence_state.extend, lambda epoch: _all_confirm(peers, self._observer.others(), epoch), self.shut
         )
-        self.answers = Answers(server, fence_state, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop)
+        self.handlers = PeerHandlers(server, fence_state, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop)
         self._stopping = False
         self._failed: tuple[Action | None, str] = None, ""  # the last step, and why
 
@@ -150,7 +150,7 @@ class Agent:
         group = Group(self.node.node_identity.cluster or uuid.uuid4().hex, primary=me, members={me: self.node.member})
         self._observer.publish(group)
         (self.server.process.place.directory / RESTORED).unlink(missing_ok=True)
-        self.answers.admit(me)
+        self.handlers.admit(me)
 
     def _clone(self, primary: str) -> None:
         assert self._observer.group is not None
@@ -217,7 +217,7 @@ class Agent:
             """Whoever stands still must not keep the others waiting."""
             return is_complete(group, dict.fromkeys([*names, me], 0))
 
-        own = self._peers.start(self.answers.fence)  # all at once: each may wait for a server that does not answer
+        own = self._peers.start(self.handlers.fence)  # all at once: each may wait for a server that does not answer
         answers = self._peers.ask_all(self._observer.others(), {"ask": "fence", "epoch": epoch}, _FENCED_S_MAX, enough)
         fenced = {name: int(answer["position"]) for name, answer in answers.items() if isinstance(answer, dict)}
         self._observer.fenced = epoch, {**fenced, me: own.result()}

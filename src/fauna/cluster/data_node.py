@@ -70,7 +70,7 @@ class DataNode:
         self._identity = node_identity
         self._threads = ThreadPoolExecutor(_THREADS, "proxy")
         kill = partial(end_statement, server.sql)
-        self._proxy = Proxy(fence_state, self.agent.answers, self.agent.answers.copy, kill, lambda: server.process.socket, self._threads)
+        self._proxy = Proxy(fence_state, self.agent.handlers, self.agent.handlers.copy, kill, lambda: server.process.socket, self._threads)
         self._tls = server_context(options.certificates)
         self._loop = uvloop.new_event_loop()
 

@@ -14,7 +14,7 @@ from fauna.cluster.tls import shown
 from fauna.cluster.topology import host_and_port
 from fauna.errors import FaunaError, SqlError
 
-Answer = dict[str, Any]
+Reply = dict[str, Any]
 _CONNECT_S_MAX: Final = 2.0
 _PEERS_MAX: Final = 16
 _LATE_S_MAX: Final = 0.3
@@ -31,7 +31,7 @@ class Peers:
         self._threads = ThreadPoolExecutor(_PEERS_MAX, "peer")
 
     @contextlib.contextmanager
-    def asked(self, address: str, question: Answer, answer_s_max: float) -> Iterator[tuple[Answer, IO[bytes]]]:
+    def asked(self, address: str, question: Reply, answer_s_max: float) -> Iterator[tuple[Reply, IO[bytes]]]:
         """The answer, and what follows it on the line.  SqlError when it refuses."""
         try:
             with socket.create_connection(host_and_port(address), _CONNECT_S_MAX) as plain:
@@ -47,28 +47,28 @@ class Peers:
         except (OSError, ValueError) as problem:
             raise Unreachable(f"{address} does not answer: {shown(problem)}") from None
 
-    def ask(self, address: str, question: Answer, answer_s_max: float) -> Answer:
+    def ask(self, address: str, question: Reply, answer_s_max: float) -> Reply:
         with self.asked(address, question, answer_s_max) as (answer, _):
             return answer
 
     def ask_all(
         self,
         addresses: Iterable[tuple[str, str]],
-        question: Answer,
+        question: Reply,
         answer_s_max: float,
         enough: Callable[[Iterable[str]], bool] = lambda _: False,
-    ) -> dict[str, Answer | FaunaError]:
+    ) -> dict[str, Reply | FaunaError]:
         """All at once: each one's answer by its name, or why there is none.  enough: whether those who matter have answered;
         the others get a moment more."""
 
-        def one(address: str) -> Answer | FaunaError:
+        def one(address: str) -> Reply | FaunaError:
             try:
                 return self.ask(address, question, answer_s_max)
             except FaunaError as problem:
                 return problem
 
         asked = {name: self._threads.submit(one, address) for name, address in addresses}
-        found: dict[str, Answer | FaunaError] = {}
+        found: dict[str, Reply | FaunaError] = {}
         left = {future: name for name, future in asked.items()}
         while left:
             is_enough = enough([name for name, answer in found.items() if isinstance(answer, dict)])
@@ -78,7 +78,7 @@ class Peers:
             found |= {left.pop(future): future.result() for future in done}
         return found | {name: Unreachable("it has not answered yet") for name in left.values()}
 
-    def tell(self, address: str, question: Answer, answer_s_max: float) -> None:
+    def tell(self, address: str, question: Reply, answer_s_max: float) -> None:
         """Ask without waiting for the answer."""
         self._threads.submit(self.ask, address, question, answer_s_max)
 

@@ -19,7 +19,7 @@ from fauna.operating_system import boottime_s
 from fauna.settings import VERSION
 
 log = logging.getLogger("fauna")
-Answer = dict[str, Any]
+Reply = dict[str, Any]
 _HANDS_S_MAX: Final = 5.0
 _ACKNOWLEDGED_S_MAX: Final = 10.0
 
@@ -73,7 +73,7 @@ class Promises:
             self.seen, self.node = epoch, node  # what I had confirmed to this very node holds
 
 
-class Answers:
+class PeerHandlers:
     """is_primary     whether this node has the lease: it then obeys nobody
     complete  whether its server has besides everything that was ever acknowledged
     leave     ends the agent in good order
@@ -95,7 +95,7 @@ class Answers:
         self._complete = complete
         self._leave = leave
 
-    def __call__(self, question: Answer) -> Answer:
+    def __call__(self, question: Reply) -> Reply:
         if "status" in question:
             return self.status()
         node = str(question["node"])
@@ -109,9 +109,9 @@ class Answers:
             )
         return answer(node, question)
 
-    def status(self) -> Answer:
+    def status(self) -> Reply:
         fence_state, process = self._fence_state, self._server.process
-        found: Answer = {"role": "primary" if fence_state.is_primary else "replica", "epoch": fence_state.epoch, "lag_ms": None, "pid": process.pid,
+        found: Reply = {"role": "primary" if fence_state.is_primary else "replica", "epoch": fence_state.epoch, "lag_ms": None, "pid": process.pid,
                          "port": process.place.port, "gtid": "", "open": fence_state.open,
                          "utc_us": time.time_ns() // 1000, "faunadb": VERSION, "mariadb": None,
                          "free_bytes": self._server.free_bytes()}  # fmt: skip
@@ -124,13 +124,13 @@ class Answers:
                 found["problem"] = str(problem)
         return found
 
-    def _confirm(self, node: str, question: Answer) -> Answer:
+    def _confirm(self, node: str, question: Reply) -> Reply:
         if self._is_primary():
             raise Refused("this node leads")
         self._promises.confirm(node, int(question["epoch"]))
         return {}
 
-    def _fence(self, node: str, question: Answer) -> Answer:
+    def _fence(self, node: str, question: Reply) -> Reply:
         """From here on this server acknowledges nobody and is written by nobody; says how far it is."""
         if self._is_primary():
             raise Refused("this node leads")
@@ -145,13 +145,13 @@ class Answers:
             server.shut()
             return server.sql.stop_receiving()
 
-    def _follow(self, node: str, question: Answer) -> Answer:
+    def _follow(self, node: str, question: Reply) -> Reply:
         self._promises.obey(node, int(question["epoch"]))
         with _Hands(self._server) as server:
             server.follow(str(question["address"]), str(question["user"]))
         return {}
 
-    def _restart(self, node: str, question: Answer) -> Answer:
+    def _restart(self, node: str, question: Reply) -> Reply:
         """Whoever keeps the agent starts it again, as it is installed now."""
         if self._is_primary():
             raise Refused("this node leads: let another one do that first (faunadb cluster switchover)")
@@ -159,7 +159,7 @@ class Answers:
         self._leave()
         return {}
 
-    def _remove(self, node: str, question: Answer) -> Answer:
+    def _remove(self, node: str, question: Reply) -> Reply:
         """A member acknowledges nothing any more, and somebody who remains has everything that it had acknowledged."""
         if not self._fence_state.open or not self._fence_state.is_primary:
             raise Refused("this node does not lead the group")
@@ -171,7 +171,7 @@ class Answers:
         sql.commit_pulse(_ACKNOWLEDGED_S_MAX)
         return {}
 
-    def copy(self, question: Answer) -> Iterator[bytes]:
+    def copy(self, question: Reply) -> Iterator[bytes]:
         """The server's files: for a backup, or for a new member, with an account in them by which that one can follow."""
         if "backup" in question:
             return send(self._server, str(question["backup"]), str(question["has"]))

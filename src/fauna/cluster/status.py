@@ -123,7 +123,7 @@ def _plain(name: str, kind: str, address: str, state: str) -> NodeStatus:
 
 
 @dataclass(frozen=True, slots=True)
-class Reached:
+class ClusterTarget:
     """A cluster as somebody reaches it who keeps it.
 
     certificates  of one who belongs to it

@@ -9,7 +9,7 @@ from typing import Final
 
 from fauna.cluster.admin import group_of, switch_over
 from fauna.cluster.peer_client import Peers
-from fauna.cluster.status import NodeStatus, Reached
+from fauna.cluster.status import NodeStatus, ClusterTarget
 from fauna.cluster.tls import client_context
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
@@ -23,7 +23,7 @@ _ASKED_S_MAX: Final = 10.0
 Tell = Callable[[str], None]
 
 
-def upgrade(cluster: Reached, names: Sequence[str], tell: Tell) -> None:
+def upgrade(cluster: ClusterTarget, names: Sequence[str], tell: Tell) -> None:
     """Who leads is the last, and hands over first.  names: of some; none for all.
 
     It ends at the first node that does not come back: the others go on as they were.
@@ -45,7 +45,7 @@ def upgrade(cluster: Reached, names: Sequence[str], tell: Tell) -> None:
             tell(f"{name} runs {_restart(cluster, coordinator, name)}")
 
 
-def _restart(cluster: Reached, coordinator: Coordinator, name: str) -> str:
+def _restart(cluster: ClusterTarget, coordinator: Coordinator, name: str) -> str:
     """Its versions, once it follows again."""
     former = _must_be_well(cluster)[name].pid
     peers = Peers("upgrade", client_context(cluster.certificates))
@@ -69,7 +69,7 @@ def _restart(cluster: Reached, coordinator: Coordinator, name: str) -> str:
     )
 
 
-def _must_be_well(cluster: Reached) -> dict[str, NodeStatus]:
+def _must_be_well(cluster: ClusterTarget) -> dict[str, NodeStatus]:
     """With one node less there must still be one that acknowledges.  Patient: somebody may have taken over just now."""
     ends_s = time.monotonic() + _SWITCHOVER_S_MAX
     while True:

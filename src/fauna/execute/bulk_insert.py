@@ -12,7 +12,7 @@ from fauna.sqltypes import Stored
 PIECE_ROWS: Final = 256
 
 
-class ListedRows:
+class BulkRows:
     """They are as they are stored: no plan makes anything of them.
 
     stores      `library.Stores`: how each value of a row is stored

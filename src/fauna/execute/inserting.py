@@ -11,7 +11,7 @@ from typing import Final
 from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import SqlError
-from fauna.execute.bulk_insert import ListedRows
+from fauna.execute.bulk_insert import BulkRows
 from fauna.execute.engine import COMPILER
 from fauna.execute.references import hold_parents
 from fauna.execute.row_buffer import RowBuffer
@@ -43,7 +43,7 @@ def _rows(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Itera
     context, supply = run.context, run.supply
     context.row = 1
     for plan, arg_rows in plans:
-        if isinstance(arg_rows, ListedRows):
+        if isinstance(arg_rows, BulkRows):
             for row in arg_rows:
                 yield row
                 context.row += 1
@@ -588,7 +588,7 @@ def _count(plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> int:
     """How many rows VALUES has; 0 for a SELECT or a file."""
     total = 0
     for plan, args in plans:
-        if plan.selected is not None or not isinstance(args, (list, tuple, ListedRows)):
+        if plan.selected is not None or not isinstance(args, (list, tuple, BulkRows)):
             return 0
         total += len(plan.rows) * len(args)
     return total

@@ -45,7 +45,7 @@ class WithoutTables(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Means:
+class QueryResources:
     """What queries are done with besides shards.
 
     workers         threads that read shards, for all queries of the node
@@ -86,7 +86,7 @@ class Run:
         return self.read_past if gather.past and self.read_past is not None else self.read
 
 
-def rows_of(means: Means, step: GatherAndFinish, run: Run, done: Callable[[], None] = lambda: None) -> Rows:
+def rows_of(means: QueryResources, step: GatherAndFinish, run: Run, done: Callable[[], None] = lambda: None) -> Rows:
     """The answer.  `done` is called once, when it has been read or closed, or has failed."""
     try:
         if step.final is None:
@@ -246,7 +246,7 @@ def _batched(rows: Rows) -> Iterator[Row]:
 
 
 def _put_together(
-    means: Means, gathers: Sequence[GatherFrom], final: ShardStatement, run: Run, done: Callable[[], None]
+    means: QueryResources, gathers: Sequence[GatherFrom], final: ShardStatement, run: Run, done: Callable[[], None]
 ) -> Rows:
     scratch = means.scratches.take()
 

@@ -37,7 +37,7 @@ from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import MatchCheck, lock_now
 from fauna.sql.distribute.place import rows_move, spread_keys, spread_tables
 from fauna.sqltypes import MustWait
-from fauna.txn.distributed_transaction import SpreadTransaction
+from fauna.txn.distributed_transaction import DistributedTransaction
 from fauna.txn.storage import Storage
 
 _LOG = logging.getLogger(__name__)
@@ -286,7 +286,7 @@ class Mover:
         finally:
             transaction.rollback()
 
-    def _locked_batch(self, transaction: SpreadTransaction, moving: _Move, candidates: Candidates) -> int:
+    def _locked_batch(self, transaction: DistributedTransaction, moving: _Move, candidates: Candidates) -> int:
         catalog = self._storage.catalog
         candidates.catch_up()
         if not candidates.read_small(catalog):
@@ -321,7 +321,7 @@ class Mover:
 
 
 def _move_rows(
-    transaction: SpreadTransaction, moving: _Move, keys: Sequence[SpreadKey], table: Table, move: RowsMove, rowids: Sequence[int]
+    transaction: DistributedTransaction, moving: _Move, keys: Sequence[SpreadKey], table: Table, move: RowsMove, rowids: Sequence[int]
 ) -> int:
     here, there = transaction.writer(moving.source), transaction.writer(moving.target)
     asked = json.dumps(rowids)

@@ -20,7 +20,7 @@ from fauna.shard.chained import ChainedShard
 from fauna.shard.shard import Isolation, Shard, lock_now, locked
 from fauna.sql.distribute.place import rows_move
 from fauna.sqltypes import MustWait
-from fauna.txn.distributed_transaction import SpreadTransaction
+from fauna.txn.distributed_transaction import DistributedTransaction
 from fauna.txn.storage import Storage
 
 _ROWS: Final = 500
@@ -52,12 +52,12 @@ def may_have_shards(catalog: Catalog, shards: int) -> None:
     triggers_left_behind(catalog, catalog.with_slots(catalog.slots.grown(shards)))
 
 
-def begin_move(storage: Storage, lock_wait_timeout_s: float) -> SpreadTransaction:
+def begin_move(storage: Storage, lock_wait_timeout_s: float) -> DistributedTransaction:
     """A transaction for moving rows between shards."""
     transaction = storage.begin(
         Isolation.READ_COMMITTED, read_only=False, lock_wait_timeout_s=lock_wait_timeout_s, watch=None
     )  # fmt: skip
-    assert isinstance(transaction, SpreadTransaction)
+    assert isinstance(transaction, DistributedTransaction)
     return transaction
 
 

@@ -15,7 +15,7 @@ from fauna.parser.ast.events import AlterEvent, CreateEvent
 from fauna.parser.ast.partitions import PartitionToTable, TableToPartition
 from fauna.parser.ast.routines import AlterRoutine, Compound, GetDiagnostics
 from fauna.parser.ast.triggers import CreateTrigger
-from fauna.router.backend.session import COMMIT, DEFINITION, READ, ROLLBACK, WRITE, Command
+from fauna.router.backend.session import COMMIT, DDL, READ, ROLLBACK, WRITE, Command
 from fauna.router.references import Used
 from fauna.router.set_statement import must_be_the_clients
 from fauna.session.statements.dispatch import KINDS
@@ -23,7 +23,7 @@ from fauna.session.system_tables import SYSTEM_SCHEMAS
 from fauna.sql.routines.allowed import plain_statements
 
 
-class Way(Enum):
+class RouteKind(Enum):
     """BACKEND  to the primary, as the text that it is
     HERE     to the session of this query node
     LISTS    to the primary for who may see everything, else here: the catalog here has what each may see
@@ -57,7 +57,7 @@ class Route:
     counted      the names under which SHOW STATUS counts its statements
     """
 
-    way: Way
+    way: RouteKind
     command: Command = READ
     variables: tuple[str, ...] = ()
     leaves: tuple[str, ...] = ()
@@ -76,16 +76,16 @@ class Route:
     @property
     def is_plain(self) -> bool:
         """It goes to the primary as it is, and the reply is all that comes of it here."""
-        return self.way is Way.BACKEND and not (self.after or self.written or self.secured)
+        return self.way is RouteKind.BACKEND and not (self.after or self.written or self.secured)
 
 
-HERE: Final = Route(Way.HERE)
-STATUS: Final = Route(Way.HERE)
+HERE: Final = Route(RouteKind.HERE)
+STATUS: Final = Route(RouteKind.HERE)
 """This very one: the primary is asked for its counters first."""
-_HERE_AFTER_COMMIT: Final = Route(Way.HERE, COMMIT)
-_READS: Final = Route(Way.BACKEND)
-_WRITES: Final = Route(Way.BACKEND, WRITE)
-_LISTS: Final = Route(Way.LISTS)
+_HERE_AFTER_COMMIT: Final = Route(RouteKind.HERE, COMMIT)
+_READS: Final = Route(RouteKind.BACKEND)
+_WRITES: Final = Route(RouteKind.BACKEND, WRITE)
+_LISTS: Final = Route(RouteKind.LISTS)
 _LISTED: Final = frozenset({"information_schema"})
 _OF_VALUES: Final = (ast.QueryStatement, ast.Do, ast.SetStatement)
 _NAMING_TABLES: Final = (ast.RenameTableTo, PartitionToTable, TableToPartition)
@@ -144,7 +144,7 @@ def _query(statement: ast.Statement, database: str) -> Route:
     writes = used.takes_values or used.calls_stored
     if not (leaves or takes or writes or used.assigned):
         return _READS
-    return Route(Way.BACKEND, WRITE if writes else READ, tuple(used.assigned), leaves, takes)
+    return Route(RouteKind.BACKEND, WRITE if writes else READ, tuple(used.assigned), leaves, takes)
 
 
 def _schemas(used: Used, database: str) -> tuple[set[str], set[str]]:
@@ -166,7 +166,7 @@ def _writing(statement: ast.Statement, database: str) -> Route:
     if system and not others:
         return HERE  # which refuses it
     leaves = locks_taken(used)
-    return Route(Way.BACKEND, WRITE, tuple(used.assigned), leaves) if used.assigned or leaves else _WRITES
+    return Route(RouteKind.BACKEND, WRITE, tuple(used.assigned), leaves) if used.assigned or leaves else _WRITES
 
 
 def _call(statement: ast.CallProcedure, database: str) -> Route:
@@ -188,7 +188,7 @@ def _inner(statement: Any, database: str) -> Route:
     for setting in getattr(statement, "settings", ()):
         must_be_the_clients(setting.name)
     route = route_of(statement.statement, database)
-    if route.way in (Way.SET, Way.USE, Way.NAMED, Way.KILL, Way.POLICY):
+    if route.way in (RouteKind.SET, RouteKind.USE, RouteKind.NAMED, RouteKind.KILL, RouteKind.POLICY):
         raise unsupported("SET STATEMENT before SET, USE, KILL, dynamic SQL and policies, on a cluster")
     return route
 
@@ -199,12 +199,12 @@ def _flush(statement: ast.Flush, database: str) -> Route:
         return _HERE_AFTER_COMMIT
     if not statement.tables or _schemas(Used(statement), database)[0]:
         raise unsupported("FLUSH TABLES WITH READ LOCK of all tables or of system tables, on a cluster")
-    return Route(Way.BACKEND, COMMIT, leaves=(_TABLE_LOCKS,))
+    return Route(RouteKind.BACKEND, COMMIT, leaves=(_TABLE_LOCKS,))
 
 
 def _definition(statement: Any, database: str) -> Route:
     if _secures(statement):
-        return Route(Way.POLICY)
+        return Route(RouteKind.POLICY)
     used = Used(statement)
     defined = tuple(defined_by(statement))
     if {(each[0] or database).lower() for each in defined} & SYSTEM_SCHEMAS:
@@ -216,11 +216,11 @@ def _definition(statement: Any, database: str) -> Route:
     if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)) and statement.body is not None:
         _must_go_there(statement.body)
     if isinstance(statement, ast.CreateTable) and statement.temporary:
-        return Route(Way.BACKEND, WRITE, leaves=(_temporary(statement.table),))
+        return Route(RouteKind.BACKEND, WRITE, leaves=(_temporary(statement.table),))
     takes = tuple(map(_temporary, statement.tables)) if isinstance(statement, ast.DropTable) else ()
     if isinstance(statement, ast.DropTable) and statement.temporary:
-        return Route(Way.BACKEND, WRITE, takes=takes)
-    return Route(Way.BACKEND, DEFINITION, takes=takes, defines=defined)
+        return Route(RouteKind.BACKEND, WRITE, takes=takes)
+    return Route(RouteKind.BACKEND, DDL, takes=takes, defines=defined)
 
 
 def _must_go_there(body: ast.Statement) -> None:
@@ -234,7 +234,7 @@ def _must_go_there(body: ast.Statement) -> None:
                     must_be_the_clients(item.name)
         elif isinstance(statement, (ast.QueryStatement, ast.Do)) and not Used(statement).asks_for_client:
             continue
-        elif route_of(statement, "").way not in (Way.BACKEND, Way.LAST, Way.LISTS, Way.SET, Way.NAMED):
+        elif route_of(statement, "").way not in (RouteKind.BACKEND, RouteKind.LAST, RouteKind.LISTS, RouteKind.SET, RouteKind.NAMED):
             raise unsupported(f"{type(statement).__name__} in a procedure on a cluster")
 
 
@@ -282,7 +282,7 @@ def _show(statement: ast.Show, database: str) -> Route:
         return STATUS
     if statement.what in _SHOWN_HERE or (statement.database or database).lower() in SYSTEM_SCHEMAS:
         return HERE
-    return Route(Way.LAST) if statement.what in _SHOWN_LAST else _LISTS
+    return Route(RouteKind.LAST) if statement.what in _SHOWN_LAST else _LISTS
 
 
 def _compound(statement: Compound, database: str) -> Route:
@@ -303,22 +303,22 @@ def _refused(what: str) -> Callable[[Any, str], Route]:
 
 
 _FIXED: Final[dict[type, Route]] = {
-    ast.StartTransaction: Route(Way.BACKEND, COMMIT),
-    ast.Commit: Route(Way.BACKEND, COMMIT),
+    ast.StartTransaction: Route(RouteKind.BACKEND, COMMIT),
+    ast.Commit: Route(RouteKind.BACKEND, COMMIT),
     ast.Savepoint: _READS,
     ast.ReleaseSavepoint: _READS,
-    ast.LockTables: Route(Way.BACKEND, COMMIT, leaves=(_TABLE_LOCKS,)),
-    ast.UnlockTables: Route(Way.BACKEND, COMMIT, takes=(_TABLE_LOCKS,)),
-    ast.SetStatement: Route(Way.SET),
-    ast.SetTransaction: Route(Way.SET),
-    ast.Use: Route(Way.USE),
+    ast.LockTables: Route(RouteKind.BACKEND, COMMIT, leaves=(_TABLE_LOCKS,)),
+    ast.UnlockTables: Route(RouteKind.BACKEND, COMMIT, takes=(_TABLE_LOCKS,)),
+    ast.SetStatement: Route(RouteKind.SET),
+    ast.SetTransaction: Route(RouteKind.SET),
+    ast.Use: Route(RouteKind.USE),
     ast.Describe: _LISTS,
-    ast.Kill: Route(Way.KILL),
-    **dict.fromkeys((policy_ast.CreatePolicy, policy_ast.AlterPolicy, policy_ast.DropPolicy), Route(Way.POLICY)),
-    ast.PrepareStatement: Route(Way.NAMED),
-    ast.ExecuteStatement: Route(Way.NAMED),
-    ast.ExecuteImmediate: Route(Way.NAMED),
-    ast.DeallocateStatement: Route(Way.NAMED),
+    ast.Kill: Route(RouteKind.KILL),
+    **dict.fromkeys((policy_ast.CreatePolicy, policy_ast.AlterPolicy, policy_ast.DropPolicy), Route(RouteKind.POLICY)),
+    ast.PrepareStatement: Route(RouteKind.NAMED),
+    ast.ExecuteStatement: Route(RouteKind.NAMED),
+    ast.ExecuteImmediate: Route(RouteKind.NAMED),
+    ast.DeallocateStatement: Route(RouteKind.NAMED),
 }
 _SPECIAL: Final[dict[type, Callable[[Any, str], Route]]] = {
     ast.QueryStatement: _query,
@@ -329,7 +329,7 @@ _SPECIAL: Final[dict[type, Callable[[Any, str], Route]]] = {
     ast.LoadData: _load,
     ast.Explain: _inner,
     ast.SetForStatement: _inner,
-    ast.Rollback: lambda statement, _: _READS if statement.savepoint else Route(Way.BACKEND, ROLLBACK),
+    ast.Rollback: lambda statement, _: _READS if statement.savepoint else Route(RouteKind.BACKEND, ROLLBACK),
     ast.Show: _show,
     ast.Flush: _flush,
     **dict.fromkeys((ast.XaStart, ast.XaEnd, ast.XaPrepare, ast.XaCommit, ast.XaRollback, ast.XaRecover), _refused("XA")),

@@ -13,9 +13,9 @@ from typing import Any, Final
 
 from fauna.router.backend.response_parser import ROWS
 from fauna.router.backend.session import Command, ServerSession
-from fauna.router.classify import STATUS, Route, Way
+from fauna.router.classify import STATUS, Route, RouteKind
 from fauna.router.offload import CommandOffloader
-from fauna.router.prepared import RelayedPrepared
+from fauna.router.prepared import RouterPrepared
 from fauna.router.session import ClientStatements, Forward
 from fauna.router.shared_statements import SharedStatements
 from fauna.session.charset import LONG_BYTES
@@ -26,10 +26,10 @@ from fauna.wire.command_phase import CommandPhase
 from fauna.wire.connection import Connection
 from fauna.wire.framing import frame
 
-_FIELDS: Final = Route(Way.BACKEND, Command(ROWS))
+_FIELDS: Final = Route(RouteKind.BACKEND, Command(ROWS))
 
 
-class RelayedCommands(CommandPhase):
+class RouterCommands(CommandPhase):
     """Its replies come from the server's session (`relay.server_session`), whose `Client` this is."""
 
     def __init__(self, connection: Connection, session: Session, capabilities: int, statements: ClientStatements) -> None:
@@ -38,7 +38,7 @@ class RelayedCommands(CommandPhase):
         self._shared = SharedStatements(statements)
         self._server: ServerSession = statements.server
         self._answering = self._server
-        self._relayed_prepared = RelayedPrepared(self._prepared, statements, self._charsets, self.forward, self._await)
+        self._relayed_prepared = RouterPrepared(self._prepared, statements, self._charsets, self.forward, self._await)
         self._offloaded = CommandOffloader(connection, statements, self._relayed_prepared, self._charsets, self._adopt)
         self._after: tuple[Route, str] | None = None  # a command after which something is to be done
         self._task: asyncio.Task[bytes | Forward | None] | None = None
@@ -86,7 +86,7 @@ class RelayedCommands(CommandPhase):
     def _go(self, payload: bytes, routed: tuple[Route, str, bool]) -> None:
         route, text, as_sent = routed
         way = route.way
-        if way is Way.BACKEND or way is Way.LISTS:
+        if way is RouteKind.BACKEND or way is RouteKind.LISTS:
             self._statements.count(route)
             if self._statements.reads_replicas and self._statements.wants_replica(route):
                 self._await(self._statements.at_replica(text), payload)
@@ -98,7 +98,7 @@ class RelayedCommands(CommandPhase):
                 self.forward(route, payload)
             else:
                 self.forward(replace(route, written=True), self._query(text), text=text)
-        elif way is Way.HERE:
+        elif way is RouteKind.HERE:
             if route.command.commits and self._server.in_transaction:
                 self._await(self._shared.commit(), payload)
             elif route is STATUS:

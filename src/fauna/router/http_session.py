@@ -13,7 +13,7 @@ from typing import Any, Final, TypeVar
 from fauna.parser.lexer import tokenize
 from fauna.result import LocalInfile, Result
 from fauna.router.backend.text_results import result_of
-from fauna.router.classify import STATUS, Way
+from fauna.router.classify import STATUS, RouteKind
 from fauna.router.session import ClientStatements, Forward
 from fauna.router.shared_statements import SharedStatements
 from fauna.session.session import Session
@@ -37,7 +37,7 @@ class Prepared:
     columns: None = None
 
 
-class RelayedSession:
+class RouterHttpSession:
     def __init__(self, session: Session, statements: ClientStatements) -> None:
         self._session = session
         self._statements = statements
@@ -75,7 +75,7 @@ class RelayedSession:
         """The server's reply; None: the session here is to answer."""
         statements = self._statements
         route, text = statements.routed(text, several=False)
-        if route.way is Way.HERE:
+        if route.way is RouteKind.HERE:
             if route.command.commits and self._server.in_transaction:
                 await self._shared.commit()
             elif route is STATUS:
@@ -83,7 +83,7 @@ class RelayedSession:
             return None
         statements.count(route)
         found: bytes | Forward | None = Forward(route, text)
-        if route.way is not Way.BACKEND and route.way is not Way.LISTS:
+        if route.way is not RouteKind.BACKEND and route.way is not RouteKind.LISTS:
             found = await self._shared.run(text)
         elif route.secured:
             found = Forward(route, await statements.secured(text))

@@ -15,7 +15,7 @@ from fauna.parser.text_template import text_template
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.session import READ, Command
 from fauna.router.classify import Route
-from fauna.router.prepared import RelayedPrepared
+from fauna.router.prepared import RouterPrepared
 from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
 from fauna.router.session import ClientStatements
 from fauna.session.status.session_counters import ASKED, RELAYED
@@ -38,7 +38,7 @@ class CommandOffloader:
     """earned  there have been enough in a row: `offload_socket` is to be called when the reply is complete"""
 
     def __init__(
-        self, connection: Connection, statements: ClientStatements, prepared: RelayedPrepared, charsets: ClientCharsets,
+        self, connection: Connection, statements: ClientStatements, prepared: RouterPrepared, charsets: ClientCharsets,
         adopt: Adopt,
     ) -> None:  # fmt: skip
         self.earned = False

@@ -9,7 +9,7 @@ from fauna.errors import error, unsupported
 from fauna.parser import ast, parse, parse_expression
 from fauna.parser.ast.policies import AlterPolicy, CreatePolicy, DropPolicy
 from fauna.parser.trees import walk
-from fauna.router.metadata.schema_log import Definitions
+from fauna.router.metadata.schema_log import SchemaLog
 from fauna.router.metadata.schema_tracker import Named
 from fauna.session.session import Session
 from fauna.sql.show.policies import table_options
@@ -17,7 +17,7 @@ from fauna.sql.show.policies import table_options
 _OF_POLICIES: Final = (CreatePolicy, AlterPolicy, DropPolicy, ast.AlterTable)
 
 
-def define(session: Session, definitions: Definitions, text: str) -> None:
+def define(session: Session, definitions: SchemaLog, text: str) -> None:
     """Run it in the catalog here, which has every rule, then let the group keep what the table has now.  Waits: in a thread."""
     statement = parse(text, session.scope.flags)
     assert isinstance(statement, _OF_POLICIES)

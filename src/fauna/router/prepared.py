@@ -12,7 +12,7 @@ from fauna.errors import error, unsupported
 from fauna.router.backend.response_parser import PREPARED, ROWS
 from fauna.router.backend.session import Command
 from fauna.router.backend.session_state import Prepared
-from fauna.router.classify import Route, Way
+from fauna.router.classify import Route, RouteKind
 from fauna.router.session import ClientStatements, Origin
 from fauna.wire import protocol
 from fauna.wire.client_charsets import ClientCharsets
@@ -20,8 +20,8 @@ from fauna.wire.prepared_statement import PreparedStatement
 from fauna.wire.prepared_statements import PreparedStatements
 
 _PREPARE: Final = Command(PREPARED)
-_FETCH: Final = Route(Way.BACKEND, Command(ROWS))
-_RESET: Final = Route(Way.BACKEND)
+_FETCH: Final = Route(RouteKind.BACKEND, Command(ROWS))
+_RESET: Final = Route(RouteKind.BACKEND)
 _EXECUTE: Final = b"\x17%b\0\1\0\0\0"
 _LONG_DATA_MAX: Final = 1 << 30
 
@@ -34,7 +34,7 @@ class _Told(NamedTuple):
     columns: None = None
 
 
-class RelayedPrepared:
+class RouterPrepared:
     """Those that the session of this node can answer are its own: their numbers are above the server's."""
 
     def __init__(
@@ -70,9 +70,9 @@ class RelayedPrepared:
         self._last = 0
         sent = self._charsets.decoded(payload[1:])
         route, text = self._statements.routed(sent, several=False)
-        if route.way is Way.HERE:
+        if route.way is RouteKind.HERE:
             self._here.com_stmt_prepare(payload)
-        elif route.way is Way.BACKEND or route.way is Way.LISTS:
+        elif route.way is RouteKind.BACKEND or route.way is RouteKind.LISTS:
             if route.written or text is not sent:
                 payload = self._preparing(self._statements.written(text) if route.written else text)
             self._reply_with(self._prepare(payload, route, text), payload)

@@ -34,7 +34,7 @@ class Left(NamedTuple):
 
     unsent, unanswered             the client's, as `Offload.take_back` gives them
     types                          of each statement's parameters
-    status, warnings, insert_id    as `ReplyEnd` has them, of the replies that the client has
+    status, warnings, insert_id    as `ResponseParser` has them, of the replies that the client has
     under_way                      which of the statements is sent and not answered; the rest is about that one
     payload                        as the client had it
     unsent_there                   bytes of the door's socket

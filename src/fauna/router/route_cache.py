@@ -7,7 +7,7 @@ from typing import Final
 
 from fauna.parser import parse_full
 from fauna.parser.normalize import normalize
-from fauna.router.classify import Route, Way, route_of
+from fauna.router.classify import Route, RouteKind, route_of
 from fauna.router.rewrite.dialect import Dialect
 from fauna.router.rewrite.view_locks import locked_by
 from fauna.session.status.session_counters import counted_as_sent
@@ -58,7 +58,7 @@ class Routes:
 def _route(text: str, flags: int, system: str) -> Route:
     statement = parse_full(text, flags).statement
     route = route_of(statement, system)
-    if route.way in (Way.BACKEND, Way.LISTS):
+    if route.way in (RouteKind.BACKEND, RouteKind.LISTS):
         name, written = counted_as_sent(statement), Dialect(text, flags, statement, str).written() is not text
         return replace(route, written=written, counted=(name,) if name else (), locks=locked_by(statement))
     return route

@@ -23,11 +23,11 @@ from fauna.router.backend.replicas import Replicas
 from fauna.router.backend.session import AUTOCOMMIT, IN_TRANSACTION, READ, Command, ServerSession
 from fauna.router.backend.text_rows import Row, rows_of
 from fauna.router.backend.user_variables import values_there
-from fauna.router.classify import HERE, Route, Way, innermost
+from fauna.router.classify import HERE, Route, RouteKind, innermost
 from fauna.router.metadata.global_variables import GroupSettings
 from fauna.router.metadata.kills import Kills
 from fauna.router.metadata.routine_ddl import Effects, RoutineDdl
-from fauna.router.metadata.schema_log import Definitions
+from fauna.router.metadata.schema_log import SchemaLog
 from fauna.router.metadata.schema_tracker import Named
 from fauna.router.privileges import Permission, on_one_catalog
 from fauna.router.rewrite import view_locks
@@ -53,7 +53,7 @@ from fauna.sqltypes import CHARS, SqlType, Stored
 log = logging.getLogger("fauna")
 # With which a session begins, whatever the server's own are.
 _FIRST: Final = (NAMES, "sql_mode", "time_zone", "innodb_snapshot_isolation")
-_ALL_READS: Final = Route(Way.BACKEND)
+_ALL_READS: Final = Route(RouteKind.BACKEND)
 _OF_TRANSACTIONS: Final = IN_TRANSACTION | AUTOCOMMIT
 _UTF8: Final = ("utf8mb4", "utf8mb3")
 _SYNTAX: Final = 1064
@@ -85,7 +85,7 @@ class Shared(NamedTuple):
     """What all clients of a query node have in common."""
 
     routes: Routes
-    definitions: Definitions
+    definitions: SchemaLog
     settings: GroupSettings
     kills: Kills
     replicas: Replicas
@@ -226,20 +226,20 @@ class ClientStatements:
         session = self.session
         flags = session.scope.flags
         route = self._routes.find(text, flags, session.database)
-        if session.security.granted_privileges is not None and route.way is Way.LISTS:
+        if session.security.granted_privileges is not None and route.way is RouteKind.LISTS:
             route = HERE
-        if route.way is Way.BACKEND or route.way is Way.LISTS:
+        if route.way is RouteKind.BACKEND or route.way is RouteKind.LISTS:
             if self.must_be_allowed(text, route):
                 route = replace(route, secured=True)
             if session.security.granted_privileges is not None and (
                 route.defines and self._as_stored(text) is not text or self.permission.needs_barrier
             ):
                 route = replace(route, written=True)
-        elif route.way is not Way.HERE:
+        elif route.way is not RouteKind.HERE:
             self.must_go_on(text)
-        if route.way is Way.LAST:
+        if route.way is RouteKind.LAST:
             return self._last
-        if route.way is Way.HERE:
+        if route.way is RouteKind.HERE:
             self.stay_here()
         else:
             self.go_there()
@@ -262,7 +262,7 @@ class ClientStatements:
     def wants_replica(self, route: Route) -> bool:
         """Whether a replica is to answer: nothing but a read, and not in a transaction, whose snapshot is the primary's."""
         return (
-            route.way is Way.BACKEND and route.command is READ and not (route.after or route.written or route.secured)
+            route.way is RouteKind.BACKEND and route.command is READ and not (route.after or route.written or route.secured)
             and self.server.status & _OF_TRANSACTIONS == AUTOCOMMIT
         )  # fmt: skip
 
@@ -383,7 +383,7 @@ class ClientStatements:
         done = backend is not None and not backend.end.error
         try:
             for each in self.session.split(text) if route.defines else ():
-                await asyncio.to_thread(self._note_definition, each, done=done)
+                await asyncio.to_thread(self._audit_ddl, each, done=done)
             if route.calls and any(effects := self._routine_ddl.effects(route.calls)):  # also after an error: DDL commits
                 await asyncio.to_thread(self._note_call, effects)
         except (FaunaError, BackendClosed) as problem:  # it is done, whatever the other nodes know of it
@@ -418,7 +418,7 @@ class ClientStatements:
         if named[:2] in self.session.temporaries.by_name:
             self.session.execute(f"DROP TEMPORARY TABLE {named}", inline=False)
 
-    def _note_definition(self, text: str, *, done: bool) -> None:
+    def _audit_ddl(self, text: str, *, done: bool) -> None:
         """Tell all query nodes what one statement has changed.  Waits: in a thread."""
         route = self._routes.find(text, self.session.scope.flags, self.session.database)
         if not route.defines:
@@ -477,15 +477,15 @@ class ClientStatements:
 
 def _of_all(routes: list[Route]) -> Route:
     """Of a text with these statements."""
-    if all(route.way is Way.HERE for route in routes):
+    if all(route.way is RouteKind.HERE for route in routes):
         return HERE
-    if any(route.way not in (Way.BACKEND, Way.LISTS) or route.written or route.secured for route in routes):
+    if any(route.way not in (RouteKind.BACKEND, RouteKind.LISTS) or route.written or route.secured for route in routes):
         raise unsupported("SET, USE and what a query node answers itself in one text with other statements")
     command = Command(
         writes=any(route.command.writes for route in routes), commits=any(route.command.commits for route in routes)
     )
     return Route(
-        Way.BACKEND,
+        RouteKind.BACKEND,
         command,
         tuple([name for route in routes for name in route.variables]),
         tuple([each for route in routes for each in route.leaves]),

@@ -21,7 +21,7 @@ from fauna.router import policy_statements
 from fauna.router.backend.session import COMMIT, READ, Command
 from fauna.router.backend.text_rows import error_in, rows_of
 from fauna.router.backend.user_variables import values_there
-from fauna.router.classify import Route, Way, locks_taken
+from fauna.router.classify import Route, RouteKind, locks_taken
 from fauna.router.metadata.poller import STALE_S
 from fauna.router.privileges import values_of
 from fauna.router.references import Used
@@ -37,8 +37,8 @@ from fauna.session.system_tables import SYSTEM_SCHEMAS
 
 _COM_QUERY: Final = b"\x03"
 _OF_TRANSACTIONS: Final = ("transaction_isolation", "transaction_read_only")
-_READS: Final = Route(Way.BACKEND)
-_SHARED: Final = (Way.SET, Way.USE, Way.KILL, Way.POLICY)
+_READS: Final = Route(RouteKind.BACKEND)
+_SHARED: Final = (RouteKind.SET, RouteKind.USE, RouteKind.KILL, RouteKind.POLICY)
 _NUMBER: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?")
 _OK: Final = Forward(_READS, "DO 0")
 
@@ -253,7 +253,7 @@ class SharedStatements:
     def _routed(self, text: str) -> tuple[Route, str]:
         """Error 1295 for what cannot be prepared."""
         route, text = self._statements.routed(text, several=False)
-        if route.way is Way.NAMED:
+        if route.way is RouteKind.NAMED:
             raise error("UNSUPPORTED_PS")
         return route, text
 
@@ -269,7 +269,7 @@ class SharedStatements:
             await self._drop(name)
             raise
         await self._drop(name)
-        if route.way is Way.HERE:
+        if route.way is RouteKind.HERE:
             return None
         self._named[name] = text, self._statements.origin(text, route)
         if route.way in _SHARED:
@@ -292,7 +292,7 @@ class SharedStatements:
 
     async def _execute_immediate(self, statement: ast.ExecuteImmediate) -> bytes | Forward | None:
         route, text = self._routed(await self._text_of(statement.source, "EXECUTE IMMEDIATE"))
-        if route.way is Way.HERE:
+        if route.way is RouteKind.HERE:
             return None
         self._must_be_simple(statement.using, "EXECUTE..USING")
         if route.way in _SHARED:

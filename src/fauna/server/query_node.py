@@ -19,15 +19,15 @@ from fauna.router.backend.pool import Pool
 from fauna.router.backend.primary_status import PrimaryStatus
 from fauna.router.backend.replicas import Replicas
 from fauna.router.backend.session import ServerSession
-from fauna.router.commands import RelayedCommands
-from fauna.router.http_session import CAPABILITIES, RelayedSession
+from fauna.router.commands import RouterCommands
+from fauna.router.http_session import CAPABILITIES, RouterHttpSession
 from fauna.router.metadata.accounts import GroupAccounts
 from fauna.router.metadata.connection import Control
 from fauna.router.metadata.global_variables import GroupSettings
 from fauna.router.metadata.kills import Kills
 from fauna.router.metadata.poller import Watch
-from fauna.router.metadata.registration import Presence
-from fauna.router.metadata.schema_log import Definitions
+from fauna.router.metadata.registration import Registration
+from fauna.router.metadata.schema_log import SchemaLog
 from fauna.router.rewrite.row_views import RowViews
 from fauna.router.route_cache import Routes
 from fauna.router.session import ClientStatements, Shared
@@ -93,7 +93,7 @@ async def _serve(
     globals_ = GroupSettings(control, instance.variables)
     await globals_.start()
     await asyncio.to_thread(first_start, instance, settings)
-    definitions = Definitions(instance, control.ask_from_thread)
+    definitions = SchemaLog(instance, control.ask_from_thread)
     await asyncio.to_thread(definitions.start)
     kills = Kills(control, instance.sessions)
     await kills.start(name)
@@ -101,13 +101,13 @@ async def _serve(
     status = PrimaryStatus(control, instance.sessions.counters)
     shared = Shared(Routes(), definitions, globals_, kills, replicas, RowViews(control), status)
 
-    def commands_of(connection: Connection, session: Session, capabilities: int) -> RelayedCommands:
+    def commands_of(connection: Connection, session: Session, capabilities: int) -> RouterCommands:
         there = ServerSession(pool, capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS)
-        return RelayedCommands(connection, session, capabilities, ClientStatements(session, there, shared))
+        return RouterCommands(connection, session, capabilities, ClientStatements(session, there, shared))
 
-    def open_session(client: ClientInfo) -> RelayedSession:
+    def open_session(client: ClientInfo) -> RouterHttpSession:
         session = backend.open_session(client)
-        return RelayedSession(session, ClientStatements(session, ServerSession(pool, CAPABILITIES), shared))
+        return RouterHttpSession(session, ClientStatements(session, ServerSession(pool, CAPABILITIES), shared))
 
     backend = _Backend(instance)
     server = WireServer(backend, settings, commands_of, kills.ids)
@@ -118,7 +118,7 @@ async def _serve(
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stopping.set)
     watch = Watch(control, pool, accounts, globals_, definitions, kills)
-    presence = Presence(coordinator, name, f"{settings.host}:{server.port}")
+    presence = Registration(coordinator, name, f"{settings.host}:{server.port}")
     works = (presence.run(), pool.leave_former(), pool.leave_idle(), watch.run())
     going_on = [asyncio.create_task(work) for work in works]
     where = told_ports(settings.host, server, web)

@@ -23,7 +23,7 @@ from fauna.access.change_stream_privileges import required_for_stream
 from fauna.access.denied_errors import Who, must_hold
 from fauna.access.hosts import LOCALHOST
 from fauna.access.login_delays import LoginDelays
-from fauna.access.password_cache import KnownPasswords
+from fauna.access.password_cache import PasswordCache
 from fauna.errors import SqlError, error
 from fauna.execute.engine import open_directory
 from fauna.link.address import Address
@@ -59,7 +59,7 @@ class Backend:
         self._instance = instance
         self.server_version = SERVER_VERSION
         self.counters: Counters = instance.sessions.counters
-        self.known_passwords: KnownPasswords = instance.accounts.known
+        self.known_passwords: PasswordCache = instance.accounts.known
         self.login_delays: LoginDelays = instance.accounts.delays
 
     def variables(self) -> Mapping[str, Any]:

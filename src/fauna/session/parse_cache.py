@@ -15,7 +15,7 @@ _KEPT: Final = (
 )  # fmt: skip
 
 
-class ParsedTexts:
+class ParseCache:
     """Used by one thread at a time under the GIL's atomic dictionary operations; a lost entry is only parsed again."""
 
     def __init__(self) -> None:

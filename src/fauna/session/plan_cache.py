@@ -8,7 +8,7 @@ from typing import Final
 from fauna.parser import ast
 from fauna.parser.normalize import Normalized, Spelling
 from fauna.plan.plan import CachedPlan, Plan
-from fauna.session.parse_cache import ParsedTexts
+from fauna.session.parse_cache import ParseCache
 from fauna.sql.bind.used_variables import VariableRead
 
 VARIANTS_MAX: Final = 16  # plans of one shape that differ in the literals that they depend on
@@ -27,7 +27,7 @@ class PlanCache:
 
     def __init__(self, plans_max: int) -> None:
         self._plans_max = plans_max
-        self.texts = ParsedTexts()
+        self.texts = ParseCache()
         self._plans: dict[tuple[str, int], list[CachedPlan]] = {}
         self._past: dict[tuple[str, int], list[CachedPlan]] = {}  # of statements that name times
         self.settings: dict[tuple[str, int], tuple[ast.SetSystemVariable, ...] | None] = {}

@@ -8,9 +8,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
 from fauna.access.privileges import RequiredPrivilege
-from fauna.access.secrets.hashes import HashesWanted
+from fauna.access.secrets.hashes import HashesPending
 from fauna.errors import SqlError, error
-from fauna.execute.bulk_insert import ListedRows
+from fauna.execute.bulk_insert import BulkRows
 from fauna.execute.executor import RowsMoved
 from fauna.execute.run import Counts
 from fauna.metrics.engine_counters import StatementStats
@@ -74,7 +74,7 @@ REPLANS_MAX = 8
 PLANNED_INLINE_CHARACTERS_MAX = 4096  # of one that is planned there
 SHOWN_CHARACTERS_MAX = 65_536  # of a text that a session keeps when it is done
 REPLAN_ERRORS = (
-    NoSuchObject, NarrowOverflow, Overflow, ConstantRefused, HashesWanted, SystemTableWritten, NoValuesLeft,
+    NoSuchObject, NarrowOverflow, Overflow, ConstantRefused, HashesPending, SystemTableWritten, NoValuesLeft,
 )  # fmt: skip
 """What `guarded` knows an answer to."""
 CACHED = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
@@ -209,7 +209,7 @@ class Session(State):
         except TogetherOnly:
             return self._run_unlifted()
 
-    def _run_listed(self, first: Normalized, rows: ListedRows) -> Result:
+    def _run_listed(self, first: Normalized, rows: BulkRows) -> Result:
         """INSERT … VALUES of many rows, all of them plain."""
         if self.statement.inline and len(rows) > INLINE_ROWS_MAX:
             raise MustMove
@@ -310,7 +310,7 @@ class Session(State):
                     raise refused.problem from None
                 statement.constants_by_row = True
                 self.transactions.statement_failed()
-            except HashesWanted:
+            except HashesPending:
                 self.transactions.statement_failed()
                 raise awaited(self) from None
             except SystemTableWritten as written:

@@ -11,7 +11,7 @@ from fauna.metrics.engine_counters import Paging
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
-from fauna.shard.shard import Homes, Shard
+from fauna.shard.shard import RowOwnership, Shard
 from fauna.shard.start_gate import StartGate
 from fauna.shard.statistics import Statistics
 from fauna.shard.write_lock import WriteQueue
@@ -26,7 +26,7 @@ class ChainedShard(Shard, Protocol):
 
     number: int
     path: Path
-    homes: Homes | None
+    homes: RowOwnership | None
     queue: WriteQueue
     starts: StartGate
 

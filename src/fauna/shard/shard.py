@@ -108,7 +108,7 @@ class Counted(NamedTuple):
     params: Params
 
 
-class Homes(Protocol):
+class RowOwnership(Protocol):
     """Which rows are whose, while rows move from shard to shard.  version: higher with each move."""
 
     @property

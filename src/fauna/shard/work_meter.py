@@ -17,7 +17,7 @@ _PAUSE_BYTES: Final = 8 << 20
 _PAUSE_S: Final = 0.002
 
 
-class Pace:
+class WorkMeter:
     """The account of the statement that runs on one connection.  watch: None for work that must not be stopped."""
 
     __slots__ = ("inline", "spent", "watch")
@@ -43,9 +43,9 @@ class Pace:
                 watch.handled(spent)
 
 
-_PACES: Final[weakref.WeakKeyDictionary[object, Pace]] = weakref.WeakKeyDictionary()
+_PACES: Final[weakref.WeakKeyDictionary[object, WorkMeter]] = weakref.WeakKeyDictionary()
 
 
-def pace_of(connection: object) -> Pace:
+def pace_of(connection: object) -> WorkMeter:
     """Return the one that a connection's guard and its callbacks share."""
-    return _PACES.setdefault(connection, Pace())
+    return _PACES.setdefault(connection, WorkMeter())

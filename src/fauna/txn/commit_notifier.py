@@ -12,7 +12,7 @@ from fauna.ticket import TimedWait
 _SWEEP_FROM: Final = 1024
 
 
-class Growth:
+class CommitNotifier:
     """Any thread may call."""
 
     def __init__(self, clock: Clock | None = None) -> None:

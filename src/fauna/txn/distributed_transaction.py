@@ -45,7 +45,7 @@ class SharedParts:
     slots: Callable[[], SlotMap] = lambda: ONE_SHARD
 
 
-class SpreadTransaction:
+class DistributedTransaction:
     """Implements `shard.Transaction`, and `shard.Siblings` for its branches.  One thread at a time."""
 
     spans_shards = True

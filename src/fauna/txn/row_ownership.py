@@ -14,7 +14,7 @@ KeyQuery = tuple[str, Callable[[Row], int]]
 
 
 class CatalogHomes:
-    """Implements `shard.Homes` for the catalog as it is."""
+    """Implements `shard.RowOwnership` for the catalog as it is."""
 
     def __init__(self, catalog: Callable[[], Catalog]) -> None:
         self._catalog: Final = catalog

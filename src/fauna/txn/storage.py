@@ -21,9 +21,9 @@ from fauna.shard.identity import decide_chain, identify, name_database
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, Terms, Transaction, locked
 from fauna.txn.commit_gate import CommitGate
-from fauna.txn.commit_notifier import Growth
+from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.committer import Committer
-from fauna.txn.distributed_transaction import SharedParts, SpreadTransaction
+from fauna.txn.distributed_transaction import SharedParts, DistributedTransaction
 from fauna.txn.row_ownership import CatalogHomes
 
 
@@ -36,7 +36,7 @@ class Storage:
     """
 
     def __init__(
-        self, directory: DataDirectory, open_shard: Callable[[int], ChainedShard], clock: HybridClock, growth: Growth, *,
+        self, directory: DataDirectory, open_shard: Callable[[int], ChainedShard], clock: HybridClock, growth: CommitNotifier, *,
         wanted: int, chain: bool, read_only: bool,
     ) -> None:  # fmt: skip
         """wanted: so many shards, 0 for as many as there are; chain: they are to have chains.  What a crash left is finished.
@@ -142,7 +142,7 @@ class Storage:
         """A transaction on this database; see `Terms`."""
         read_only = read_only or self.read_only
         terms = Terms(isolation, read_only, lock_wait_timeout_s, watch, two_phase, alone, user, gated, overwrites)
-        return self.shards[0].begin(terms) if self._parts is None else SpreadTransaction(self._parts, terms)
+        return self.shards[0].begin(terms) if self._parts is None else DistributedTransaction(self._parts, terms)
 
     def coordinator(self) -> LocalCoordinator:
         """Made when it is first asked for."""

@@ -24,7 +24,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
 from fauna.access.login_delays import LoginDelays
-from fauna.access.password_cache import Digests, KnownPasswords
+from fauna.access.password_cache import Digests, PasswordCache
 from fauna.access.passwords import (
     CACHING_SHA2_PASSWORD,
     MYSQL_NATIVE_PASSWORD,
@@ -163,7 +163,7 @@ class Authenticator:
         account: Callable[[str, str], Account | None],
         rsa_key: rsa.RSAPrivateKey,
         default_plugin: str,
-        known: KnownPasswords | None = None,
+        known: PasswordCache | None = None,
         delays: LoginDelays | None = None,
     ) -> None:
         self._account = account
@@ -174,7 +174,7 @@ class Authenticator:
         self.default_plugin = default_plugin
         self._decoy_string = stored_password(default_plugin, secrets.token_hex(16))
         self._slow_decoy_string = stored_password(CACHING_SHA2_PASSWORD, secrets.token_hex(16))
-        self._known = known if known is not None else KnownPasswords()
+        self._known = known if known is not None else PasswordCache()
         self.delays = delays if delays is not None else LoginDelays()
 
     def exchange(self, attempt: Attempt) -> Exchange:

@@ -12,7 +12,7 @@ import pytest
 from fauna.shard.shard import locked
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.wal import preallocate
-from fauna.shard.sqlite.wal.preallocate import LogRoom
+from fauna.shard.sqlite.wal.preallocate import WalPreallocator
 from tests.compliance.engine.conftest import OpenShard
 
 PAGE_BYTES = 4096 + 24
@@ -48,7 +48,7 @@ def test_longer_than_what_is_in_it(open_shard: OpenShard, tmp_path: Path) -> Non
 def test_room_grows_with_the_log(tmp_path: Path) -> None:
     log = tmp_path / "log"
     log.write_bytes(b"x" * 10 * PAGE_BYTES)
-    room = LogRoom(log)
+    room = WalPreallocator(log)
     sizes = []
     for pages in (10, 42, 84, 1000):
         room.extend(pages)
@@ -69,7 +69,7 @@ def test_a_full_disk_is_left_to_the_commits(tmp_path: Path, monkeypatch: pytest.
         raise OSError(28, "No space left on device")
 
     monkeypatch.setattr(preallocate.os, "pwrite", full)
-    room = LogRoom(log)
+    room = WalPreallocator(log)
     room.extend(1)
     room.close()
     assert log.read_bytes() == b"x" * PAGE_BYTES

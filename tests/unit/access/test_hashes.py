@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from fauna.access.secrets.hashed_text import Cost, hash_of
-from fauna.access.secrets.hashes import COMPARED_MAX, Hashes, HashesWanted, Hashing
+from fauna.access.secrets.hashes import COMPARED_MAX, Hashes, HashesPending, Hashing
 from fauna.errors import SqlError, error
 
 CHEAP = Cost(memory_kib=64, passes=1)
@@ -37,7 +37,7 @@ def test_short_work_does_not_wait_for_long_work(hashing: Hashing) -> None:
 
 def test_noted_first_and_known_afterwards(hashes: Hashes) -> None:
     """Each time that a text is hashed it has another hash."""
-    with pytest.raises(HashesWanted), hashes.ahead():
+    with pytest.raises(HashesPending), hashes.ahead():
         assert [hashes.of(text) for text in ("a", "a", "b")] == ["", "", ""]
     hashes.begin(lambda: None).ticket.wait()
     with hashes.ahead():
@@ -49,7 +49,7 @@ def test_noted_first_and_known_afterwards(hashes: Hashes) -> None:
 
 def test_an_error_of_what_is_not_known_is_not_told(hashes: Hashes) -> None:
     stored = hash_of("x", CHEAP)
-    with pytest.raises(HashesWanted), hashes.ahead():
+    with pytest.raises(HashesPending), hashes.ahead():
         assert hashes.is_of(stored, "x", "`c`", "") is None
         raise error("SUBQUERY_NO_1_ROW")
     hashes.begin(lambda: None).ticket.wait()
@@ -66,7 +66,7 @@ def test_no_more_than_a_hundred_are_compared(hashes: Hashes) -> None:
 
 
 def test_a_statement_that_is_stopped(hashes: Hashes) -> None:
-    with pytest.raises(HashesWanted), hashes.ahead():
+    with pytest.raises(HashesPending), hashes.ahead():
         hashes.of("a")
     hashes.begin(lambda: error("STATEMENT_TIMEOUT")).ticket.wait()
     with pytest.raises(SqlError, match="1969"), hashes.ahead():

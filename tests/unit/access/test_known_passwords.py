@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from fauna.access import password_cache
-from fauna.access.password_cache import Digests, KnownPasswords
+from fauna.access.password_cache import Digests, PasswordCache
 
 SECRET = b"s" * 32
 
@@ -26,7 +26,7 @@ class Account:
 
 
 def test_only_the_present_password_is_known(tmp_path: Path) -> None:
-    known = KnownPasswords(tmp_path / "known", lambda: SECRET)
+    known = PasswordCache(tmp_path / "known", lambda: SECRET)
     known.remember(Account("ann"), "secret")
     assert known.of(Account("ann")) == Digests.of("secret")
     assert known.of(Account("ann", authentication_string="changed")) is None
@@ -37,34 +37,34 @@ def test_only_the_present_password_is_known(tmp_path: Path) -> None:
 
 def test_the_file_outlives_the_process_and_tells_nothing(tmp_path: Path) -> None:
     file = tmp_path / "known"
-    KnownPasswords(file, lambda: SECRET).remember(Account("ann"), "secret")
+    PasswordCache(file, lambda: SECRET).remember(Account("ann"), "secret")
     assert file.stat().st_mode & 0o777 == 0o600
     data = file.read_bytes()
     sha1 = hashlib.sha1(hashlib.sha1(b"secret").digest())
     assert b"ann" not in data and sha1.digest() not in data and sha1.hexdigest().encode() not in data
-    assert KnownPasswords(file, lambda: SECRET).of(Account("ann")) == Digests.of("secret")
-    assert KnownPasswords(file, lambda: b"t" * 32).of(Account("ann")) is None
+    assert PasswordCache(file, lambda: SECRET).of(Account("ann")) == Digests.of("secret")
+    assert PasswordCache(file, lambda: b"t" * 32).of(Account("ann")) is None
 
 
 @pytest.mark.parametrize("damage", [b"", b"short", b"x" * 200])
 def test_a_damaged_file_is_written_anew(tmp_path: Path, damage: bytes) -> None:
     file = tmp_path / "known"
     file.write_bytes(damage)
-    known = KnownPasswords(file, lambda: SECRET)
+    known = PasswordCache(file, lambda: SECRET)
     assert known.of(Account("ann")) is None
     known.remember(Account("ann"), "secret")
-    assert KnownPasswords(file, lambda: SECRET).of(Account("ann")) == Digests.of("secret")
+    assert PasswordCache(file, lambda: SECRET).of(Account("ann")) == Digests.of("secret")
 
 
 def test_a_disk_that_takes_nothing_keeps_nobody_out(tmp_path: Path) -> None:
-    known = KnownPasswords(tmp_path / "missing" / "known", lambda: SECRET)
+    known = PasswordCache(tmp_path / "missing" / "known", lambda: SECRET)
     known.remember(Account("ann"), "secret")
     assert known.of(Account("ann")) == Digests.of("secret")
 
 
 def test_it_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(password_cache, "ACCOUNTS_MAX", 4)
-    known = KnownPasswords()
+    known = PasswordCache()
     for number in range(10):
         known.remember(Account(str(number)), "x")
     assert len(known) == 4

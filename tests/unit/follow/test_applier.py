@@ -26,7 +26,7 @@ from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.shard.sqlite.chain.replay import Applying
 from fauna.shard.sqlite.shard import InstanceParts, SqliteShard
 from fauna.ticket import OneShot
-from fauna.txn.commit_notifier import Growth
+from fauna.txn.commit_notifier import CommitNotifier
 
 DATABASE = "d"
 Rows = list[list[tuple[object, ...]]]
@@ -188,7 +188,7 @@ def test_large_payloads_are_kept_in_parts(tmp_path: Path) -> None:
 
 def test_news() -> None:
     clock = ManualClock()
-    growth = Growth(clock)
+    growth = CommitNotifier(clock)
     first, second = growth.news(clock.monotonic_s() + 5), growth.news(clock.monotonic_s() + 5)
     first.interrupt()
     with pytest.raises(SqlError, match="1317"):

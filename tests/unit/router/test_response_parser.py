@@ -8,7 +8,7 @@ from itertools import pairwise
 import pytest
 
 from fauna import native
-from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST, MORE, PREPARED, ROWS, ReplyEnd
+from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST, MORE, PREPARED, ROWS, ResponseParser
 
 
 def packets(*payloads: bytes, first: int = 1) -> bytes:
@@ -54,7 +54,7 @@ CASES = {
 @pytest.mark.parametrize("size", [1, 2, 3, 5, 7, 1000])
 def test_the_end_is_found(case: str, size: int) -> None:
     deprecate_eof, kind, reply, status = CASES[case]
-    end = ReplyEnd(deprecate_eof)
+    end = ResponseParser(deprecate_eof)
     for _ in range(2):  # the next command's reply, too
         end.begin(kind)
         pieces = [reply[start : start + size] for start in range(0, len(reply), size)]
@@ -64,14 +64,14 @@ def test_the_end_is_found(case: str, size: int) -> None:
 
 
 def test_what_an_ok_packet_tells() -> None:
-    end = ReplyEnd(True)
+    end = ResponseParser(True)
     end.begin(FIRST)
     end.feed(packets(b"\x00\x01\x2a\x03\x00\x05\x00"))
     assert (end.insert_id, end.status, end.warnings) == (42, 3, 5)
 
 
 def test_a_file_is_asked_for() -> None:
-    end = ReplyEnd(True)
+    end = ResponseParser(True)
     end.begin(FIRST)
     assert end.feed(packets(b"\xfb/tmp/rows.csv")) == FILE_WANTED
     assert end.feed(packets(ok(), first=4)) == DONE
@@ -80,7 +80,7 @@ def test_a_file_is_asked_for() -> None:
 def test_a_row_of_more_than_a_packet() -> None:
     """What goes on in the next packet may begin like an end."""
     long = b"\xfe" + (0x1000000).to_bytes(8, "little") + b"x" * (0xFFFFFF - 9)
-    end = ReplyEnd(True)
+    end = ResponseParser(True)
     end.begin(FIRST)
     assert end.feed(packets(b"\x01", COLUMN, long, b"\xfe\x00\x00\x02\x00", b"\x01a")) == MORE
     assert end.feed(packets(END)) == DONE
@@ -96,7 +96,7 @@ def test_many_rows_are_followed_alike_with_c_and_without(seed: int) -> None:
     cuts = [0, *sorted(dice.sample(range(1, len(reply)), dice.choice([0, 3, 200]))), len(reply)]
     for in_c in (False, True):
         native.turn(in_c)
-        end = ReplyEnd(deprecate_eof)
+        end = ResponseParser(deprecate_eof)
         native.turn(True)
         end.begin(FIRST)
         verdicts = [end.feed(reply[start:stop]) for start, stop in pairwise(cuts)]

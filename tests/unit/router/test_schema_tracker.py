@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from fauna.router.backend.text_rows import Row
-from fauna.router.metadata.schema_tracker import LocalCatalog
+from fauna.router.metadata.schema_tracker import SchemaTracker
 from fauna.session.instance.instance import Instance
 
 DEFINITIONS = {
@@ -28,7 +28,7 @@ def ask(sql: str) -> list[Row]:
 
 def test_an_unknown_definition_stops_no_other(tmp_path: Path) -> None:
     node = Instance.open(tmp_path / "data")
-    catalog = LocalCatalog(node, ask, lambda _: None, dict)
+    catalog = SchemaTracker(node, ask, lambda _: None, dict)
     try:
         for _ in range(2):  # the second time the databases exist
             catalog.read_all()

@@ -8,7 +8,7 @@ from fauna.access.redaction import Hidden, masked, secrets_in, without_secrets
 from fauna.errors import SqlError
 from fauna.parser.lexer import NO_BACKSLASH_ESCAPES
 from fauna.session.audit.journal import COUNTED_MAX, WAITING_MAX, Journal
-from fauna.session.audit.rate_limit import MINUTE_S, OWN_MAX, Floods
+from fauna.session.audit.rate_limit import MINUTE_S, OWN_MAX, RateLimiter
 from fauna.session.audit.record import FAILED_CONNECT, Record
 from fauna.session.audit.rules import DCL, DDL, DML, OTHER, events, rules_of, table_patterns
 
@@ -90,7 +90,7 @@ def failure(user: str, host: str = "h") -> Record:
 
 
 def test_the_same_failure_is_a_record_and_then_a_number() -> None:
-    floods = Floods()
+    floods = RateLimiter()
     assert floods.add(failure("ann"), 0.0) == [failure("ann")]
     assert [floods.add(failure("ann"), float(second)) for second in range(1, 59)] == [[]] * 58
     assert floods.due(59.0) == [] and floods.due_s == MINUTE_S
@@ -99,7 +99,7 @@ def test_the_same_failure_is_a_record_and_then_a_number() -> None:
 
 
 def test_a_flood_of_names_and_hosts_stays_small_and_is_counted() -> None:
-    floods = Floods()
+    floods = RateLimiter()
     written = [each for n in range(10_000) for each in floods.add(failure(f"u{n}", f"h{n % 500}"), 1.0)]
     written += floods.due(1.0, at_once=True)
     assert sum(each.alike for each in written) == 10_000

@@ -25,7 +25,7 @@ from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.sqltypes import MustWait, Ticket
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
-from fauna.txn.distributed_transaction import SharedParts, SpreadTransaction
+from fauna.txn.distributed_transaction import SharedParts, DistributedTransaction
 from fauna.txn.recorded_commits import RecordedCommit
 
 SHARDS = 2
@@ -80,15 +80,15 @@ class Database:
 
         return sync
 
-    def begin(self, isolation: Isolation = RC, watch: Watch | None = None) -> SpreadTransaction:
+    def begin(self, isolation: Isolation = RC, watch: Watch | None = None) -> DistributedTransaction:
         parts = SharedParts(lambda: self.shards, self.gate, self.committer, self.clock, lambda: SLOTS)
-        return SpreadTransaction(parts, Terms(isolation, watch=watch))
+        return DistributedTransaction(parts, Terms(isolation, watch=watch))
 
-    def prepare(self, transaction: SpreadTransaction) -> Ticket:
+    def prepare(self, transaction: DistributedTransaction) -> Ticket:
         """It commits, and is decided; the next thing to be done makes it visible."""
         return self.decide([transaction])[0]
 
-    def decide(self, transactions: Sequence[SpreadTransaction]) -> list[Ticket]:
+    def decide(self, transactions: Sequence[DistributedTransaction]) -> list[Ticket]:
         """The same of several."""
         tickets = [transaction.commit() for transaction in transactions]
         if isinstance(tickets[0], RecordedCommit):
@@ -156,19 +156,19 @@ def database(tmp_path: Path, request: pytest.FixtureRequest, prepares: bool) -> 
     made.close()
 
 
-def write(transaction: SpreadTransaction, shard: int, row: int, value: int = 1) -> None:
+def write(transaction: DistributedTransaction, shard: int, row: int, value: int = 1) -> None:
     writer = transaction.writer(shard)
     writer.branch.lock()
     match = MatchCheck("SELECT rowid FROM t WHERE id = ?1", (row,), "t")
     writer.write("UPDATE t SET v = ?2 WHERE id = ?1", (row, value), match=match)
 
 
-def add_up(transaction: SpreadTransaction, row: int) -> list[object]:
+def add_up(transaction: DistributedTransaction, row: int) -> list[object]:
     sql, reads = "SELECT v FROM t WHERE id = ?1", [TableAccess("t", row, row)]
     return [next(iter(transaction.reader(n).query(sql, (row,), reads, inline=False)))[0] for n in range(SHARDS)]
 
 
-def over_both(database: Database, row: int, isolation: Isolation = RC, watch: Watch | None = None) -> SpreadTransaction:
+def over_both(database: Database, row: int, isolation: Isolation = RC, watch: Watch | None = None) -> DistributedTransaction:
     transaction = database.begin(isolation, watch)
     for shard in range(SHARDS):
         write(transaction, shard, row)
@@ -417,7 +417,7 @@ _MAKE_U = "CREATE TABLE u (id INTEGER PRIMARY KEY)"
 _HAS_U = "SELECT count(*) FROM sqlite_schema WHERE name = 'u'"
 
 
-def define(database: Database, sql: str = _MAKE_U) -> SpreadTransaction:
+def define(database: Database, sql: str = _MAKE_U) -> DistributedTransaction:
     """A definition that has run on every shard and commits next."""
     transaction = database.begin()
     transaction.lock()

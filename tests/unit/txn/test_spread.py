@@ -10,7 +10,7 @@ from fauna.clock import HybridClock
 from fauna.shard.shard import Isolation, Shard, Terms
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
-from fauna.txn.distributed_transaction import SharedParts, SpreadTransaction
+from fauna.txn.distributed_transaction import SharedParts, DistributedTransaction
 
 
 class OneBranch:
@@ -61,10 +61,10 @@ class Gate(CommitGate):
             yield
 
 
-def _begun(shards: list[OneShard], gate: CommitGate) -> SpreadTransaction:
+def _begun(shards: list[OneShard], gate: CommitGate) -> DistributedTransaction:
     clock = HybridClock()
     parts = SharedParts(lambda: cast(list[Shard], shards), gate, Committer(None, gate, clock, threads=False), clock)
-    transaction = SpreadTransaction(parts, Terms(Isolation.REPEATABLE_READ))
+    transaction = DistributedTransaction(parts, Terms(Isolation.REPEATABLE_READ))
     transaction.reader(0)
     return transaction
 

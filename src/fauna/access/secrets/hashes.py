@@ -1,7 +1,7 @@
 """What a statement needs hashed: done by a few threads, while the statement holds no lock and no thread waits for it.
 
 A statement first reads all that it is going to hash or to compare, within `Hashes.ahead`.  What is not known then leads out of it
-with `HashesWanted`, and nothing done; when the hashing threads are done with it the statement runs again, and finds it known.
+with `HashesPending`, and nothing done; when the hashing threads are done with it the statement runs again, and finds it known.
 Where a statement cannot be run again, or meets a text that nobody has foreseen, its own thread does the work.
 """
 
@@ -29,7 +29,7 @@ _ROUNDS_MAX: Final = 4
 _KEY: Final = secrets.token_bytes(32)
 
 
-class HashesWanted(Exception):
+class HashesPending(Exception):
     """Nothing has been done; the statement is to run again when `Hashes.begin` is over."""
 
 
@@ -140,7 +140,7 @@ class Hashes:
 
     @contextmanager
     def ahead(self) -> Iterator[None]:
-        """Meanwhile nothing is hashed: what has to be is noted, and leads out with HashesWanted, at the end of the outermost of
+        """Meanwhile nothing is hashed: what has to be is noted, and leads out with HashesPending, at the end of the outermost of
         several.  So does an error that there may be only because something is not known."""
         if self.alone or self._ahead:
             yield
@@ -160,7 +160,7 @@ class Hashes:
         finally:
             self._ahead = False
         if self._wanted or self._asked:
-            raise HashesWanted
+            raise HashesPending
 
     def begin(self, stopped: Callable[[], SqlError | None]) -> Batch:
         """Have done what was noted."""
@@ -187,7 +187,7 @@ class Hashes:
             return hash_of(text, self._hashing.cost)
         self._wanted.append(text)
         if len(self._wanted) >= WANTED_MAX:
-            raise HashesWanted
+            raise HashesPending
         return ""
 
     def is_of(self, stored: str, text: str, column: str, advice: str) -> bool | None:

@@ -26,7 +26,7 @@ _LINE_BYTES_MAX: Final = 64 * 1024
 _HELLO_S_MAX: Final = 10.0
 _LAST_WORD_S: Final = 5.0
 
-Answer = dict[str, Any]
+Reply = dict[str, Any]
 
 
 class Proxy:
@@ -41,8 +41,8 @@ class Proxy:
     def __init__(
         self,
         fence_state: FenceState,
-        ask: Callable[[Answer], Answer],
-        copy: Callable[[Answer], Iterator[bytes]],
+        ask: Callable[[Reply], Reply],
+        copy: Callable[[Reply], Iterator[bytes]],
         kill: Callable[[int], None],
         server_socket: Callable[[], str],
         threads: Executor,
@@ -169,7 +169,7 @@ class ProxyConnection(asyncio.Protocol):
             session.inner.transport.resume_reading()
         self.transport.write(_OK)
 
-    async def _send_copy(self, hello: Answer) -> None:
+    async def _send_copy(self, hello: Reply) -> None:
         """Pieces as fast as they are taken; the last one is missing when something went wrong."""
         loop, threads = asyncio.get_running_loop(), self._proxy.threads
         copy = await loop.run_in_executor(threads, self._proxy.copy, hello)
@@ -184,7 +184,7 @@ class ProxyConnection(asyncio.Protocol):
             await loop.run_in_executor(threads, copy.close)  # type: ignore[attr-defined]
             self.transport.close()
 
-    async def _let_in(self, hello: Answer) -> Answer:
+    async def _let_in(self, hello: Reply) -> Reply:
         loop, fence_state = asyncio.get_running_loop(), self._fence_state
         fence_state.must_let_in(int(hello["epoch"]), int(hello["catalog"]))
         login = await loop.run_in_executor(

@@ -25,7 +25,7 @@ async def connect(inner: asyncio.Protocol, host: str, port: int, tls: ssl.SSLCon
         await loop.create_connection(lambda: inner, host, port)
         return
     ready: asyncio.Future[None] = loop.create_future()
-    line = TlsLine(inner, tls.wrap_bio, ready)
+    line = TlsConnection(inner, tls.wrap_bio, ready)
     try:
         await loop.create_connection(lambda: line, host, port)
         await ready
@@ -36,15 +36,15 @@ async def connect(inner: asyncio.Protocol, host: str, port: int, tls: ssl.SSLCon
 
 def accepted(inner: asyncio.Protocol, tls: ssl.SSLContext) -> asyncio.Protocol:
     """For somebody who has come to a listening socket."""
-    return TlsLine(inner, tls.wrap_bio, None)
+    return TlsConnection(inner, tls.wrap_bio, None)
 
 
 def beneath(transport: Any) -> asyncio.Transport:
     """The transport whose bytes are the socket's, of one that `connect` has given."""
-    return cast(asyncio.Transport, transport._socket if isinstance(transport, TlsLine) else transport)
+    return cast(asyncio.Transport, transport._socket if isinstance(transport, TlsConnection) else transport)
 
 
-class TlsLine(asyncio.Protocol):
+class TlsConnection(asyncio.Protocol):
     """The socket's protocol, and the transport of `inner`, which begins once both sides know each other.
 
     records  see `native.with_records`

@@ -12,11 +12,11 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
 from fauna.cluster.proxy.keepalive import enable_keepalive
-from fauna.cluster.proxy.tls_connection import TlsLine, beneath, connect
+from fauna.cluster.proxy.tls_connection import TlsConnection, beneath, connect
 from fauna.cluster.tls import shown
 from fauna.cluster.topology import host_and_port
 from fauna.errors import SqlError
-from fauna.router.backend.response_parser import DONE, FIRST, PACKET_BYTES_MAX, ReplyEnd
+from fauna.router.backend.response_parser import DONE, FIRST, PACKET_BYTES_MAX, ResponseParser
 from fauna.router.backend.text_rows import Row, error_in, rows_of
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ class Reader(Protocol):
     """Who gets the reply to the command that was sent last."""
 
     def reply(self, data: bytes, verdict: int) -> None:
-        """verdict: of `ReplyEnd.feed`."""
+        """verdict: of `ResponseParser.feed`."""
         ...
 
     def backend_closed(self) -> None:
@@ -67,7 +67,7 @@ class BackendConnection(asyncio.Protocol):
         self.database: str | None = None
         self.used = False
         self.on_lost: Callable[[BackendConnection], None] = _nobody
-        self.end = ReplyEnd(True)
+        self.end = ResponseParser(True)
         self.reader: Reader | None = None
         self.owner: Reader | None = None
         self.address = ""
@@ -128,7 +128,7 @@ class BackendConnection(asyncio.Protocol):
         except (ValueError, KeyError, TypeError):
             self._greeted.set_exception(BackendClosed("what answers there is no door of this cluster"))
         else:
-            self.end = ReplyEnd(self.deprecate_eof)
+            self.end = ResponseParser(self.deprecate_eof)
             self.open = True
             self._greeted.set_result(None)
 
@@ -161,7 +161,7 @@ class BackendConnection(asyncio.Protocol):
         """Its socket and its TLS, if a thread can have them and nothing is on its way."""
         line: Any = self.transport
         socket = beneath(line)
-        records = line.records if isinstance(line, TlsLine) else None
+        records = line.records if isinstance(line, TlsConnection) else None
         if line.is_closing() or socket.is_closing() or socket.get_write_buffer_size() or (records is None and socket is not line):
             return None
         return socket.get_extra_info("socket").fileno(), records

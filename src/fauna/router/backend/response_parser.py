@@ -29,7 +29,7 @@ DONE: Final = 1
 FILE_WANTED: Final = 2
 
 
-class ReplyEnd:
+class ResponseParser:
     """Follows the replies of one connection, one after another.
 
         end.begin(FIRST)

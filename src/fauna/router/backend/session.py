@@ -44,7 +44,7 @@ READ: Final = Command()
 WRITE: Final = Command(writes=True)
 COMMIT: Final = Command(commits=True)
 ROLLBACK: Final = Command(undoes=True)
-DEFINITION: Final = Command(writes=True, commits=True)
+DDL: Final = Command(writes=True, commits=True)
 
 
 class Client(Protocol):

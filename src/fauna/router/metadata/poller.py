@@ -17,7 +17,7 @@ from fauna.router.metadata.accounts import ACCOUNTS, GroupAccounts
 from fauna.router.metadata.connection import Control
 from fauna.router.metadata.global_variables import SETTINGS, GroupSettings
 from fauna.router.metadata.kills import KILLS, Kills
-from fauna.router.metadata.schema_log import LOG, POLICY_CHANGES, Definitions
+from fauna.router.metadata.schema_log import LOG, POLICY_CHANGES, SchemaLog
 
 log = logging.getLogger("fauna")
 STALE_S: Final = 0.9
@@ -26,7 +26,7 @@ _ASK_S: Final = 0.25
 
 class Watch:
     def __init__(
-        self, control: Control, pool: Pool, accounts: GroupAccounts, settings: GroupSettings, definitions: Definitions,
+        self, control: Control, pool: Pool, accounts: GroupAccounts, settings: GroupSettings, definitions: SchemaLog,
         kills: Kills,
     ) -> None:  # fmt: skip
         self._control = control

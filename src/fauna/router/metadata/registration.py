@@ -15,7 +15,7 @@ LEASE_S: Final = 10.0
 _RENEW_S: Final = 3.0
 
 
-class Presence:
+class Registration:
     """address  host:port for clients"""
 
     def __init__(self, coordinator: Coordinator, node: str, address: str) -> None:

@@ -11,7 +11,7 @@ from fauna.errors import SqlError, error
 from fauna.parser.deparse import quote_string
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.text_rows import Row
-from fauna.router.metadata.schema_tracker import SHARED, LocalCatalog, Named
+from fauna.router.metadata.schema_tracker import SHARED, SchemaTracker, Named
 from fauna.router.rewrite.hashed_columns import hashed_tables
 from fauna.session.instance.instance import Instance
 
@@ -36,7 +36,7 @@ _DDL_COUNT: Final = (
 )
 
 
-class Definitions:
+class SchemaLog:
     """All of it waits for answers: in threads.
 
     number  of the last change that is known here
@@ -51,7 +51,7 @@ class Definitions:
         self._hashed: frozenset[tuple[str, str]] = frozenset()
         self._has_functions = False
         self._ddl_count: str | None = None  # the primary's, when all definitions were last compared
-        self._catalog = LocalCatalog(instance, ask, self._definer, self._options)
+        self._catalog = SchemaTracker(instance, ask, self._definer, self._options)
 
     def hashed_tables(self) -> frozenset[tuple[str, str]]:
         """Those with HASHED columns."""

@@ -46,7 +46,7 @@ class Named(NamedTuple):
         return ".".join(map(quote_name, filter(None, self[:2])))
 
 
-class LocalCatalog:
+class SchemaTracker:
     """Used by one thread at a time."""
 
     def __init__(

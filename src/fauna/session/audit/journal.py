@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from fauna.errors import FaunaError
-from fauna.session.audit.rate_limit import Floods
+from fauna.session.audit.rate_limit import RateLimiter
 from fauna.session.audit.record import Record
 
 TOGETHER_S: Final = 0.5
@@ -34,7 +34,7 @@ class Journal:
         self._waiting: list[Record] = []
         self._characters = 0
         self._counted: dict[tuple[str, ...], Record] = {}
-        self._floods = Floods()
+        self._floods = RateLimiter()
         self._added = threading.Event()
         self._closing = threading.Event()
         self._writing = threading.Lock()

@@ -14,7 +14,7 @@ MINUTE_S: Final = 60.0
 OWN_MAX: Final = 20  # users, and hosts, that are told apart
 
 
-class Floods:
+class RateLimiter:
     """Pure: who calls knows the time, and is one thread."""
 
     def __init__(self) -> None:

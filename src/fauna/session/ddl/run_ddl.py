@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from fauna.access.secrets.hashes import HashesWanted
+from fauna.access.secrets.hashes import HashesPending
 from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Sequence as SqlSequence
@@ -168,7 +168,7 @@ def _run_script(session: State, transaction: Transaction, plan: DdlPlan, shards:
             run_on_shards(session.storage, transaction, plan, shards, session.catalog)
         cross_shard_keys.find_duplicates(session, transaction, plan.catalog)
         cross_shard_keys.find_orphans(session, transaction, plan.catalog)
-    except HashesWanted:
+    except HashesPending:
         session.transactions.rollback()
         raise awaited(session) from None
     except MustWait:

@@ -11,7 +11,7 @@ from fauna import native
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Column
 from fauna.errors import SqlError
-from fauna.execute.bulk_insert import ListedRows
+from fauna.execute.bulk_insert import BulkRows
 from fauna.ir.expressions import Const, SessionValue
 from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
 from fauna.parser.normalize import Normalized, first_row
@@ -32,7 +32,7 @@ _LASTING: Final = frozenset({"now", "utc_now", "timestamp"})
 _NAMED: Final = re.compile(r"\(([^()]*)\)\s*VALUES?\s*\Z", re.I)
 
 
-def plain_rows(session: State, text: str) -> tuple[Normalized, ListedRows] | None:
+def plain_rows(session: State, text: str) -> tuple[Normalized, BulkRows] | None:
     """What the plan of the rows is looked up by, and the rows; None: it is something else, or Python's."""
     try:
         return _plain_rows(session, text)
@@ -40,7 +40,7 @@ def plain_rows(session: State, text: str) -> tuple[Normalized, ListedRows] | Non
         return None
 
 
-def _plain_rows(session: State, text: str) -> tuple[Normalized, ListedRows] | None:
+def _plain_rows(session: State, text: str) -> tuple[Normalized, BulkRows] | None:
     library = native.compiled()
     first = first_row(text, session.scope.flags) if library is not None else None
     if first is None:
@@ -60,7 +60,7 @@ def _plain_rows(session: State, text: str) -> tuple[Normalized, ListedRows] | No
     if stored is None:
         return None
     flags = session.scope.flags
-    rows = ListedRows(
+    rows = BulkRows(
         library, library.Stores(stored.stores, stored.places), stored.constants, session.supply,
         text if text.isascii() else text.encode(),
         first.start,

@@ -14,7 +14,7 @@ import apsw
 
 from fauna.access.accounts import Accounts
 from fauna.access.password_cache import FILE as KNOWN_PASSWORDS
-from fauna.access.password_cache import KnownPasswords
+from fauna.access.password_cache import PasswordCache
 from fauna.access.secrets.column_secrets import ColumnSecrets
 from fauna.access.secrets.hashed_text import Cost
 from fauna.access.secrets.hashes import Hashing
@@ -28,7 +28,7 @@ from fauna.changes import chain_rows
 from fauna.clock import HybridClock, SystemClock
 from fauna.errors import SqlError, StartError
 from fauna.execute.engine import configure, open_directory, scratches, shard_opener, without_tables
-from fauna.execute.scatter_gather import Means
+from fauna.execute.scatter_gather import QueryResources
 from fauna.follow.inbox import followed, is_follower
 from fauna.link.address import Address
 from fauna.plan.context import current
@@ -49,7 +49,7 @@ from fauna.settings import variables as settings_variables
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.full_disk import room_to_start
 from fauna.sql.runtime.collation import casefold_key
-from fauna.txn.commit_notifier import Growth
+from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.history import Past
 from fauna.txn.statistics import StatisticsGatherer
 from fauna.txn.storage import Storage
@@ -81,7 +81,7 @@ class Instance:
         self.follower: Follower | None = None
         self.read_certificate: Callable[[], None] = lambda: None  # the server's, for FLUSH SSL
         self.witness: Witness | None = None
-        clock, growth = HybridClock(), Growth()
+        clock, growth = HybridClock(), CommitNotifier()
         self.secrets = ColumnSecrets(directory.path, lambda: master_key_of(settings), casefold_key)
         self.storage: Storage = Storage(
             directory,
@@ -99,7 +99,7 @@ class Instance:
             self.secrets.close()
             raise
         cost = Cost(settings.argon2_memory, settings.argon2_passes, settings.argon2_lanes)
-        self.means: Means = Means(
+        self.means: QueryResources = QueryResources(
             scratches(self._configure), ThreadPoolExecutor(SHARD_READERS, "fauna-shard-reader"),
             without_tables(settings, self._configure), Hashing(cost, _hashing_threads()),
         )  # fmt: skip
@@ -116,7 +116,7 @@ class Instance:
         )
         self.plans = PlanCache(settings.plan_cache_size)
         self.numbers: Numbers = Numbers(storage)
-        known = KnownPasswords(directory.path / KNOWN_PASSWORDS, partial(sealing_key, directory.path))
+        known = PasswordCache(directory.path / KNOWN_PASSWORDS, partial(sealing_key, directory.path))
         self.accounts: Accounts = Accounts(storage.shards[0], known, settings.default_authentication_plugin)
         self.names = CurrentNames(lambda: storage.catalog)
         self.checkpoints = Checkpoints(

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-class OwnWarnings:
+class ExpressionWarnings:
     """Around its being computed.  storing: what would be an error in a column is one."""
 
     __slots__ = ("_context", "_diagnostics")

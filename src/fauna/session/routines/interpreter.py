@@ -17,7 +17,7 @@ from fauna.session.routines.anchors import column_type
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
 from fauna.session.routines.cursors import OpenCursor
 from fauna.session.routines.execution_context import Inside, exchange, inside
-from fauna.session.routines.expression_warnings import OwnWarnings
+from fauna.session.routines.expression_warnings import ExpressionWarnings
 from fauna.session.routines.frame import Frame, Handling, Value
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
 from fauna.shard.postponed import Postponed
@@ -241,12 +241,12 @@ def _declare_row(run: Running, frame: Frame, it: code.DeclareRow) -> None:
 
 
 def _pack(run: Running, frame: Frame, it: code.Pack) -> None:
-    with OwnWarnings(run.session, storing=False):
+    with ExpressionWarnings(run.session, storing=False):
         rows.pack(run.session, frame, it)
 
 
 def _unpack(run: Running, frame: Frame, it: code.Unpack) -> None:
-    with OwnWarnings(run.session, storing=True):
+    with ExpressionWarnings(run.session, storing=True):
         rows.unpack(run.session, frame, it)
 
 
@@ -261,7 +261,7 @@ def _assigned(run: Running, frame: Frame, slot: code.Target, name: str, value: c
         if found is not SLOWLY and own.kind in FITS and not own.unsigned and (found is None or abs(found) < FITS[own.kind]):
             frame.values[slot] = own, found
             return None
-    with OwnWarnings(session, storing=True) as context:
+    with ExpressionWarnings(session, storing=True) as context:
         try:
             assign(session, frame, slot, name, evaluated(session, frame, value))
         except SqlError:
@@ -273,14 +273,14 @@ def _assigned(run: Running, frame: Frame, slot: code.Target, name: str, value: c
 
 def _assign_user(run: Running, frame: Frame, it: code.AssignUser) -> int | None:
     session = run.session
-    with OwnWarnings(session, storing=False) as context:
+    with ExpressionWarnings(session, storing=False) as context:
         assign(session, frame, it.name, it.name, evaluated(session, frame, it.value))
     session.diagnostics.row_count = 0
     return frame.at if context.warnings_count and run.warned(frame) else None
 
 
 def _keep(run: Running, frame: Frame, it: code.Keep) -> None:
-    with OwnWarnings(run.session, storing=False):
+    with ExpressionWarnings(run.session, storing=False):
         frame.values[it.slot] = evaluated(run.session, frame, it.value)
 
 
@@ -291,7 +291,7 @@ def _jump(run: Running, frame: Frame, it: code.Jump) -> int:
 def _jump_unless(run: Running, frame: Frame, it: code.JumpUnless) -> int | None:
     holds = quickly(frame, it.condition)
     if holds is SLOWLY:
-        with OwnWarnings(run.session, storing=False) as context:
+        with ExpressionWarnings(run.session, storing=False) as context:
             holds = is_true(run.session, frame, it.condition)
         if context.warnings_count and run.warned(frame):
             return frame.at

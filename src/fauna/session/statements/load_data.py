@@ -9,7 +9,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any, Final
 
 from fauna import native
-from fauna.access.secrets.hashes import HashesWanted
+from fauna.access.secrets.hashes import HashesPending
 from fauna.catalog.charsets import charset_of, must_charset
 from fauna.catalog.schema import Column, Table
 from fauna.errors import STOPPED, SqlError, error, unsupported
@@ -202,7 +202,7 @@ class _Load:
                 with hashes.ahead():
                     for args in self._rows(iter(begun), context):
                         values.build(args, session.supply)
-            except HashesWanted:
+            except HashesPending:
                 hashes.begin(session.watch.stop_reason).ticket.wait()
                 continue
             except SqlError as problem:

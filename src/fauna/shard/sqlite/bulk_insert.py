@@ -26,7 +26,7 @@ _OF_ROWID: Final = -1
 _CLASSES: Final = {"ANY": 0, "INTEGER": 1, "REAL": 2, "TEXT": 3, "BLOB": 4}
 
 
-class ManyInserts:
+class BulkInserter:
     """last_rowid: of the row that was written last."""
 
     __slots__ = ("_branch", "_connection", "_insert", "_is_sealed", "_table", "last_rowid")
@@ -77,7 +77,7 @@ class ManyInserts:
         self._insert.close()
 
 
-def many_inserts(branch: SqliteBranch, sql: str, into: Into) -> ManyInserts | None:
+def many_inserts(branch: SqliteBranch, sql: str, into: Into) -> BulkInserter | None:
     """For rows that `sql` writes; None: they are written one by one."""
     writer, rows, table = branch.work.writer, branch.rows, into.table
     library = native.library(writer.handle.connection)
@@ -96,4 +96,4 @@ def many_inserts(branch: SqliteBranch, sql: str, into: Into) -> ManyInserts | No
     head = bytes((INSERT,)) + text(table)
     classes = bytes([_CLASSES[each] for each in shape.classes])
     insert = library.Insert(writer.handle.connection, sql, table, tuple(places), classes, head)
-    return ManyInserts(branch, table, insert, is_sealed=sealer is not None and sealer.captured.is_sealed(table))
+    return BulkInserter(branch, table, insert, is_sealed=sealer is not None and sealer.captured.is_sealed(table))

@@ -19,7 +19,7 @@ from fauna.shard.sqlite.reader_pool import ReaderPool
 from fauna.shard.sqlite.reader_threads import ReaderThreads
 
 
-class LastingReads:
+class ReadTransactions:
     """A connection's `reads_at` is the last commit that its transaction is sure to see."""
 
     __slots__ = ("_inline_reader", "_pool", "_recent_commits", "_threads")

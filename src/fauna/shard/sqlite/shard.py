@@ -25,7 +25,7 @@ from fauna.shard.deadlocks import Owner, WaitGraph
 from fauna.shard.interrupt import Watch
 from fauna.shard.lock_report import LockWait
 from fauna.shard.row_locks import RowLocks
-from fauna.shard.shard import Counted, Homes, Params, RowChange, Siblings, Terms, locked
+from fauna.shard.shard import Counted, RowOwnership, Params, RowChange, Siblings, Terms, locked
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.chain.block_sealer import Sealer, Stamp
 from fauna.shard.sqlite.chain.pruning import Pruning
@@ -40,7 +40,7 @@ from fauna.shard.sqlite.history.versions_file import versions_file
 from fauna.shard.sqlite.mvcc.recent_commits import CommitWatch, RecentCommits
 from fauna.shard.sqlite.mvcc.write_set import Change, EqualKey, binary_equal_key
 from fauna.shard.sqlite.page_caches import PageCache, PageCaches
-from fauna.shard.sqlite.read_transactions import LastingReads
+from fauna.shard.sqlite.read_transactions import ReadTransactions
 from fauna.shard.sqlite.reader_pool import AnyRows, ReaderPool, StreamRows, run_inline, run_streamed
 from fauna.shard.sqlite.reader_threads import ReaderThreads
 from fauna.shard.sqlite.settings import EngineSettings
@@ -50,7 +50,7 @@ from fauna.shard.sqlite.statistics import SqliteStatistics
 from fauna.shard.sqlite.two_phase.prepared_branches import PreparedBranches
 from fauna.shard.sqlite.wal.checkpoint import WalCheckpointer
 from fauna.shard.sqlite.wal.group_commit import Foundation, GroupCommit
-from fauna.shard.sqlite.wal.preallocate import LogRoom
+from fauna.shard.sqlite.wal.preallocate import WalPreallocator
 from fauna.shard.sqlite.writer import Writer
 from fauna.shard.start_gate import StartGate
 from fauna.shard.write_lock import WriteQueue
@@ -105,7 +105,7 @@ class SqliteShard(ShardParts):
         self.settings = settings or EngineSettings()
         self.number = number
         self.path = directory.shard_file(number)
-        self.homes: Homes | None = None  # with several shards
+        self.homes: RowOwnership | None = None  # with several shards
         self._configure = callbacks.configure
         self._closed = False
         self._refusal = ""  # why nothing is written any more
@@ -121,7 +121,7 @@ class SqliteShard(ShardParts):
         self._group = GroupCommit(log, sync, node.foundation, threads=threads)
         checkpointing = open_connection(self.path, lambda connection: None, self.settings, writer=True)
         self._checkpointer = WalCheckpointer(
-            checkpointing, self.queue, self._group, LogRoom(log), self.settings, starts=self.starts, threads=threads
+            checkpointing, self.queue, self._group, WalPreallocator(log), self.settings, starts=self.starts, threads=threads
         )
         self._committed: Handle | None = None
         self._sealer: Sealer | None = None
@@ -139,7 +139,7 @@ class SqliteShard(ShardParts):
         self._reader_threads = ReaderThreads(
             partial(self._open_for_thread, callbacks.collate), self.recent_commits.generation, self.settings
         )
-        self.lasting_reads = LastingReads(self.recent_commits, self.pool, self._inline_reader, self._reader_threads)
+        self.lasting_reads = ReadTransactions(self.recent_commits, self.pool, self._inline_reader, self._reader_threads)
         self._checkpointer.reads = self.lasting_reads
         self.pruning = Pruning(self, self._inline_reader.connection)
         self.prepared = PreparedBranches(

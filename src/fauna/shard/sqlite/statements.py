@@ -26,7 +26,7 @@ from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.row_locks import Key, RowTicket
 from fauna.shard.shard import Into, Isolation, MatchCheck, Params, TableAccess, Written
 from fauna.shard.sqlite.branch import SqliteBranch
-from fauna.shard.sqlite.bulk_insert import MORE, ManyInserts, many_inserts
+from fauna.shard.sqlite.bulk_insert import MORE, BulkInserter, many_inserts
 from fauna.shard.sqlite.compile.conditions import free
 from fauna.shard.sqlite.connection import Mode
 from fauna.shard.sqlite.errors import has_ended
@@ -423,7 +423,7 @@ class SqliteStatements:
         given = iter(rows)
         # Others may write between the statements of a transaction that has changed a few rows alone.
         few = branch.work.rows_max if branch.pausable and not branch.rows.keeps_lock else 0
-        many: ManyInserts | None = None
+        many: BulkInserter | None = None
         try:
             while True:
                 if into is not None and done >= few:

@@ -20,7 +20,7 @@ import apsw
 
 from fauna.catalog.values import format_scaled
 from fauna.shard.supervisor import supervised
-from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, Pace, pace_of
+from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, WorkMeter, pace_of
 from fauna.sql.functions.limits import Deferred
 from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS, Aggregate, Arg, Function
 from fauna.sqltypes import INT64_MAX, scaled_of
@@ -52,11 +52,11 @@ def _decode(value: Any, form: Arg, letter: str) -> Any:
 
 def wrapped(function: Function) -> Call:
     """Return `function.call` over SQLite's values, for use without a connection."""
-    return MethodType(_wrapped(function), Pace())
+    return MethodType(_wrapped(function), WorkMeter())
 
 
 def _wrapped(function: Function) -> Call:
-    """Return `function.call` over SQLite's values, which follow the connection's `Pace`."""
+    """Return `function.call` over SQLite's values, which follow the connection's `WorkMeter`."""
     call = function.call
     assert call is not None, function.name
     if Arg.BYTES in function.args:
@@ -71,13 +71,13 @@ def _paced(call: Call, function: Function, decode: Callable[[Values], Values] | 
     null_aware, cost, has_decimal = function.null_aware, function.cost, Arg.DECIMAL in function.args
     small, is_pure = SMALL_BYTES // cost, not function.blocking
 
-    def large(pace: Pace, size: int, values: Values) -> Any:
+    def large(pace: WorkMeter, size: int, values: Values) -> Any:
         work = size * cost * (1 if len(values) < _MANY else len(values) // 4)
         pace.spend(work)
         watch = pace.watch
         return call(*values) if work < SLICE_BYTES or watch is None or not is_pure else supervised(watch, call, values)
 
-    def run(pace: Pace, *values: Any) -> Any:
+    def run(pace: WorkMeter, *values: Any) -> Any:
         size, has_bytes = 0, has_decimal
         for value in values:
             kind = type(value)
@@ -191,7 +191,7 @@ class _PacedWindow(_Window):
 
     __slots__ = ("_pace",)
 
-    def __init__(self, aggregate: Aggregate, pace: Pace) -> None:
+    def __init__(self, aggregate: Aggregate, pace: WorkMeter) -> None:
         super().__init__(aggregate)
         self._pace = pace
 
@@ -213,7 +213,7 @@ class _PacedWindow(_Window):
         return result
 
 
-def _window_factory(aggregate: Aggregate, pace: Pace) -> Callable[[], _Window]:
+def _window_factory(aggregate: Aggregate, pace: WorkMeter) -> Callable[[], _Window]:
     keeps = aggregate.pass_types or Arg.STRING in aggregate.args
     return partial(_PacedWindow, aggregate, pace) if keeps else partial(_Window, aggregate)
 
@@ -237,7 +237,7 @@ def _variant(name: str, value: str | int) -> Call:
     return _wrapped(replace(function, call=partial(function.call, **{function.setting: value})))
 
 
-def _with_setting(pace: Pace, *values: Any) -> Any:
+def _with_setting(pace: WorkMeter, *values: Any) -> Any:
     return _variant(values[0], values[1])(pace, *values[2:])
 
 

@@ -16,7 +16,7 @@ import apsw
 from fauna import native
 from fauna.errors import error
 from fauna.shard.supervisor import supervised
-from fauna.shard.work_meter import SLICE_BYTES, Pace, pace_of
+from fauna.shard.work_meter import SLICE_BYTES, WorkMeter, pace_of
 from fauna.sql.runtime.collation import LIKE_CACHED_MAX, compare, ilike, like, sort_key
 from fauna.sql.runtime.collation_in_c import collation_in_c, folding_in_c
 
@@ -68,7 +68,7 @@ def _matcher(collation: str, pattern: Any, escape: str) -> Any:
     return like(collation, pattern, escape)
 
 
-def _lk(pace: Pace, collation: str, value: Any, pattern: Any, escape: str | bytes | None = "\\") -> Any:
+def _lk(pace: WorkMeter, collation: str, value: Any, pattern: Any, escape: str | bytes | None = "\\") -> Any:
     if value is None or pattern is None:
         return None
     if isinstance(escape, bytes):

@@ -16,7 +16,7 @@ import apsw
 
 from fauna.catalog.charsets import charset_of
 from fauna.plan.context import current
-from fauna.shard.work_meter import SMALL_BYTES, Pace, pace_of
+from fauna.shard.work_meter import SMALL_BYTES, WorkMeter, pace_of
 from fauna.sql.convert.modes import report
 
 _KEPT_BYTES: Final = 64  # that a kept value takes besides its characters
@@ -28,7 +28,7 @@ def _bytes_max() -> int:
     return min(limits.group_concat_max_len, limits.max_allowed_packet)
 
 
-def _joined(parts: Sequence[Any], separator: Any, codec: str, pace: Pace) -> Any:
+def _joined(parts: Sequence[Any], separator: Any, codec: str, pace: WorkMeter) -> Any:
     is_bytes = bool(parts) and isinstance(parts[0], bytes)
     if is_bytes:
         separator = separator.encode()
@@ -58,7 +58,7 @@ class _GroupConcat:
 
     __slots__ = ("_batch", "_codec", "_credit", "_keys", "_limit", "_offset", "_pace", "_parts", "_rows", "_separator", "_size")
 
-    def __init__(self, pace: Pace) -> None:
+    def __init__(self, pace: WorkMeter) -> None:
         self._pace = pace
         self._codec = "utf-8"
         self._batch: list[Any] = []
@@ -110,7 +110,7 @@ class _WindowConcat:
 
     __slots__ = ("_chosen", "_codec", "_keys", "_pace", "_parts", "_separator")
 
-    def __init__(self, pace: Pace) -> None:
+    def __init__(self, pace: WorkMeter) -> None:
         self._pace = pace
         self._codec = "utf-8"
         self._parts: deque[Any] = deque()

@@ -11,7 +11,7 @@ import pytest
 
 from fauna import native
 from fauna.errors import SqlError
-from fauna.execute.bulk_insert import ListedRows
+from fauna.execute.bulk_insert import BulkRows
 from fauna.session.session import Session
 from tests.unit.session.conftest import rows
 
@@ -44,15 +44,15 @@ COLUMNS: Final = {
 def plain(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     """How many rows C has read, by statement."""
     found: list[int] = []
-    are_plain: Callable[[ListedRows], bool] = ListedRows.are_plain
+    are_plain: Callable[[BulkRows], bool] = BulkRows.are_plain
 
-    def noted(listed: ListedRows) -> bool:
+    def noted(listed: BulkRows) -> bool:
         if are_plain(listed):
             found.append(len(listed))
             return True
         return False
 
-    monkeypatch.setattr(ListedRows, "are_plain", noted)
+    monkeypatch.setattr(BulkRows, "are_plain", noted)
     return found
 
 

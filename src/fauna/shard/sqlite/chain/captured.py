@@ -24,7 +24,7 @@ from fauna.shard.sqlite.full_text import is_index
 from fauna.shard.sqlite.settings import EngineSettings
 
 NOT_FETCHED: Final = object()
-DEFINITION: Final = re.compile(
+DDL: Final = re.compile(
     r"\s*(CREATE|DROP|ALTER) (?:UNIQUE |VIRTUAL )?(TABLE|INDEX|TRIGGER|VIEW)(?: IF (?:NOT )?EXISTS)? \"?(\w+)", re.ASCII
 )
 
@@ -125,7 +125,7 @@ class Captured:
 
     def define(self, sql: str) -> None:
         """A DDL statement has run."""
-        found = DEFINITION.match(sql)
+        found = DDL.match(sql)
         if found is None:
             return
         verb, what, name = found.groups()

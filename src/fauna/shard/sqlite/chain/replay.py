@@ -33,7 +33,7 @@ from fauna.chain.merkle import Frontier, leaf_hash
 from fauna.shard.reading_blocks import Changes, DoesNotFit
 from fauna.shard.shard import locked
 from fauna.shard.sqlite.chain.block_sealer import Sealer
-from fauna.shard.sqlite.chain.captured import DEFINITION
+from fauna.shard.sqlite.chain.captured import DDL
 from fauna.shard.sqlite.columns import is_without_rowid, read_columns
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
@@ -207,7 +207,7 @@ class Applying:
 
     def _define(self, change: Change) -> None:
         if change.kind == SCHEMA:
-            if DEFINITION.match(change.statement) is None:
+            if DDL.match(change.statement) is None:
                 raise _Misfit(f"it has a definition that defines nothing: {change.statement[:100]}")
             self._tables.clear()
             self._writer.shapes.forget()

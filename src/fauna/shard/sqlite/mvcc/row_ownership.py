@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from fauna.shard.shard import Homes
+from fauna.shard.shard import RowOwnership
 from fauna.shard.sqlite.mvcc.recent_commits import SOMETHING
 from fauna.shard.sqlite.mvcc.write_set import STATEMENT
 from fauna.shard.sqlite.open_results import OpenResults
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
 
 
-def are_at_home(shard: ShardParts, homes: Homes, placed: int, results: OpenResults) -> bool:
+def are_at_home(shard: ShardParts, homes: RowOwnership, placed: int, results: OpenResults) -> bool:
     """Of the rows in the writer's open transaction; `placed`: the version of the homes by which that was seen to."""
     if homes.version == placed:
         return True

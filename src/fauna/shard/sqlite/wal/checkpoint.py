@@ -22,10 +22,10 @@ import apsw
 from fauna import native
 from fauna.errors import SqlError
 from fauna.shard.sqlite.connection import Handle
-from fauna.shard.sqlite.read_transactions import LastingReads
+from fauna.shard.sqlite.read_transactions import ReadTransactions
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.wal.group_commit import GroupCommit
-from fauna.shard.sqlite.wal.preallocate import LogRoom
+from fauna.shard.sqlite.wal.preallocate import WalPreallocator
 from fauna.shard.start_gate import StartGate
 from fauna.shard.write_lock import LockTicket, WriteQueue
 
@@ -44,7 +44,7 @@ _PAGES_MANY: Final = 64
 
 class WalCheckpointer:
     def __init__(
-        self, handle: Handle, queue: WriteQueue, group: GroupCommit, room: LogRoom, settings: EngineSettings, *,
+        self, handle: Handle, queue: WriteQueue, group: GroupCommit, room: WalPreallocator, settings: EngineSettings, *,
         starts: StartGate, threads: bool = True,
     ) -> None:  # fmt: skip
         """threads: False: only `checkpoint` moves anything."""
@@ -58,7 +58,7 @@ class WalCheckpointer:
         self._stopping = False
         # Makes the writing connection leave the log; called with the write lock held.
         self.rest: Callable[[], None] = lambda: None
-        self.reads: LastingReads | None = None
+        self.reads: ReadTransactions | None = None
         self._ticket: LockTicket | None = None
         self._pages = 0
         self._done_pages = 0

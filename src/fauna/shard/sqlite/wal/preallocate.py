@@ -20,7 +20,7 @@ _FREE_BYTES_MIN: Final = 256 << 20
 """Of a disk on which room is made: what is left on a fuller one is for what has to be written."""
 
 
-class LogRoom:
+class WalPreallocator:
     """pages: so many are written before there has to be more.  Used by the holder of the write lock alone."""
 
     def __init__(self, log: Path) -> None:
