@@ -45,12 +45,12 @@ bench: .venv/.bench ## speed beside MariaDB, into docs/benchmarks.md (ARGS=--qui
 	$(BIN)/python -m bench $(ARGS)
 
 check: .venv/.dev ## format, lint, types
-	$(BIN)/ruff format --check bench tests
+	$(BIN)/ruff format --check src tests bench tools setup.py
 	$(BIN)/ruff check .
 	$(BIN)/mypy
 
-format: .venv/.dev ## rewrite the tests and the benchmark in the house format
-	$(BIN)/ruff format bench tests
+format: .venv/.dev ## format all Python code
+	$(BIN)/ruff format src tests bench tools setup.py
 
 docs: .venv/.tests ## regenerate the reference pages that come from code
 	$(BIN)/python -m fauna.settings > docs/reference/settings.md

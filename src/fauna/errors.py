@@ -72,7 +72,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "CHECKREAD": (1020, "HY000", "Record has changed since last read in table '{}'"),
     "DISK_FULL": (1021, "HY000", "Disk full ({}); the change was rolled back. Free some space and try again"),
     "DISK_FULL_IN_TRANSACTION": (
-        1021, "HY000", "Disk full ({}); the whole transaction was rolled back. Free some space and run it again",
+        1021,
+        "HY000",
+        "Disk full ({}); the whole transaction was rolled back. Free some space and run it again",
     ),
     "GET_ERRNO": (1030, "HY000", 'Got error {} "{}" from storage engine {}'),
     "CON_COUNT": (1040, "08004", "Too many connections"),
@@ -124,29 +126,41 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "WRONG_TABLE_NAME": (1103, "42000", "Incorrect table name '{}'"),
     "UNKNOWN_ERROR": (1105, "HY000", "{}"),
     "TOO_MANY_HASHES": (
-        1104, "42000",
+        1104,
+        "42000",
         "The other conditions leave more than {1} rows whose HASHED column {0} has to be compared, each of which takes as long "
         "as a login: {2}",
     ),
     "HASH_NEEDS_ROOM": (
-        1246, "HY000", "The HASHED column '{0}' was given {1} characters, and gets {2}: it holds the hash, not the text",
+        1246,
+        "HY000",
+        "The HASHED column '{0}' was given {1} characters, and gets {2}: it holds the hash, not the text",
     ),
     "PLAIN_PASSWORD": (
-        1105, "HY000", "Column '{}' keeps passwords as they are written; declared HASHED it would keep a hash, and still compare",
+        1105,
+        "HY000",
+        "Column '{}' keeps passwords as they are written; declared HASHED it would keep a hash, and still compare",
     ),
     "SECRET_IN_PLAIN": (
-        1105, "HY000", "Column '{}' is not ENCRYPTED, and gets what the ENCRYPTED column '{}' holds, in plain text",
+        1105,
+        "HY000",
+        "Column '{}' is not ENCRYPTED, and gets what the ENCRYPTED column '{}' holds, in plain text",
     ),
     "WAS_PLAIN": (
-        1105, "HY000", "What column '{}' held until now is still in the history of the table and in backups, as it was written",
+        1105,
+        "HY000",
+        "What column '{}' held until now is still in the history of the table and in backups, as it was written",
     ),
     "HASH_GIVEN": (
-        1366, "22007",
+        1366,
+        "22007",
         "The text for the HASHED column {} is a hash already; it is taken as it is, as from a dump, under the sql_mode "
         "NO_AUTO_VALUE_ON_ZERO, which dumps set",
     ),
     "MASK_GIVEN": (
-        1366, "22007", "The text for column {} is what is shown in place of a secret to who lacks the DECRYPT right",
+        1366,
+        "22007",
+        "The text for column {} is what is shown in place of a secret to who lacks the DECRYPT right",
     ),
     "UNKNOWN_PROCEDURE": (1106, "42000", "Unknown procedure '{}'"),
     "WRONG_PARAMCOUNT_TO_PROCEDURE": (1107, "42000", "Incorrect parameter count to procedure '{}'"),
@@ -175,7 +189,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "NET_READ_ERROR": (1158, "08S01", "Got an error reading communication packets"),
     "NET_READ_INTERRUPTED": (1159, "08S01", "Got timeout reading communication packets"),
     "RECORD_TOO_LARGE": (
-        1153, "08S01", "A record of the file is longer than {} bytes: are its lines and quotes as the statement says?"
+        1153,
+        "08S01",
+        "A record of the file is longer than {} bytes: are its lines and quotes as the statement says?",
     ),
     "NET_PACKETS_OUT_OF_ORDER": (1156, "08S01", "Got packets out of order"),
     "WRONG_COLUMN_NAME": (1166, "42000", "Incorrect column name '{:.100}'"),
@@ -195,7 +211,8 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "STMT_HAS_NO_OPEN_CURSOR": (1421, "HY000", "The statement ({}) has no open cursor"),
     "WRONG_ARGUMENTS": (1210, "HY000", "Incorrect arguments to {}"),
     "SNAPSHOT_CONFLICT": (
-        1213, "40001",
+        1213,
+        "40001",
         "Deadlock found when trying to get lock; try restarting transaction. A row has changed since this transaction's "
         "snapshot; with innodb_snapshot_isolation=OFF its latest version is used instead",
     ),
@@ -214,36 +231,51 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "LOCAL_VARIABLE": (1228, "HY000", "Variable '{}' is a SESSION variable and can't be used with SET GLOBAL"),
     "GLOBAL_VARIABLE": (1229, "HY000", "Variable '{}' is a GLOBAL variable and should be set with SET GLOBAL"),
     "NO_DEFAULT": (1230, "42000", "Variable '{}' doesn't have a default value"),
-    "WRONG_RETENTION": (1231, "42000", "SYSTEM_VERSIONING_RETENTION can't be set to '{}': write '90 days' (or seconds, minutes, "
-                        "hours, weeks, months, years), or 'forever'"),
+    "WRONG_RETENTION": (
+        1231,
+        "42000",
+        "SYSTEM_VERSIONING_RETENTION can't be set to '{}': write '90 days' (or seconds, minutes, "
+        "hours, weeks, months, years), or 'forever'",
+    ),
     "WRONG_VALUE_FOR_VAR": (1231, "42000", "Variable '{}' can't be set to the value of '{}'"),
     "WRONG_TYPE_FOR_VAR": (1232, "42000", "Incorrect argument type to variable '{}'"),
     "CANT_USE_OPTION_HERE": (1234, "42000", "Incorrect usage/placement of '{}'"),
     "WRONG_SPVAR_TYPE_IN_LIMIT": (1691, "HY000", "A variable of a non-integer based type in LIMIT clause"),
     "TABLE_NOT_LOCKED": (1100, "HY000", "Table '{}' was not locked with LOCK TABLES"),
     "TOO_BIG_SELECT": (
-        1104, "42000",
+        1104,
+        "42000",
         "The SELECT would examine more than MAX_JOIN_SIZE rows; check your WHERE and use SET SQL_BIG_SELECTS=1 or "
         "SET MAX_JOIN_SIZE=# if the SELECT is okay",
     ),
     "UPDATE_WITHOUT_KEY_IN_SAFE_MODE": (
-        1175, "HY000", "You are using safe update mode and you tried to update a table without a WHERE that uses a KEY column"
+        1175,
+        "HY000",
+        "You are using safe update mode and you tried to update a table without a WHERE that uses a KEY column",
     ),
     "LOCK_OR_ACTIVE_TRANSACTION": (
-        1192, "HY000", "Can't execute the given command because you have active locked tables or an active transaction"
+        1192,
+        "HY000",
+        "Can't execute the given command because you have active locked tables or an active transaction",
     ),
     "CANT_UPDATE_WITH_READLOCK": (1223, "HY000", "Can't execute the query because you have a conflicting read lock"),
     "TABLE_NOT_LOCKED_FOR_WRITE": (1099, "HY000", "Table '{}' was locked with a READ lock and can't be updated"),
     "VERS_NOT_VERSIONED": (4124, "HY000", "Table `{}` is not system-versioned"),
     "CANNOT_FIND_MASTER_KEY": (
-        3185, "HY000", "Can't find master key: ENCRYPTED columns need one; set master_key_file, master_key_command or "
+        3185,
+        "HY000",
+        "Can't find master key: ENCRYPTED columns need one; set master_key_file, master_key_command or "
         "FAUNADB_MASTER_KEY, and start the server again",
     ),
     "ANOTHER_MASTER_KEY": (
-        3185, "HY000", "Can't find master key: the one that is given here is {}, encrypted columns are written with {}",
+        3185,
+        "HY000",
+        "Can't find master key: the one that is given here is {}, encrypted columns are written with {}",
     ),
     "ENCRYPTED_VALUE_DAMAGED": (
-        1105, "HY000", "{} cannot be decrypted: it is not what was encrypted for this place; see what faunadb verify finds",
+        1105,
+        "HY000",
+        "{} cannot be decrypted: it is not what was encrypted for this place; see what faunadb verify finds",
     ),
     "NOT_SUPPORTED_YET": (1235, "42000", "This version of FaunaDB doesn't yet support '{}'"),
     "INCORRECT_GLOBAL_LOCAL_VAR": (1238, "HY000", "Variable '{}' is a {} variable"),
@@ -259,9 +291,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "DERIVED_MUST_HAVE_ALIAS": (1248, "42000", "Every derived table must have its own alias"),
     "TABLENAME_NOT_ALLOWED_HERE": (1250, "42000", "Table '{}' from one of the SELECTs cannot be used in {}"),
     "WRONG_FIELD_TERMINATORS": (1083, "42000", "Field separator argument is not what is expected; check the manual"),
-    "BLOBS_AND_NO_TERMINATED": (
-        1084, "42000", "You can't use fixed rowlength with BLOBs; please use 'fields terminated by'"
-    ),
+    "BLOBS_AND_NO_TERMINATED": (1084, "42000", "You can't use fixed rowlength with BLOBs; please use 'fields terminated by'"),
     "LOAD_FROM_FIXED_SIZE_ROWS_TO_VAR": (1409, "HY000", "Can't load value from file with fixed size rows to variable"),
     "WARN_NON_ASCII_SEPARATOR": (1638, "HY000", "Non-ASCII separator arguments are not fully supported"),
     "WARN_TOO_FEW_RECORDS": (1261, "01000", "Row {} doesn't contain data for all columns"),
@@ -297,14 +327,18 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "INVALID_CHARACTER_STRING": (1300, "HY000", "Invalid {} character string: '{}'"),
     "WRONG_NAME_FOR_POLICY": (1103, "42000", "Incorrect policy name '{}'"),
     "POLICY_COLUMN_CANNOT_DROP": (
-        1828, "HY000", "Cannot drop or rename column '{}': needed by row policy '{}'. Change or drop the policy first",
+        1828,
+        "HY000",
+        "Cannot drop or rename column '{}': needed by row policy '{}'. Change or drop the policy first",
     ),
     "POLICY_RECURSION": (1462, "HY000", "Infinite recursion detected in policy for table '{}'"),
     "POLICY_HOLDS": (1142, "42000", "{} works on all rows, and row policies of table `{}`.`{}` hold for this account"),
     "POLICY_INVALID": (1356, "HY000", "Row policy '{}' of table '{}.{}' cannot be applied: {}"),
     "POLICY_REFUSES_ROW": (1369, "44000", "New row violates row-level security policy for table '{}.{}'"),
     "POLICY_REFUSES_CHANGE": (
-        1369, "44000", "A row with the same key cannot be changed under the row-level security policy for table '{}.{}'",
+        1369,
+        "44000",
+        "A row with the same key cannot be changed under the row-level security policy for table '{}.{}'",
     ),
     "SP_DOES_NOT_EXIST": (1305, "42000", "{} {} does not exist"),
     "QUERY_INTERRUPTED": (1317, "70100", "Query execution was interrupted"),
@@ -317,10 +351,14 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "VIEW_DELETE_MERGE_VIEW": (1395, "HY000", "Can not delete from join view '{}.{}'"),
     "NO_DEFAULT_FOR_VIEW_FIELD": (1423, "HY000", "Field of view '{}.{}' underlying table doesn't have a default value"),
     "UPDATE_TABLE_USED": (
-        1093, "HY000", "Table '{}' is specified twice, both as a target for '{}' and as a separate source for data",
+        1093,
+        "HY000",
+        "Table '{}' is specified twice, both as a target for '{}' and as a separate source for data",
     ),
     "MULTI_UPDATE_KEY_CONFLICT": (
-        1706, "HY000", "Primary key/partition key update is not allowed since the table is updated both as '{}' and '{}'",
+        1706,
+        "HY000",
+        "Primary key/partition key update is not allowed since the table is updated both as '{}' and '{}'",
     ),
     "CHECK_CONSTRAINT_NOT_FOUND": (3821, "HY000", "Check constraint '{}' is not found in the table."),
     "INVISIBLE_WITHOUT_DEFAULT": (4108, "HY000", "Invisible column `{}` must have a default value"),
@@ -342,8 +380,11 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "XAER_RMFAIL": (1399, "XAE07", "XAER_RMFAIL: The command cannot be executed when global transaction is in the  {} state"),
     "XAER_OUTSIDE": (1400, "XAE09", "XAER_OUTSIDE: Some work is done outside global transaction"),
     "TRANS_CACHE_FULL": (
-        1197, "HY000", "The transaction has changed more rows on one shard than can be committed together with other shards; "
-        "change fewer rows in one transaction"),
+        1197,
+        "HY000",
+        "The transaction has changed more rows on one shard than can be committed together with other shards; "
+        "change fewer rows in one transaction",
+    ),
     "TABLE_DEF_CHANGED": (1412, "HY000", "Table definition has changed, please retry transaction"),
     "XA_RBROLLBACK": (1402, "XA100", "XA_RBROLLBACK: Transaction branch was rolled back"),
     "XA_RBTIMEOUT": (1613, "XA106", "XA_RBTIMEOUT: Transaction branch was rolled back: took too long"),
@@ -373,7 +414,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "WRONG_PLACEMENT_OF_WINDOW_FUNCTION": (4015, "HY000", "Window function is allowed only in SELECT list and ORDER BY clause"),
     "DUP_WINDOW_NAME": (4010, "HY000", "Multiple window specifications with the same name '{}'"),
     "WINDOW_REDEFINES_PARTITION": (
-        4011, "HY000", "Window specification referencing another one '{}' cannot contain partition list"
+        4011,
+        "HY000",
+        "Window specification referencing another one '{}' cannot contain partition list",
     ),
     "WINDOW_REDEFINES_ORDER": (4012, "HY000", "Referenced window specification '{}' already contains order list"),
     "WINDOW_INHERITS_FRAME": (4013, "HY000", "Referenced window specification '{}' cannot contain window frame"),
@@ -392,7 +435,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "JSON_TABLE_ALIAS_REQUIRED": (4177, "HY000", "Every table function must have an alias."),
     "JSON_TABLE_NOT_SCALAR": (4178, "HY000", "Can't store an array or an object in the scalar column '{}' of JSON_TABLE '{}'."),
     "JSON_TABLE_MULTIPLE_MATCHES": (
-        4179, "HY000", "Can't store multiple matches of the path in the column '{}' of JSON_TABLE '{}'."
+        4179,
+        "HY000",
+        "Can't store multiple matches of the path in the column '{}' of JSON_TABLE '{}'.",
     ),
     "FUNCTIONAL_INDEX_ON_JSON": (3753, "42000", "Cannot create a functional index on a function that returns a JSON value."),
     "FUNCTIONAL_INDEX_AUTO_INCREMENT": (3754, "HY000", "Functional index '{}' cannot refer to an auto-increment column."),
@@ -449,19 +494,26 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "The value specified for generated column '{}' in table '{}' has been ignored",
     ),
     "OUTCOME_UNKNOWN": (
-        1180, "08007",
+        1180,
+        "08007",
         "Got error 'connection to the primary lost' during COMMIT: the change may have been done, or not; look before it is "
         "tried again",
     ),
     "STOPPED_WITH_TRANSACTION": (
-        1213, "40001", "{}, and the transaction had to be rolled back; try restarting transaction",
+        1213,
+        "40001",
+        "{}, and the transaction had to be rolled back; try restarting transaction",
     ),
     "TRANSACTION_LOST": (
-        1213, "40001", "The primary was replaced, and the transaction is rolled back; try restarting transaction",
+        1213,
+        "40001",
+        "The primary was replaced, and the transaction is rolled back; try restarting transaction",
     ),
     "SESSION_LOST": (1927, "70100", "The primary was replaced, and what this session had there is gone: {}"),
     "NO_REPLICA": (
-        1290, "HY000", "No replica acknowledges commits now, so nothing can be written; faunadb cluster status shows why",
+        1290,
+        "HY000",
+        "No replica acknowledges commits now, so nothing can be written; faunadb cluster status shows why",
     ),
     "NO_PRIMARY": (1429, "HY000", "Unable to connect to the primary of the cluster: {}"),
     "MALFORMED_COMMUNICATION_PACKET": (1835, "HY000", "Malformed communication packet: {}"),
@@ -481,7 +533,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "The used command is not allowed because the MariaDB server or client has disabled the local infile capability",
     ),
     "QUERY_RESULT_INCOMPLETE": (
-        1931, "HY000", "Query execution was interrupted. The query exceeded {} = {}. The query result may be incomplete"
+        1931,
+        "HY000",
+        "Query execution was interrupted. The query exceeded {} = {}. The query result may be incomplete",
     ),
     "ILLEGAL_PARAMETER_DATA_TYPE": (4079, "HY000", "Illegal parameter data type {} for operation '{}'"),
     "GEOJSON_INCORRECT": (4048, "HY000", "Incorrect GeoJSON format specified for {} function."),
@@ -512,7 +566,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "Limit of {} on JSON nested structures depth is reached in argument {} to function '{}' at position {}",
     ),
     "JSON_PATH_DEPTH": (
-        4043, "HY000", "Limit of {} on JSON path depth is reached in argument {} to function '{}' at position {}",
+        4043,
+        "HY000",
+        "Limit of {} on JSON path depth is reached in argument {} to function '{}' at position {}",
     ),
     "JSON_PATH_END": (4041, "HY000", "Unexpected end of JSON path in argument {} to function '{}'"),
     "JSON_PATH_NO_WILDCARD": (4044, "HY000", "Wildcards or range in JSON path not allowed in argument {} to function '{}'"),
@@ -624,29 +680,38 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "SP_CASE_NOT_FOUND": (1339, "20000", "Case not found for CASE statement"),
     "SP_DUP_HANDLER": (1413, "42000", "Duplicate handler declared in the same block"),
     "SP_NOT_VAR_ARG": (
-        1414, "42000", "OUT or INOUT argument {} for routine {} is not a variable or NEW pseudo-variable in BEFORE trigger",
+        1414,
+        "42000",
+        "OUT or INOUT argument {} for routine {} is not a variable or NEW pseudo-variable in BEFORE trigger",
     ),
     "SP_NO_RETSET": (1415, "0A000", "Not allowed to return a result set from a {}"),
     "COMMIT_NOT_ALLOWED_IN_SF_OR_TRG": (
-        1422, "HY000", "Explicit or implicit commit is not allowed in stored function or trigger",
+        1422,
+        "HY000",
+        "Explicit or implicit commit is not allowed in stored function or trigger",
     ),
     "SF_OUT_INOUT_ARG_NOT_ALLOWED": (4187, "HY000", "OUT or INOUT argument {} for function {} is not allowed here"),
     "SP_CANT_SET_AUTOCOMMIT": (1445, "HY000", "Not allowed to set autocommit from a stored function or trigger"),
     "NOT_AGGREGATE_FUNCTION": (4105, "HY000", "Aggregate specific instruction (FETCH GROUP NEXT ROW) used in a wrong context"),
     "INVALID_AGGREGATE_FUNCTION": (
-        4106, "HY000", "Aggregate specific instruction(FETCH GROUP NEXT ROW) missing from the aggregate function",
+        4106,
+        "HY000",
+        "Aggregate specific instruction(FETCH GROUP NEXT ROW) missing from the aggregate function",
     ),
     "FEATURE_DISABLED": (1289, "HY000", "The '{}' feature is disabled; you need MariaDB built with '{}' to have it working"),
     "COND_ITEM_TOO_LONG": (1648, "HY000", "Data too long for condition item '{}'"),
     "NATIVE_FCT_NAME_COLLISION": (1585, "HY000", "This function '{}' has the same name as a native function"),
     "SP_NO_RECURSION": (1424, "HY000", "Recursive stored functions and triggers are not allowed"),
     "CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG": (
-        1442, "HY000",
+        1442,
+        "HY000",
         "Can't update table '{}' in stored function/trigger because it is already used by statement which invoked this stored"
         " function/trigger",
     ),
     "SP_RECURSION_LIMIT": (
-        1456, "HY000", "Recursive limit {} (as set by the max_sp_recursion_depth variable) was exceeded for routine {}",
+        1456,
+        "HY000",
+        "Recursive limit {} (as set by the max_sp_recursion_depth variable) was exceeded for routine {}",
     ),
     "DUP_SIGNAL_SET": (1641, "42000", "Duplicate condition information item '{}'"),
     "RESIGNAL_WITHOUT_ACTIVE_HANDLER": (1645, "0K000", "RESIGNAL when handler not active"),
@@ -667,28 +732,39 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "ROOT_STAYS": (1105, "HY000", "{} is {} now: else nobody could administer this server"),
     "NAMED_BY_POLICY": (1396, "HY000", "Operation {} failed for {}: row policy `{}` on `{}`.`{}` names it; change that first"),
     "USER_IS_BLOCKED": (
-        4150, "HY000", "User is blocked because of too many credential errors; unblock with 'ALTER USER / FLUSH PRIVILEGES'",
+        4150,
+        "HY000",
+        "User is blocked because of too many credential errors; unblock with 'ALTER USER / FLUSH PRIVILEGES'",
     ),
     "ACCOUNT_BLOCKED": (
-        3955, "HY000",
+        3955,
+        "HY000",
         "Access denied for user '{}'@'{}'. Account is blocked for {} day(s) ({} day(s) remaining) due to {} consecutive failed "
         "logins.",
     ),
     "INCORRECT_CURRENT_PASSWORD": (
-        3891, "HY000", "Incorrect current password. Specify the correct password which has to be replaced.",
+        3891,
+        "HY000",
+        "Incorrect current password. Specify the correct password which has to be replaced.",
     ),
     "MISSING_CURRENT_PASSWORD": (
-        3892, "HY000", "Current password needs to be specified in the REPLACE clause in order to change it.",
+        3892,
+        "HY000",
+        "Current password needs to be specified in the REPLACE clause in order to change it.",
     ),
     "CURRENT_PASSWORD_NOT_REQUIRED": (
-        3893, "HY000", "Do not specify the current password while changing it for other users.",
+        3893,
+        "HY000",
+        "Do not specify the current password while changing it for other users.",
     ),
     "INVALID_USER_ATTRIBUTE": (3982, "HY000", "The user attribute must be a valid JSON object"),
     "ACCOUNT_LOCKED": (4151, "HY000", "Access denied, this account is locked"),
     "MUST_CHANGE_PASSWORD": (1820, "HY000", "You must SET PASSWORD before executing this statement"),
     "USER_LIMIT_REACHED": (1226, "42000", "User '{}' has exceeded the '{}' resource (current value: {})"),
     "PASSWORD_IN_HISTORY": (
-        3638, "HY000", "Cannot use these credentials for '{}@{}' because they contradict the password history policy",
+        3638,
+        "HY000",
+        "Cannot use these credentials for '{}@{}' because they contradict the password history policy",
     ),
     "ACCESS_DENIED_GLOBALLY": (1045, "28000", "Access denied for user '{}'@'{}' (using password: YES)"),
     "ACCESS_DENIED_HERE": (1698, "28000", "Access denied for user '{}'@'{}'"),
@@ -713,7 +789,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "NONEXISTING_TABLE_GRANT": (1147, "42000", "There is no such grant defined for user '{}' on host '{}' on table '{}'"),
     "NONEXISTING_PROC_GRANT": (1403, "42000", "There is no such grant defined for user '{}' on host '{}' on routine '{}'"),
     "ILLEGAL_GRANT_FOR_TABLE": (
-        1144, "42000", "Illegal GRANT/REVOKE command; please consult the manual to see which privileges can be used",
+        1144,
+        "42000",
+        "Illegal GRANT/REVOKE command; please consult the manual to see which privileges can be used",
     ),
     "PASSWD_LENGTH": (1372, "HY000", "Password hash should be a {}-digit hexadecimal number"),
     "TRG_ALREADY_EXISTS": (1359, "HY000", "Trigger '{}' already exists"),
@@ -724,7 +802,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "TRG_IN_WRONG_SCHEMA": (1435, "HY000", "Trigger in wrong schema"),
     "NO_TRIGGERS_ON_SYSTEM_SCHEMA": (1465, "HY000", "Triggers can not be created on system tables"),
     "REFERENCED_TRG_DOES_NOT_EXIST": (
-        4031, "HY000", "Referenced trigger '{}' for the given action time and event type does not exist",
+        4031,
+        "HY000",
+        "Referenced trigger '{}' for the given action time and event type does not exist",
     ),
     "EVENT_ALREADY_EXISTS": (1537, "HY000", "Event '{}' already exists"),
     "EVENT_DOES_NOT_EXIST": (1539, "HY000", "Unknown event '{}'"),
@@ -734,17 +814,21 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "EVENT_SAME_NAME": (1551, "HY000", "Same old and new event name"),
     "EVENT_RECURSION_FORBIDDEN": (1576, "HY000", "Recursion of EVENT DDL statements is forbidden when body is present"),
     "EVENT_CANNOT_CREATE_IN_THE_PAST": (
-        1588, "HY000",
+        1588,
+        "HY000",
         "Event execution time is in the past and ON COMPLETION NOT PRESERVE is set. The event was dropped immediately after"
         " creation",
     ),
     "EVENT_CANNOT_ALTER_IN_THE_PAST": (
-        1589, "HY000",
+        1589,
+        "HY000",
         "Event execution time is in the past and ON COMPLETION NOT PRESERVE is set. The event was not changed."
         " Specify a time in the future",
     ),
     "EVENT_SCHEDULER_OFF": (
-        1105, "HY000", "Event scheduler is switched off, use SET GLOBAL event_scheduler=ON to enable it.",
+        1105,
+        "HY000",
+        "Event scheduler is switched off, use SET GLOBAL event_scheduler=ON to enable it.",
     ),
     "VIEW_DUP": (1050, "42S01", "Table '{}' already exists"),
     "FIELD_NOT_FOUND_PART": (1488, "HY000", "Field in list of fields for partition function not found in table"),
@@ -753,7 +837,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "PARTITION_WRONG_VALUES": (1480, "HY000", "Only {} PARTITIONING can use VALUES {} in partition definition"),
     "PARTITION_MAXVALUE": (1481, "HY000", "MAXVALUE can only be used in last partition definition"),
     "WRONG_EXPR_IN_PARTITION_FUNC": (
-        1486, "HY000", "Constant, random or timezone-dependent expressions in (sub)partitioning function are not allowed",
+        1486,
+        "HY000",
+        "Constant, random or timezone-dependent expressions in (sub)partitioning function are not allowed",
     ),
     "PARTITIONS_MUST_BE_DEFINED": (1492, "HY000", "For {} partitions each partition must be defined"),
     "RANGE_NOT_INCREASING": (1493, "HY000", "VALUES LESS THAN value must be strictly increasing for each partition"),
@@ -765,23 +851,30 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "ONLY_ON_RANGE_LIST_PARTITION": (1512, "HY000", "{} PARTITION can only be used on RANGE/LIST partitions"),
     "SAME_NAME_PARTITION": (1517, "HY000", "Duplicate partition name {}"),
     "REORG_OUTSIDE_RANGE": (
-        1520, "HY000",
+        1520,
+        "HY000",
         "Reorganize of range partitions cannot change total ranges except for last partition where it can extend the range",
     ),
     "NO_PARTITION_FOR_GIVEN_VALUE": (1526, "HY000", "Table has no partition for value {}"),
     "NULL_IN_VALUES_LESS_THAN": (1566, "HY000", "Not allowed to use NULL value in VALUES LESS THAN"),
     "WRONG_TYPE_COLUMN_VALUE": (1654, "HY000", "Partition column values of incorrect type"),
     "FIELD_TYPE_NOT_ALLOWED_AS_PARTITION_FIELD": (
-        1659, "HY000", "Field '{}' is of a not allowed type for this type of partitioning",
+        1659,
+        "HY000",
+        "Field '{}' is of a not allowed type for this type of partitioning",
     ),
     "VALUES_IS_NOT_INT_TYPE": (1697, "HY000", "VALUES value for partition '{}' must have type INT"),
     "PARTITION_FUNCTION_NOT_ALLOWED": (1564, "HY000", "This partition function is not allowed"),
     "REORG_HASH_ONLY_ON_SAME_NO": (
-        1510, "HY000", "REORGANIZE PARTITION can only be used to reorganize partitions not to change their numbers",
+        1510,
+        "HY000",
+        "REORGANIZE PARTITION can only be used to reorganize partitions not to change their numbers",
     ),
     "ADD_PARTITION_SUBPART": (1513, "HY000", "Trying to Add partition(s) with wrong number of subpartitions"),
     "SUBPARTITION": (
-        1500, "HY000", "It is only possible to mix RANGE/LIST partitioning with HASH/KEY partitioning for subpartitioning",
+        1500,
+        "HY000",
+        "It is only possible to mix RANGE/LIST partitioning with HASH/KEY partitioning for subpartitioning",
     ),
     "PARTITION_EXCHANGE_PART_TABLE": (1732, "HY000", "Table to exchange with partition is partitioned: '{}'"),
     "PARTITION_EXCHANGE_TEMP_TABLE": (1733, "HY000", "Table to exchange with partition is temporary: '{}'"),

@@ -157,21 +157,21 @@ class Settings:
         True, "on/off", "gather the planner's statistics in the background; off: only ANALYZE TABLE gathers them",
         variable="innodb_stats_auto_recalc",
     )  # fmt: skip
-    plan_cache_size: int = _setting(
-        2000, "plans", "finished plans kept for statement shapes seen before", low=16, high=1_000_000
-    )
+    plan_cache_size: int = _setting(2000, "plans", "finished plans kept for statement shapes seen before", low=16, high=1_000_000)
     max_prepared_stmt_count: int = _setting(
         16_382, "statements", "prepared statements open at once, over all connections",
         low=0, high=1_048_576, variable="max_prepared_stmt_count",
     )  # fmt: skip
 
     # threads and the engine
-    worker_threads: int = _setting(
-        32, "threads", "threads for statements that may run long or wait for a lock", low=1, high=1024
-    )
+    worker_threads: int = _setting(32, "threads", "threads for statements that may run long or wait for a lock", low=1, high=1024)
     reader_connections_max: int = _setting(
-        64, "connections", "reader connections per shard that stay open, with 2 MiB of cache each; more are open, with 128 KiB, "
-        "while more transactions have read", low=2, high=4096
+        64,
+        "connections",
+        "reader connections per shard that stay open, with 2 MiB of cache each; more are open, with 128 KiB, "
+        "while more transactions have read",
+        low=2,
+        high=4096,
     )
 
     native: bool = _setting(True, "on/off", "do in C what was compiled from C; off: the same in Python, for the whole process")
@@ -190,8 +190,9 @@ class Settings:
 
     # encryption at rest
     encrypt: bool = _setting(
-        False, "on/off", "encrypt all files of the data directory, with a key that one of the next three gives: it is on when "
-        "there is one",
+        False,
+        "on/off",
+        "encrypt all files of the data directory, with a key that one of the next three gives: it is on when there is one",
     )
     encrypt_key_file: str = _setting("", "file", "what the data directory is encrypted with: the file's contents")
     encrypt_key_command: str = _setting(
@@ -207,9 +208,7 @@ class Settings:
     )  # fmt: skip
     argon2_passes: int = _setting(2, "passes", "passes over that memory, which take its time each", low=1, high=16)
     argon2_lanes: int = _setting(1, "lanes", "threads that could make one hash together", low=1, high=16)
-    tls_cert: str = _setting(
-        "", "file", "certificate in PEM form; empty: a self-signed one is made in the data directory"
-    )
+    tls_cert: str = _setting("", "file", "certificate in PEM form; empty: a self-signed one is made in the data directory")
     tls_key: str = _setting("", "file", "private key of tls_cert, in PEM form")
     tls_ca: str = _setting(
         "", "file", "who signs clients' certificates, in PEM form: an account may require one then; empty: none is asked for"

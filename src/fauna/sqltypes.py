@@ -93,12 +93,22 @@ STRINGS: Final = CHARS | BYTES | {Kind.ENUM, Kind.SET}
 INT_BYTES: Final = {Kind.TINYINT: 1, Kind.SMALLINT: 2, Kind.MEDIUMINT: 3, Kind.INT: 4, Kind.BIGINT: 8}
 # Default display widths, as SHOW CREATE TABLE prints them: (signed, unsigned).
 INT_WIDTHS: Final = {
-    Kind.TINYINT: (4, 3), Kind.SMALLINT: (6, 5), Kind.MEDIUMINT: (9, 8), Kind.INT: (11, 10), Kind.BIGINT: (20, 20),
+    Kind.TINYINT: (4, 3),
+    Kind.SMALLINT: (6, 5),
+    Kind.MEDIUMINT: (9, 8),
+    Kind.INT: (11, 10),
+    Kind.BIGINT: (20, 20),
 }
 # Byte limits of the text and blob families (the manual's "Data Type Storage Requirements").
 BYTES_MAX: Final = {
-    Kind.TINYTEXT: 255, Kind.TEXT: 65_535, Kind.MEDIUMTEXT: 16_777_215, Kind.LONGTEXT: 4_294_967_295,
-    Kind.TINYBLOB: 255, Kind.BLOB: 65_535, Kind.MEDIUMBLOB: 16_777_215, Kind.LONGBLOB: 4_294_967_295,
+    Kind.TINYTEXT: 255,
+    Kind.TEXT: 65_535,
+    Kind.MEDIUMTEXT: 16_777_215,
+    Kind.LONGTEXT: 4_294_967_295,
+    Kind.TINYBLOB: 255,
+    Kind.BLOB: 65_535,
+    Kind.MEDIUMBLOB: 16_777_215,
+    Kind.LONGBLOB: 4_294_967_295,
     Kind.JSON: 4_294_967_295,
 }
 
@@ -256,6 +266,7 @@ class Ticket(Protocol):
     def rings(self, notifier: Any) -> bool:
         """Have `notifier` (see `fauna.native`) rung when it is done, without Python.  False: only `on_done` can tell."""
         ...
+
     def check(self) -> None:
         """Raise the error the ticket failed with (lock wait timeout, disk full), if it did."""
         ...

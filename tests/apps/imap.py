@@ -74,7 +74,9 @@ def mailboxes(password: str) -> Iterator[int]:
         if os.geteuid() == 0:
             subprocess.run(["chown", "-R", f"{user.pw_uid}:{user.pw_gid}", str(directory)], check=True)
             granted_privileges = {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []}
-        process = subprocess.Popen([dovecot, "-F", "-c", str(directory / "dovecot.conf")], start_new_session=True, **granted_privileges)
+        process = subprocess.Popen(
+            [dovecot, "-F", "-c", str(directory / "dovecot.conf")], start_new_session=True, **granted_privileges
+        )
         try:
             _wait_for(port, process, directory / "dovecot.log")
             yield port

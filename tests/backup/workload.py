@@ -103,7 +103,8 @@ class Workload:
             noted = Noted(time.time_ns() // 1000, content(self.instance), heads(self.instance))
         # Whatever comes next has a later time.
         assert noted.time_us >= max(
-            shard.chain.header(height).time_us for shard, (height, _) in zip(self.instance.storage.shards, noted.heads, strict=True)
+            shard.chain.header(height).time_us
+            for shard, (height, _) in zip(self.instance.storage.shards, noted.heads, strict=True)
         )  # type: ignore[union-attr]
         return noted
 

@@ -123,7 +123,7 @@ def test_a_person_has_another_node_lead(nodes: Nodes) -> None:
     wanted = sorted(nodes.running.keys() - {old})[0]
     stored, group = nodes.coordinator.read(GROUP), nodes.group()
     assert group is not None
-    nodes.coordinator.compare_and_set(GROUP, stored, replace(group, wanted=wanted).to_json())
+    nodes.coordinator.compare_and_set(GROUP, stored, replace(group, candidate=wanted).to_json())
     assert nodes.open(but=old) == wanted
     _write(nodes, 1)
 

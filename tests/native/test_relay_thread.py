@@ -13,7 +13,7 @@ from functools import partial
 import pytest
 
 from fauna import native
-from fauna.cluster.tls import server_context, client_context
+from fauna.cluster.tls import client_context, server_context
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.response_parser import DONE, FIRST, ResponseParser
 from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
@@ -36,7 +36,10 @@ class Tls:
         self.node, self.records = native.compiled().with_records(wrap)
         self.backend = server_context(certificates).wrap_bio(self.to_backend, self.from_backend, server_side=True)
         for _ in range(3):
-            for end, out, there in ((self.node, self.from_node, self.to_backend), (self.backend, self.from_backend, self.to_node)):
+            for end, out, there in (
+                (self.node, self.from_node, self.to_backend),
+                (self.backend, self.from_backend, self.to_node),
+            ):
                 with contextlib.suppress(ssl.SSLWantReadError):
                     end.do_handshake()
                 there.write(out.read())

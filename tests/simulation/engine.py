@@ -34,7 +34,7 @@ from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
-from fauna.txn.distributed_transaction import SharedParts, DistributedTransaction
+from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
 from tests.simulation.clients import ACCOUNTS, ITEMS, START_AMOUNT, SUM, Client, Fate, Record, Torn, read
 from tests.simulation.disk import Crash, Disk
 

@@ -29,7 +29,7 @@ from typing import Any
 import fauna
 from fauna import cli, settings
 from fauna.access import acl_json, stored_documents
-from fauna.backup import container, manifest, verifying
+from fauna.backup import container, manifest, verify
 from fauna.backup.cluster import manifest as cluster_manifest
 from fauna.catalog import events, partitioning, policies, schema, slot_map, triggers
 from fauna.catalog.sqlite import store
@@ -318,7 +318,7 @@ SERIALIZED_CLASSES: dict[str, Any] = {
     "json doctor": doctor.Finding,
     "json verify finding": findings.Finding,
     "json verify shard": findings.ShardReport,
-    "json backup verify field": verifying.Verified,
+    "json backup verify field": verify.Verified,
     "json import field": report.Report,
 }
 # Modules that spell out the keys of a JSON document.

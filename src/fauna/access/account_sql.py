@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
-from fauna.access.acl import PUBLIC, Document, Name, Option, AclSnapshot, StoredAccount
+from fauna.access.acl import PUBLIC, AclSnapshot, Document, Name, Option, StoredAccount
 from fauna.access.blocked_accounts import UNBOUNDED
 from fauna.access.granting import SERVER, Level, held
 from fauna.access.passwords import MYSQL_NATIVE_PASSWORD, NOBODY_S

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.access import stored_documents
-from fauna.access.acl import ROOT_S, Document, Name, AclSnapshot, StoredAccount
+from fauna.access.acl import ROOT_S, AclSnapshot, Document, Name, StoredAccount
 from fauna.access.blocked_accounts import BlockedAccounts
 from fauna.access.host_names import HostNames
 from fauna.access.login_delays import LoginDelays

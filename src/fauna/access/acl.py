@@ -15,7 +15,7 @@ from fauna.access.granting import merged
 from fauna.access.hosts import fits, names_somebody, rank
 from fauna.access.passwords import NOBODY_S
 from fauna.access.privilege_names import EVERYTHING
-from fauna.access.privileges import Grants, GrantedPrivileges
+from fauna.access.privileges import GrantedPrivileges, Grants
 from fauna.errors import error
 
 ROOT: Final = "root"
@@ -100,7 +100,9 @@ class AclSnapshot:
     roles: Mapping[str, Document]
     _by_user: dict[str, list[StoredAccount]] = field(default_factory=dict, init=False, compare=False, repr=False)
     _names_hosts: list[bool] = field(default_factory=list, init=False, compare=False, repr=False)
-    _granted_privileges: dict[tuple[Name, str], GrantedPrivileges | None] = field(default_factory=dict, init=False, compare=False, repr=False)
+    _granted_privileges: dict[tuple[Name, str], GrantedPrivileges | None] = field(
+        default_factory=dict, init=False, compare=False, repr=False
+    )
 
     def find(self, user: str, host: str, host_name: str = "") -> StoredAccount | None:
         """The account for a user connecting from `host`: of those that let him in the one whose host says most.

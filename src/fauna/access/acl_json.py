@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Final
 
-from fauna.access.acl import Name, AclSnapshot, StoredAccount
+from fauna.access.acl import AclSnapshot, Name, StoredAccount
 from fauna.access.stored_documents import document_of, dump
 from fauna.errors import StartError
 

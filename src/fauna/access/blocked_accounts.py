@@ -10,7 +10,7 @@ from __future__ import annotations
 from time import monotonic
 from typing import Final
 
-from fauna.access.acl import Name, AclSnapshot, StoredAccount
+from fauna.access.acl import AclSnapshot, Name, StoredAccount
 from fauna.access.hosts import LOCALHOST
 from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import SqlError, error
@@ -53,7 +53,11 @@ class BlockedAccounts:
         if count < errors_max:
             return None
         granted_privileges = acl.granted_privileges(account.name)
-        return None if host == LOCALHOST and (granted_privileges is None or not granted_privileges.lacks(_NEVER_BLOCKED)) else error("USER_IS_BLOCKED")
+        return (
+            None
+            if host == LOCALHOST and (granted_privileges is None or not granted_privileges.lacks(_NEVER_BLOCKED))
+            else error("USER_IS_BLOCKED")
+        )
 
     def forget(self, name: Name | None = None) -> None:
         """None: all."""

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from fauna.access.acl import Name
-from fauna.access.privileges import RequiredPrivilege, GrantedPrivileges
+from fauna.access.privileges import GrantedPrivileges, RequiredPrivilege
 from fauna.errors import SqlError, error
 
 
@@ -24,7 +24,9 @@ def must_hold(granted_privileges: GrantedPrivileges | None, requirements: Sequen
         raise _refusal(granted_privileges, lacking, requirements, who)
 
 
-def _refusal(granted_privileges: GrantedPrivileges, requirement: RequiredPrivilege, requirements: Sequence[RequiredPrivilege], who: Who) -> SqlError:
+def _refusal(
+    granted_privileges: GrantedPrivileges, requirement: RequiredPrivilege, requirements: Sequence[RequiredPrivilege], who: Who
+) -> SqlError:
     user, database, name = who.account.user, requirement.database, requirement.table
     if not database:
         return error("SPECIFIC_ACCESS_DENIED", ", ".join((requirement.privilege, *requirement.instead)))
@@ -33,7 +35,9 @@ def _refusal(granted_privileges: GrantedPrivileges, requirement: RequiredPrivile
     if not name:
         return error("DBACCESS_DENIED", *who.account, database)
     # Of all columns, as `*` names them, it is the table that is refused; but the first one, if that is not held.
-    if requirement.columns and (len(requirement.columns) == 1 or granted_privileges.lacks(requirement._replace(columns=requirement.columns[:1]))):
+    if requirement.columns and (
+        len(requirement.columns) == 1 or granted_privileges.lacks(requirement._replace(columns=requirement.columns[:1]))
+    ):
         return error("COLUMNACCESS_DENIED", requirement.privilege, user, who.host, requirement.columns[0], name)
     together = [each.privilege for each in requirements if each[1:4] == requirement[1:4] and granted_privileges.lacks(each)]
     return error("TABLEACCESS_DENIED", ", ".join(dict.fromkeys(together)), user, who.host, database, name)

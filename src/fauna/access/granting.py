@@ -116,4 +116,3 @@ def _united(some: Mapping[Key, Privileges], others: Mapping[Key, Privileges]) ->
     if not some or not others:
         return some or others
     return {**some, **{key: some.get(key, NONE) | names for key, names in others.items()}}
-

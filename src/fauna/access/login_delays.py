@@ -45,9 +45,7 @@ class _Failures:
 class LoginDelays:
     """For one thread, the event loop's.  ended: called with each user, his host, and whether he came in."""
 
-    def __init__(
-        self, now_s: Callable[[], float] = monotonic, *, ended: Callable[[str, str, bool], None] | None = None
-    ) -> None:
+    def __init__(self, now_s: Callable[[], float] = monotonic, *, ended: Callable[[str, str, bool], None] | None = None) -> None:
         self._now_s = now_s
         self._ended = ended
         self._failures: OrderedDict[Who, _Failures] = OrderedDict()

@@ -77,6 +77,7 @@ def _parse_caching_sha2(text: str) -> tuple[int, bytes, str] | None:
     except (ValueError, UnicodeEncodeError):
         return None
 
+
 _CRYPT_ALPHABET: Final = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 # The order in which SHA-crypt prints the digest's bytes, three at a time.

@@ -74,7 +74,9 @@ class GrantedPrivileges:
     allowed: set[object] = field(default_factory=set, compare=False, repr=False)
 
     def lacks(self, requirement: RequiredPrivilege) -> bool:
-        return self._lacks(requirement.privilege, requirement) and all(self._lacks(other, requirement) for other in requirement.instead)
+        return self._lacks(requirement.privilege, requirement) and all(
+            self._lacks(other, requirement) for other in requirement.instead
+        )
 
     def _lacks(self, privilege: str, requirement: RequiredPrivilege) -> bool:
         database, table = requirement.database, requirement.table

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from fauna.access.acl import PUBLIC, Name, AclSnapshot
-from fauna.access.privileges import RequiredPrivilege, GrantedPrivileges
+from fauna.access.acl import PUBLIC, AclSnapshot, Name
+from fauna.access.privileges import GrantedPrivileges, RequiredPrivilege
 
 GOVERNING: Final = ("ALTER", "GRANT OPTION")
 """The privileges on a table with which one may decide about its policies, and to whom they therefore say nothing."""
@@ -16,7 +16,9 @@ class Subject:
     """An account with the role that it has taken.  While no account changes it is the same object each time, which is part of
     what plans are kept by."""
 
-    def __init__(self, subjects: Subjects, acl: AclSnapshot, name: Name, role: str, granted_privileges: GrantedPrivileges | None) -> None:
+    def __init__(
+        self, subjects: Subjects, acl: AclSnapshot, name: Name, role: str, granted_privileges: GrantedPrivileges | None
+    ) -> None:
         self.name = name
         self.role = role
         self.definer = subjects.definer

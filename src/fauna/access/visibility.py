@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.access.privilege_names import ON_DATABASE, ON_ROUTINE, ON_TABLE
-from fauna.access.privileges import GRANT_OPTION, NONE, Privileges, GrantedPrivileges
+from fauna.access.privileges import GRANT_OPTION, NONE, GrantedPrivileges, Privileges
 from fauna.catalog.schema import Catalog, Database, Procedure, Relation
 
 COLUMN_PRIVILEGES: Final = ("SELECT", "INSERT", "UPDATE", "REFERENCES")
@@ -36,7 +36,10 @@ def sees_table(granted_privileges: GrantedPrivileges, database: str, name: str) 
 
 def is_granted(granted_privileges: GrantedPrivileges, database: str, name: str) -> bool:
     """Whether there is a privilege on the very table, or a column of it."""
-    return any((database, name) in each.tables or any(key[:2] == (database, name) for key in each.columns) for each in granted_privileges.of)
+    return any(
+        (database, name) in each.tables or any(key[:2] == (database, name) for key in each.columns)
+        for each in granted_privileges.of
+    )
 
 
 def sees_all_tables(granted_privileges: GrantedPrivileges, database: str) -> bool:
@@ -59,7 +62,10 @@ def sees_constraints(granted_privileges: GrantedPrivileges, database: str, name:
 def may_list(granted_privileges: GrantedPrivileges, database: str) -> bool:
     """Whether SHOW TABLES has an answer, be it an empty one: any privilege of the server will do, GRANT OPTION alone will not."""
     return any(each.server or each.on_database(database) - {GRANT_OPTION} for each in granted_privileges.of) or any(
-        key[0] == database for each in granted_privileges.of for held in (each.tables, each.columns, each.routines) for key in held
+        key[0] == database
+        for each in granted_privileges.of
+        for held in (each.tables, each.columns, each.routines)
+        for key in held
     )
 
 
@@ -84,7 +90,11 @@ def _on(granted_privileges: GrantedPrivileges, database: str, privileges: Privil
 
 def seen_by(granted_privileges: GrantedPrivileges, catalog: Catalog) -> Catalog:
     """The catalog with what one may know."""
-    databases = {name: _seen(granted_privileges, each) for name, each in catalog.databases.items() if sees_database(granted_privileges, name)}
+    databases = {
+        name: _seen(granted_privileges, each)
+        for name, each in catalog.databases.items()
+        if sees_database(granted_privileges, name)
+    }
     return replace(catalog, databases=databases, _lookup=None)
 
 
@@ -101,5 +111,7 @@ def _relations(granted_privileges: GrantedPrivileges, database: Database) -> Ite
             yield relation
 
 
-def _routines(granted_privileges: GrantedPrivileges, database: Database, routines: Mapping[str, Procedure]) -> dict[str, Procedure]:
+def _routines(
+    granted_privileges: GrantedPrivileges, database: Database, routines: Mapping[str, Procedure]
+) -> dict[str, Procedure]:
     return {key: each for key, each in routines.items() if sees_routine(granted_privileges, database.name, each.kind, each.name)}

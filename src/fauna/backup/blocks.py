@@ -1,6 +1,6 @@
 """The blocks in a backup's files, as a stream.
 
-    block    bytes header, then header.changes times: bytes change    (bytes: varint length, then so many; `chain.encoding`)
+block    bytes header, then header.changes times: bytes change    (bytes: varint length, then so many; `chain.encoding`)
 """
 
 from __future__ import annotations

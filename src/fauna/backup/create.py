@@ -345,9 +345,7 @@ class _Taking:
             raise
         self._watcher(Step(f"blocks of shard {shard}", last - first + 1, last - first + 1, "blocks"))
         self._elements.append(
-            Element(
-                path.name, BLOCKS, shard, first, last, first_us, last_us, previous, head.hex(), writer.size, digest, content
-            )
+            Element(path.name, BLOCKS, shard, first, last, first_us, last_us, previous, head.hex(), writer.size, digest, content)
         )
 
 

@@ -167,9 +167,7 @@ def _check_time(manifest: Manifest, until: Until) -> None:
 
 
 class _Restoring:
-    def __init__(
-        self, source: Path, manifest: Manifest, key: Key | None, directory: DataDirectory, watcher: Watcher
-    ) -> None:
+    def __init__(self, source: Path, manifest: Manifest, key: Key | None, directory: DataDirectory, watcher: Watcher) -> None:
         self._source = source
         self._manifest = manifest
         self._key = key
@@ -246,9 +244,10 @@ class _Restoring:
 
     def _unpack(self, element: Element, path: Path) -> None:
         done = 0
-        with opened(self._source, element, self._manifest.database, self._key) as reader, copying.received(
-            path, configure
-        ) as file:
+        with (
+            opened(self._source, element, self._manifest.database, self._key) as reader,
+            copying.received(path, configure) as file,
+        ):
             for content in reader.chunks():
                 file.write(content)
                 done += len(content)

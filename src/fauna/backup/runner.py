@@ -189,4 +189,3 @@ class Backups:
 
     def _heights(self) -> tuple[int, ...]:
         return tuple([shard.height for shard in self.source.shards()])
-

@@ -107,8 +107,9 @@ class Encryption:
             if kdf not in ("scrypt", "hkdf-sha256") or cipher != "AES-256-GCM":
                 raise BackupError(f"it is encrypted with {kdf} and {cipher}, which this version does not know")
             n, r, p = (int(found.get(name, 0)) for name in ("n", "r", "p"))
-            if kdf == "scrypt" and not (n > 1 and n & (n - 1) == 0 and 0 < r and 128 * n * r <= _SCRYPT_BYTES_MAX
-                                        and 0 < p <= _SCRYPT_P_MAX):
+            if kdf == "scrypt" and not (
+                n > 1 and n & (n - 1) == 0 and 0 < r and 128 * n * r <= _SCRYPT_BYTES_MAX and 0 < p <= _SCRYPT_P_MAX
+            ):
                 raise BackupError(f"its parameters of scrypt are out of bounds: n={n}, r={r}, p={p}")
             return Encryption(kdf, bytes.fromhex(found["salt"]), bytes.fromhex(found["check"]), n, r, p)
         except (KeyError, TypeError, ValueError, AttributeError):

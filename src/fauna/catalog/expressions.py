@@ -72,7 +72,12 @@ _CHANGING: Final = frozenset(
     """.split()
 )
 _CHANGING_NODES: Final = (
-    ast.UserVariable, ast.AssignVariable, ast.SystemVariable, ast.NextValue, ast.AggregateCall, ast.WindowCall,
+    ast.UserVariable,
+    ast.AssignVariable,
+    ast.SystemVariable,
+    ast.NextValue,
+    ast.AggregateCall,
+    ast.WindowCall,
 )
 
 

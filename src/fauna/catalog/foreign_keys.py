@@ -230,8 +230,7 @@ def _parent_triggers(
     # InnoDB lets ON UPDATE CASCADE and SET NULL act as RESTRICT where they would come back to the same table.
     on_update = "RESTRICT" if self_reference else key.on_update
     changed = " OR ".join(
-        f"OLD.{c.physical} IS NOT NEW.{c.physical}" + (" COLLATE BINARY" if c.sql_type.kind in CHARS else "")
-        for c in columns
+        f"OLD.{c.physical} IS NOT NEW.{c.physical}" + (" COLLATE BINARY" if c.sql_type.kind in CHARS else "") for c in columns
     )
     updated = ", ".join(column.physical for column in columns)
     nothing = ", ".join(f"{column.physical} = NULL" for column in child)
@@ -248,8 +247,7 @@ def _parent_triggers(
         ("pd", f"AFTER DELETE ON {parent.physical} WHEN {present} AND {_GUARD} BEGIN {deleting}; END"),
         (
             "pu",
-            f"AFTER UPDATE OF {updated} ON {parent.physical} WHEN {present} AND ({changed}) AND {_GUARD} "
-            f"BEGIN {updating}; END",
+            f"AFTER UPDATE OF {updated} ON {parent.physical} WHEN {present} AND ({changed}) AND {_GUARD} BEGIN {updating}; END",
         ),
     ]
 
@@ -289,5 +287,3 @@ def _column(table: Table, name: str) -> Column:
 
 
 # ── what may not break a key ─────────────────────────────────────────────────────────────────────────────────────
-
-

@@ -100,7 +100,7 @@ def _compared(by: Partitioning, *positions: int) -> tuple[Sequence[str], list[tu
     growing = _GROWING.fullmatch(by.expression)
     if growing is None:
         return [by.expression], bounds
-    return [growing[2]], [(_first_day(growing[1], bound),) for bound, in bounds]
+    return [growing[2]], [(_first_day(growing[1], bound),) for (bound,) in bounds]
 
 
 def _first_day(function: str, bound: str) -> str:
@@ -137,7 +137,7 @@ def _listed(by: Partitioning, at: int) -> str:
     if len(subject) > 1:
         rows = [zip(subject, row, strict=True) for row in partition.values]
         return _any([" and ".join([f"{each} <=> {value}" for each, value in row]) for row in rows])
-    values = [value for value, in partition.values if value != "NULL"]
+    values = [value for (value,) in partition.values if value != "NULL"]
     terms = [f"{subject[0]} in ({','.join(values)})"] if values else []
     return " or ".join([*terms, *([f"{subject[0]} is null"] if len(values) < len(partition.values) else [])])
 

@@ -1,8 +1,8 @@
 """Where a table's rows are: spread by the hash of a shard key, copied to every shard, or all on one.
 
-    HASH        PARTITION BY KEY (columns); without it the columns of the primary key, else the hidden row id
-    BROADCAST   on every shard
-    SINGLE      on shard SINGLE_SHARD
+HASH        PARTITION BY KEY (columns); without it the columns of the primary key, else the hidden row id
+BROADCAST   on every shard
+SINGLE      on shard SINGLE_SHARD
 """
 
 from __future__ import annotations
@@ -63,8 +63,6 @@ def keeps_places(old: Table, new: Table) -> bool:
     if before.kind != after.kind or len(before.columns) != len(after.columns):
         return False
     return all(
-        was.number == now.number
-        and comparison_class(was) == comparison_class(now)
-        and keeps_values(was.sql_type, now.sql_type)
+        was.number == now.number and comparison_class(was) == comparison_class(now) and keeps_values(was.sql_type, now.sql_type)
         for was, now in zip(before.columns, after.columns, strict=True)
     )

@@ -413,9 +413,7 @@ def keeps_values(old: SqlType, new: SqlType) -> bool:
     if old.kind in (Kind.ENUM, Kind.SET):
         return new.members[: len(old.members)] == old.members and old.collation == new.collation
     if old.kind is Kind.DECIMAL:
-        return (
-            old.scale == new.scale and new.length >= old.length and old.wide == new.wide and (old.unsigned or not new.unsigned)
-        )
+        return old.scale == new.scale and new.length >= old.length and old.wide == new.wide and (old.unsigned or not new.unsigned)
     return old.kind is Kind.BIT and new.length >= old.length and old.is_big_unsigned == new.is_big_unsigned
 
 

@@ -169,7 +169,7 @@ def head_of(database: str, source: ChainSource) -> ShardHead:
     height = source.height()
     if not height:
         return ShardHead(source.shard, 0, genesis(database, source.shard), EMPTY_ROOT)
-    head, = source.hashes(height, height)
+    (head,) = source.hashes(height, height)
     return ShardHead(source.shard, height, head, root_at(height, subtrees(source, height)))
 
 

@@ -29,8 +29,10 @@ def load_or_make(directory: Path) -> Ed25519PrivateKey:
             _make(path)
         return _load(path)
     except OSError as problem:
-        raise CheckpointError(f"the key for checkpoints '{path}' cannot be used: {problem.strerror}",
-                              "make the data directory and the file readable and writable for this user only") from None
+        raise CheckpointError(
+            f"the key for checkpoints '{path}' cannot be used: {problem.strerror}",
+            "make the data directory and the file readable and writable for this user only",
+        ) from None
 
 
 def public_pem(public_key: bytes) -> str:

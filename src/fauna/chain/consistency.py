@@ -28,9 +28,7 @@ class Consistency:
             "type": TYPE,
             "version": VERSION,
             "checkpoint": self.later.as_json(),
-            "shards": [
-                {"shard": shard, "path": [each.hex() for each in path]} for shard, path in sorted(self.paths.items())
-            ],
+            "shards": [{"shard": shard, "path": [each.hex() for each in path]} for shard, path in sorted(self.paths.items())],
         }
 
     def to_text(self) -> str:
@@ -62,8 +60,10 @@ def must_continue(head: ShardHead, source: ChainSource) -> None:
     """ProofError unless the chain, as it is now, begins with what the head has seen."""
     height = source.height()
     if height < head.height:
-        raise ProofError(f"the checkpoint has {head.height} blocks of shard {head.shard}, the chain has {height}",
-                         "the database was put back to an earlier state, or blocks were removed")
+        raise ProofError(
+            f"the checkpoint has {head.height} blocks of shard {head.shard}, the chain has {height}",
+            "the database was put back to an earlier state, or blocks were removed",
+        )
     if not continues(head, source):
         raise _rewritten(head.shard, head.height)
 
@@ -94,8 +94,10 @@ def check(consistency: Consistency, earlier: Checkpoint) -> Checkpoint:
     later = consistency.later
     _check_pair(earlier, later)
     if set(consistency.paths) != {each.shard for each in earlier.shards}:
-        raise ProofError("the proof of consistency is not for the shards of the earlier checkpoint",
-                         "it was made for another one: CALL fauna.consistency(checkpoint)")
+        raise ProofError(
+            "the proof of consistency is not for the shards of the earlier checkpoint",
+            "it was made for another one: CALL fauna.consistency(checkpoint)",
+        )
     for old in earlier.shards:
         new = later.head_of(old.shard)
         if new.height < old.height:
@@ -131,10 +133,14 @@ def _check_pair(earlier: Checkpoint, later: Checkpoint) -> None:
 
 
 def _shorter(shard: int, before: int, now: int) -> ProofError:
-    return ProofError(f"shard {shard} had {before} blocks at the earlier checkpoint, and has {now} at the later one",
-                      "blocks are missing: the database was put back to an earlier state, or the checkpoints are swapped")
+    return ProofError(
+        f"shard {shard} had {before} blocks at the earlier checkpoint, and has {now} at the later one",
+        "blocks are missing: the database was put back to an earlier state, or the checkpoints are swapped",
+    )
 
 
 def _rewritten(shard: int, height: int) -> ProofError:
-    return ProofError(f"the first {height} blocks of shard {shard} are not those of the earlier checkpoint",
-                      "history was rewritten, or a document was changed")
+    return ProofError(
+        f"the first {height} blocks of shard {shard} are not those of the earlier checkpoint",
+        "history was rewritten, or a document was changed",
+    )

@@ -136,8 +136,10 @@ def _read_file(what: str, path: str | Path, size_max: int) -> str:
         raise ProofError(f"{what}: file '{os.fspath(path)}' is not text in UTF-8") from None
     except (OSError, ValueError) as problem:
         reason = problem.strerror if isinstance(problem, OSError) else problem
-        raise ProofError(f"{what}: cannot read file '{str(path)[:200]}': {reason}",
-                         "give a dict, JSON text that begins with '{', or the name of a file") from None
+        raise ProofError(
+            f"{what}: cannot read file '{str(path)[:200]}': {reason}",
+            "give a dict, JSON text that begins with '{', or the name of a file",
+        ) from None
 
 
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:

@@ -134,11 +134,14 @@ def make(database: str, source: ChainSource, height: int, change: int | None, tr
 def _change_proof(source: ChainSource, height: int, index: int) -> ChangeProof:
     changes = source.changes(height)
     if not 0 <= index < len(changes):
-        raise ProofError(f"block {height} of shard {source.shard} has no change {index}, it has {len(changes)}",
-                         "changes count from 0")
+        raise ProofError(
+            f"block {height} of shard {source.shard} has no change {index}, it has {len(changes)}", "changes count from 0"
+        )
     if changes[index][:1] == bytes([PRUNED]):
-        raise ProofError(f"retention has removed change {index} of block {height} of shard {source.shard}",
-                         "the block itself can still be proved, without the change")
+        raise ProofError(
+            f"retention has removed change {index} of block {height} of shard {source.shard}",
+            "the block itself can still be proved, without the change",
+        )
     leaves = [change_leaf(each) for each in changes]
     return ChangeProof(index, changes[index], tuple(inclusion_path(index, len(leaves), in_memory(leaves))))
 
@@ -199,8 +202,10 @@ def check(proof: Proof, checkpoint: Checkpoint) -> VerifiedProof:
     header = _check_header(proof)
     found = block_hash(proof.header)
     if not includes(found, proof.height - 1, head.height, proof.path, head.root):
-        raise ProofError(f"block {proof.height} of shard {proof.shard} is not in the checkpoint's history",
-                         "its header or the path has been changed, or it is of another history")
+        raise ProofError(
+            f"block {proof.height} of shard {proof.shard} is not in the checkpoint's history",
+            "its header or the path has been changed, or it is of another history",
+        )
     _check_ends(proof, header, found, head)
     change = None if proof.change is None else _check_change(proof.change, header)
     return VerifiedProof(proof.database, found, header, change, checkpoint)
@@ -212,8 +217,10 @@ def _check_header(proof: Proof) -> Header:
     except Malformed as problem:
         raise ProofError(f"the block's header is damaged: {problem}") from None
     if (header.shard, header.height) != (proof.shard, proof.height):
-        raise ProofError(f"the header is of block {header.height} of shard {header.shard}, "
-                         f"the proof says block {proof.height} of shard {proof.shard}")
+        raise ProofError(
+            f"the header is of block {header.height} of shard {header.shard}, "
+            f"the proof says block {proof.height} of shard {proof.shard}"
+        )
     return header
 
 

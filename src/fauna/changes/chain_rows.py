@@ -208,9 +208,7 @@ class _Module:
 
 
 class _Table:
-    def __init__(
-        self, names: Sequence[str], rows: Callable[[_Chains, Bounds, int], Iterator[Row]], source: Source
-    ) -> None:
+    def __init__(self, names: Sequence[str], rows: Callable[[_Chains, Bounds, int], Iterator[Row]], source: Source) -> None:
         self._names = names
         self._rows = rows
         self._source = source
@@ -248,9 +246,7 @@ class _Table:
 
 
 class _Cursor:
-    def __init__(
-        self, names: Sequence[str], rows: Callable[[_Chains, Bounds, int], Iterator[Row]], source: Source
-    ) -> None:
+    def __init__(self, names: Sequence[str], rows: Callable[[_Chains, Bounds, int], Iterator[Row]], source: Source) -> None:
         self._names = names
         self._make = rows
         self._source = source

@@ -69,9 +69,7 @@ class Origin(NamedTuple):
     of_table: int
 
 
-def envelope(
-    origin: Origin, op: str, table: Table, key: Values | None, before: Values | None, after: Values | None
-) -> str:
+def envelope(origin: Origin, op: str, table: Table, key: Values | None, before: Values | None, after: Values | None) -> str:
     return _dump({
         **({"key": key} if key is not None else {}),
         "before": before, "after": after,

@@ -1,12 +1,12 @@
 """Stored values as JSON: nothing is lost, and what MySQL prints is what is seen.
 
-    integers, YEAR, BIT      number (all 64 bits of them)
-    DECIMAL                  text, with all its digits
-    FLOAT, DOUBLE            number: the fewest digits that give the value back
-    DATE, TIME, DATETIME     text, as MySQL prints it
-    TIMESTAMP                the same, in UTC
-    CHAR, VARCHAR, …TEXT, JSON, ENUM, SET     text
-    BINARY, VARBINARY, …BLOB                  text: base64
+integers, YEAR, BIT      number (all 64 bits of them)
+DECIMAL                  text, with all its digits
+FLOAT, DOUBLE            number: the fewest digits that give the value back
+DATE, TIME, DATETIME     text, as MySQL prints it
+TIMESTAMP                the same, in UTC
+CHAR, VARCHAR, …TEXT, JSON, ENUM, SET     text
+BINARY, VARBINARY, …BLOB                  text: base64
 """
 
 from __future__ import annotations

@@ -56,7 +56,8 @@ class StoredColumns(Protocol):
 def defining(changes: Iterable[bytes]) -> list[Change]:
     """Those of a block's changes that are about definitions, in order."""
     return [
-        change for change in map(decode_change, changes)
+        change
+        for change in map(decode_change, changes)
         if change.kind in (RESET, SCHEMA) or (change.table == _ENTRIES and change.kind in (INSERT, UPDATE, DELETE))
     ]
 

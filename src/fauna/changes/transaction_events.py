@@ -141,7 +141,8 @@ class TransactionEvents:
             yield Told(events.DDL, changes[0].table, header, ddl=changes)
         known = {table.id for table in empty}
         empty += [
-            table for table in self._after.tables.values()
+            table
+            for table in self._after.tables.values()
             if table.physical in self._resets and table.id not in known and table.physical in self._before.tables
         ]
         self._rebuilt = {table.physical for table in empty}
@@ -207,9 +208,7 @@ class TransactionEvents:
             assert shape is not None
             op = events.DELETE if net.after is None else events.CREATE if net.before is None else events.UPDATE
             row_id = shape.row_id(net.after or net.before or b"")
-            yield Told(
-                op, shape.table, header, shape=shape, row_id=row_id, before=net.before or b"", after=net.after or b""
-            )
+            yield Told(op, shape.table, header, shape=shape, row_id=row_id, before=net.before or b"", after=net.after or b"")
 
 
 def _net(netting: Netting, part: int, change: Change, shape: _Shape) -> None:

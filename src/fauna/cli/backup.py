@@ -46,7 +46,9 @@ _NOT_SUPPORTED: Final = 1235  # by a cluster's query node, which has no data
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser, path=False)
     parser.add_argument("--data", "--path", metavar="DIR", type=Path, help="a directory that no server has open")
-    parser.add_argument("--cluster", metavar="URI", help="a cluster, instead of a server: zookeeper://host:port,…/name or etcd://…")
+    parser.add_argument(
+        "--cluster", metavar="URI", help="a cluster, instead of a server: zookeeper://host:port,…/name or etcd://…"
+    )
     parser.add_argument("--certificates", type=Path, metavar="DIR", help="with --cluster: ca.pem, cert.pem, key.pem")
     parser.add_argument("--full", action="store_true", help="copy the files anew")
     parser.add_argument("--scratch", metavar="DIR", type=Path, help="with verify: where copies are unpacked, one at a time")

@@ -1,8 +1,8 @@
 """Have the heads of all chains signed now, and keep that: who has it can prove later that history was not rewritten.
 
-  faunadb checkpoint                          print it: one line of JSON
-  faunadb checkpoint --out 2026-11-01.json    or write it to a file, where nobody with access to the database can change it
-  faunadb checkpoint --key                    print the public key that checkpoints are signed by
+faunadb checkpoint                          print it: one line of JSON
+faunadb checkpoint --out 2026-11-01.json    or write it to a file, where nobody with access to the database can change it
+faunadb checkpoint --key                    print the public key that checkpoints are signed by
 """
 
 from __future__ import annotations

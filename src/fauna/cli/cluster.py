@@ -55,7 +55,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
         if name == "up":
             _configure_up(action)
         if name in _ANYWHERE:
-            action.add_argument("--cluster", metavar="URI", help="of one on several machines: zookeeper://host:port,…/name or etcd://…")
+            action.add_argument(
+                "--cluster", metavar="URI", help="of one on several machines: zookeeper://host:port,…/name or etcd://…"
+            )
             action.add_argument("--certificates", type=Path, metavar="DIR", help="with --cluster: ca.pem, cert.pem, key.pem")
         if name == "certificates":
             action.add_argument("names", nargs="+", metavar="NAME", help="of a node, as it is in --name")

@@ -11,7 +11,7 @@ from fauna.cli.doctor import FREE_MIN_BYTES, Finding, data_node_findings
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
 from fauna.cluster.mariadb.versions import release_of
-from fauna.cluster.status import NodeStatus, ClusterTarget
+from fauna.cluster.status import ClusterTarget, NodeStatus
 from fauna.cluster.tls import CERTIFICATE
 from fauna.cluster.topology import GROUP, Group, State
 from fauna.errors import FaunaError, StartError

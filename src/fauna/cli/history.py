@@ -1,7 +1,7 @@
 """Show the versions of a row, newest first: what it was, from when to when, and who made it so.
 
-  faunadb history shop.orders 42                     by its primary key
-  faunadb history -D shop order_lines 42 3           a primary key of two columns
+faunadb history shop.orders 42                     by its primary key
+faunadb history -D shop order_lines 42 3           a primary key of two columns
 """
 
 from __future__ import annotations

@@ -25,7 +25,9 @@ from fauna.settings import BY_NAME, KEYS, SETTINGS, Setting, Settings, load
 def configure(parser: argparse.ArgumentParser) -> None:
     add_settings(parser)
     parser.add_argument("--promote", action="store_true", help="make a follower's directory a database of its own, for good")
-    parser.add_argument("--cluster", metavar="URI", help="be a query node of that cluster, zookeeper://host:port,…/name or etcd://…")
+    parser.add_argument(
+        "--cluster", metavar="URI", help="be a query node of that cluster, zookeeper://host:port,…/name or etcd://…"
+    )
     parser.add_argument("--certificates", type=Path, metavar="DIR", help="with --cluster: ca.pem, cert.pem, key.pem")
 
 

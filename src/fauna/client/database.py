@@ -273,6 +273,8 @@ def _select(sql: str) -> str:
     if not first or first[0].upper() not in ("SELECT", "WITH", "VALUES", "TABLE"):
         raise ProgrammingError(0, "as_of(…) is for SELECT statements")
     return sql
+
+
 def _must_be_faunadb(link: Link, what: str) -> None:
     version = str(next(iter(link.run("SELECT VERSION()").rows))[0])
     if "FaunaDB" not in version:
@@ -359,9 +361,7 @@ class Database(_Queries):
 
     # ── what was ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-    def changes(
-        self, from_: str | datetime | None = None, tables: Iterable[str] = (), *, follow: bool = False
-    ) -> ChangeStream:
+    def changes(self, from_: str | datetime | None = None, tables: Iterable[str] = (), *, follow: bool = False) -> ChangeStream:
         """What has been committed, event by event, each a dict in Debezium's envelope with a `.position`.
 
         from_    where to begin: behind a position that an event had; at a block 'shard:height', or a time; 'start' or 'now'.

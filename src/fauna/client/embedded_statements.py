@@ -16,7 +16,7 @@ from fauna.link.placeholders import arrange, statement_of
 from fauna.link.stored_values import TYPE_CODES, Bound, Decode, bind, decoder
 from fauna.result import OUT_PARAMETERS, LocalInfile, Result
 from fauna.serving.blocking_calls import BlockingCalls
-from fauna.session.fastpath.autocommit_insert import insert_again, cached_insert
+from fauna.session.fastpath.autocommit_insert import cached_insert, insert_again
 from fauna.session.fastpath.embedded_select import CachedSelect, cached_select, select_again
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.session import Session
@@ -240,9 +240,7 @@ def _printed(rows: Iterator[Row], printers: list[Callable[[Any], Any]]) -> Itera
         yield tuple([None if value is None else text(value) for value, text in zip(row, printers, strict=True)])
 
 
-def _reading(
-    rows: Iterator[tuple[Any, ...]], close: Callable[[], None], fail: Callable[[], None]
-) -> Iterator[tuple[Any, ...]]:
+def _reading(rows: Iterator[tuple[Any, ...]], close: Callable[[], None], fail: Callable[[], None]) -> Iterator[tuple[Any, ...]]:
     """`rows`, with the session's errors as ours, and `close` called when they end; before it `fail` when they end in an error."""
     try:
         yield from rows

@@ -81,5 +81,3 @@ def _is_one_group(text: str) -> bool:
         if depth == 0:
             return position == len(text) - 1
     return False
-
-

@@ -1,8 +1,8 @@
 """A bounded pool of connections, for programs with several threads.
 
-    pool = database.pool(uri="mysql://shop:secret@node1:3306,node2:3306/shop", size=10)
-    with pool.connection() as db:
-        db.query("SELECT 1")
+pool = database.pool(uri="mysql://shop:secret@node1:3306,node2:3306/shop", size=10)
+with pool.connection() as db:
+    db.query("SELECT 1")
 """
 
 from __future__ import annotations

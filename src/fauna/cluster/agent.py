@@ -56,9 +56,15 @@ class Agent:
         self._heartbeat = Heartbeat(coordinator, node.name)
         self._observer = Observer(node, server, self._watcher, self.promises, self._heartbeat.lives)
         self.leader_lease = LeaderLease(
-            coordinator, node.name, fence_state.extend, lambda epoch: _all_confirm(peers, self._observer.others(), epoch), self.shut
+            coordinator,
+            node.name,
+            fence_state.extend,
+            lambda epoch: _all_confirm(peers, self._observer.others(), epoch),
+            self.shut,
         )
-        self.handlers = PeerHandlers(server, fence_state, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop)
+        self.handlers = PeerHandlers(
+            server, fence_state, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop
+        )
         self._stopping = False
         self._failed: tuple[Action | None, str] = None, ""  # the last step, and why
 

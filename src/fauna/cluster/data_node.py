@@ -22,7 +22,7 @@ from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.proxy.kill import end_statement
 from fauna.cluster.proxy.listener import Proxy
-from fauna.cluster.tls import server_context, client_context
+from fauna.cluster.tls import client_context, server_context
 from fauna.cluster.topology import Member
 from fauna.coordinator.protocol import Coordinator
 
@@ -65,12 +65,16 @@ class DataNode:
         server = Server(place)
         member = Member(f"{options.host}:{options.port}", f"{options.host}:{options.server_port}", options.reader)
         peers = Peers(options.name, client_context(options.certificates))
-        self.agent = Agent(Node(options.name, member, options.failovers_max, node_identity), server, coordinator, fence_state, peers)
+        self.agent = Agent(
+            Node(options.name, member, options.failovers_max, node_identity), server, coordinator, fence_state, peers
+        )
         self._options = options
         self._identity = node_identity
         self._threads = ThreadPoolExecutor(_THREADS, "proxy")
         kill = partial(end_statement, server.sql)
-        self._proxy = Proxy(fence_state, self.agent.handlers, self.agent.handlers.copy, kill, lambda: server.process.socket, self._threads)
+        self._proxy = Proxy(
+            fence_state, self.agent.handlers, self.agent.handlers.copy, kill, lambda: server.process.socket, self._threads
+        )
         self._tls = server_context(options.certificates)
         self._loop = uvloop.new_event_loop()
 

@@ -31,9 +31,7 @@ class NodeIdentity:
             write_private(file, json.dumps({"name": name}).encode())
         known = json.loads(file.read_bytes())
         if known["name"] != name:  # its server would acknowledge what is counted as another's
-            raise StartError(
-                f"{directory} is the directory of node '{known['name']}', not of '{name}'", "each node has its own"
-            )
+            raise StartError(f"{directory} is the directory of node '{known['name']}', not of '{name}'", "each node has its own")
         self.cluster: str = known.get("cluster", "")
         self._lock = open(directory / _LOCK, "ab")
         try:

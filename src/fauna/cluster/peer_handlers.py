@@ -99,10 +99,13 @@ class PeerHandlers:
         if "status" in question:
             return self.status()
         node = str(question["node"])
-        answer = {"confirm": self._confirm, "fence": self._fence, "follow": self._follow, "remove": self._remove,
-                  "restart": self._restart}.get(
-            question["ask"]
-        )
+        answer = {
+            "confirm": self._confirm,
+            "fence": self._fence,
+            "follow": self._follow,
+            "remove": self._remove,
+            "restart": self._restart,
+        }.get(question["ask"])
         if answer is None:
             raise Refused(
                 f"'{question['ask']}' is nothing that this agent knows: its FaunaDB is older or newer than that of '{node}'"
@@ -111,10 +114,19 @@ class PeerHandlers:
 
     def status(self) -> Reply:
         fence_state, process = self._fence_state, self._server.process
-        found: Reply = {"role": "primary" if fence_state.is_primary else "replica", "epoch": fence_state.epoch, "lag_ms": None, "pid": process.pid,
-                         "port": process.place.port, "gtid": "", "open": fence_state.open,
-                         "utc_us": time.time_ns() // 1000, "faunadb": VERSION, "mariadb": None,
-                         "free_bytes": self._server.free_bytes()}  # fmt: skip
+        found: Reply = {
+            "role": "primary" if fence_state.is_primary else "replica",
+            "epoch": fence_state.epoch,
+            "lag_ms": None,
+            "pid": process.pid,
+            "port": process.place.port,
+            "gtid": "",
+            "open": fence_state.open,
+            "utc_us": time.time_ns() // 1000,
+            "faunadb": VERSION,
+            "mariadb": None,
+            "free_bytes": self._server.free_bytes(),
+        }
         if process.running:
             try:
                 logged, applied = self._server.sql.positions()

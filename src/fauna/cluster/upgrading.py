@@ -9,7 +9,7 @@ from typing import Final
 
 from fauna.cluster.admin import group_of, switch_over
 from fauna.cluster.peer_client import Peers
-from fauna.cluster.status import NodeStatus, ClusterTarget
+from fauna.cluster.status import ClusterTarget, NodeStatus
 from fauna.cluster.tls import client_context
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError

@@ -39,13 +39,17 @@ class CoordinatorAddress:
 def coordinator_address(text: str) -> CoordinatorAddress:
     service, separator, rest = text.partition("://")
     if not separator or service not in _PORTS:
-        raise BadAddress(f"'{text}' is no coordinator's address: write zookeeper://host:port,host:port/name or etcd://host:port/name")
+        raise BadAddress(
+            f"'{text}' is no coordinator's address: write zookeeper://host:port,host:port/name or etcd://host:port/name"
+        )
     rest, _, options = rest.partition("?")
     login, _, rest = rest.rpartition("@")
     access, shown = access_of(login, options), f"{service}://{rest}"  # a password is in no message
     members, _, name = rest.partition("/")
     if not _NAME.fullmatch(name):
-        raise BadAddress(f"'{shown}' lacks the cluster's name: letters, digits, _ and - behind the last slash, as {service}://{members}/shop")
+        raise BadAddress(
+            f"'{shown}' lacks the cluster's name: letters, digits, _ and - behind the last slash, as {service}://{members}/shop"
+        )
     found = tuple(_member(shown, member, _PORTS[service]) for member in members.split(","))
     return CoordinatorAddress(service, found, name, access)
 

@@ -1,9 +1,9 @@
 """The coordinator on etcd 3.4 or later.
 
-    /NAME/values/…      values; a version is the key's mod_revision
-    /NAME/leases/…      who holds a lease: bound to a lease of etcd's, and gone with it
-    /NAME/epochs/…      each lease's last epoch, which stays
-    /NAME/decisions/…   decision records
+/NAME/values/…      values; a version is the key's mod_revision
+/NAME/leases/…      who holds a lease: bound to a lease of etcd's, and gone with it
+/NAME/epochs/…      each lease's last epoch, which stays
+/NAME/decisions/…   decision records
 """
 
 from __future__ import annotations

@@ -130,4 +130,3 @@ class LocalDecisions:
         if self._runner is not None:
             self._runner.join()
         self.write_waiting()
-

@@ -179,8 +179,10 @@ def _prepare_file(connection: apsw.Connection, path: Path) -> None:
         if not os.path.exists(f"{path}-wal"):  # there must be a log to sync
             connection.execute("REPLACE INTO coordinator_meta SELECT key, value FROM coordinator_meta")
     for table, what in local_rows.problems(connection):
-        raise StartError(f"'{path}' was changed by somebody else: {table}: {what}",
-                         "`faunadb verify` says more; restore the data directory from a backup")
+        raise StartError(
+            f"'{path}' was changed by somebody else: {table}: {what}",
+            "`faunadb verify` says more; restore the data directory from a backup",
+        )
 
 
 def _check_format(connection: apsw.Connection, path: Path) -> None:
@@ -191,12 +193,15 @@ def _check_format(connection: apsw.Connection, path: Path) -> None:
         connection.execute("UPDATE coordinator_meta SET value = ? WHERE key = 'format'", (local_rows.FORMAT,))
     elif version != local_rows.FORMAT:
         known = local_rows.FORMAT
-        raise StartError(f"'{path}' was written by a newer version of FaunaDB (format {version}; this one knows {known})",
-                         "install that version, or give another data directory")
+        raise StartError(
+            f"'{path}' was written by a newer version of FaunaDB (format {version}; this one knows {known})",
+            "install that version, or give another data directory",
+        )
 
 
 def _cannot_open(path: Path, raised: apsw.Error | UnicodeDecodeError) -> StartError:
     if isinstance(raised, (apsw.NotADBError, apsw.CorruptError, UnicodeDecodeError)):
-        return StartError(f"'{path}' is damaged or not a FaunaDB file: {raised}",
-                          "restore it from a backup; it has not been changed")
+        return StartError(
+            f"'{path}' is damaged or not a FaunaDB file: {raised}", "restore it from a backup; it has not been changed"
+        )
     return StartError(f"cannot open '{path}': {raised}", "make the directory and the files in it writable")

@@ -461,11 +461,13 @@ def _apply_renames(alteration: Alteration) -> None:
     if not names:
         return
     draft = alteration.draft
+
     def renamed(name: str) -> str:
         return names.get(name.lower(), name)
 
     draft.keys = [
-        key if key.previous is None
+        key
+        if key.previous is None
         else replace(key, parts=tuple(IndexPart(renamed(part.column), part.length, part.descending) for part in key.parts))
         for key in draft.keys
     ]
@@ -474,7 +476,8 @@ def _apply_renames(alteration: Alteration) -> None:
     ]
     draft.foreign_keys = [
         replace(key, ref_columns=tuple(renamed(name) for name in key.ref_columns))
-        if key.number and is_self_reference(alteration.old, key) else key
+        if key.number and is_self_reference(alteration.old, key)
+        else key
         for key in draft.foreign_keys
     ]
     context = alteration.work.context
@@ -570,7 +573,7 @@ def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
         return
     prefix = f"{relation.name}_ibfk_"
     own = tuple(
-        replace(key, name=f"{new.name}_ibfk_{key.name[len(prefix):]}") if key.name.startswith(prefix) else key
+        replace(key, name=f"{new.name}_ibfk_{key.name[len(prefix) :]}") if key.name.startswith(prefix) else key
         for key in relation.foreign_keys
     )
     if schema != relation.schema:

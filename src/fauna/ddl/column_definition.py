@@ -35,9 +35,7 @@ def define_type(name: ast.TypeName, column: str, table_collation: str, context: 
 # ── columns ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def define_column(
-    definition: ast.ColumnDef, number: int, table_collation: str, context: DdlContext, notes: Notes
-) -> Column:
+def define_column(definition: ast.ColumnDef, number: int, table_collation: str, context: DdlContext, notes: Notes) -> Column:
     """The column that a definition asks for.  What depends on other columns (keys, expressions) is checked later."""
     check_column_name(definition.name)
     if definition.secret.startswith("ENCRYPTED"):
@@ -55,9 +53,16 @@ def define_column(
     if auto_increment and definition.nullable is None:
         nullable = False
     column = Column(
-        definition.name, number, sql_type, nullable, auto_increment=auto_increment, comment=definition.comment[:COMMENT_MAX],
-        invisible=definition.invisible, declared_json=definition.type.name == "JSON",
-        declared=definition.type.name.lower() if definition.type.name in DECLARED else "", secret=definition.secret,
+        definition.name,
+        number,
+        sql_type,
+        nullable,
+        auto_increment=auto_increment,
+        comment=definition.comment[:COMMENT_MAX],
+        invisible=definition.invisible,
+        declared_json=definition.type.name == "JSON",
+        declared=definition.type.name.lower() if definition.type.name in DECLARED else "",
+        secret=definition.secret,
     )
     if column.is_hashed:
         column = hashed_columns.with_room(column, notes)
@@ -142,5 +147,3 @@ def is_constant(expr: ast.Expr) -> bool:
 
 def _is_null(expr: ast.Expr) -> bool:
     return isinstance(expr, ast.Literal) and expr.kind is ast.LiteralKind.NULL
-
-

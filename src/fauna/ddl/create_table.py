@@ -98,8 +98,17 @@ def like(work: DdlWork, model: Table, schema: str, name: str, *, temporary: bool
         replace(index, physical=f"i{number}_{at}" if index.physical else "") for at, index in enumerate(model.indexes, 1)
     )
     return replace(
-        model, schema=schema, name=name, id=number, indexes=indexes, foreign_keys=(), temporary=temporary,
-        created=work.context.now_utc[:19], origin=0, row_security=RowSecurity(), triggers=(),
+        model,
+        schema=schema,
+        name=name,
+        id=number,
+        indexes=indexes,
+        foreign_keys=(),
+        temporary=temporary,
+        created=work.context.now_utc[:19],
+        origin=0,
+        row_security=RowSecurity(),
+        triggers=(),
     )
 
 
@@ -108,8 +117,14 @@ def _defined(work: DdlWork, statement: ast.CreateTable, schema: str) -> tuple[Ta
     options = statement.options
     collation = resolve(options.charset, options.collation, database.collation)
     base = Table(
-        schema, statement.table.name, 0, (), collation=collation, temporary=statement.temporary,
-        created=work.context.now_utc[:19], engine=statement.temporary and work.context.temporary_engine or work.context.engine,
+        schema,
+        statement.table.name,
+        0,
+        (),
+        collation=collation,
+        temporary=statement.temporary,
+        created=work.context.now_utc[:19],
+        engine=statement.temporary and work.context.temporary_engine or work.context.engine,
     )
     draft = Draft(with_options(base, options))
     add_elements(work, draft, statement.elements)
@@ -223,7 +238,10 @@ def _add_selected(work: DdlWork, draft: Draft, statement: ast.CreateTable) -> No
     draft.columns = columns
     target = ast.TableName(statement.table.name, draft.table.schema)
     work.fill = ast.Insert(
-        target, tuple(names), query=statement.query, replace=statement.query_duplicates == "REPLACE",
+        target,
+        tuple(names),
+        query=statement.query,
+        replace=statement.query_duplicates == "REPLACE",
         ignore=statement.query_duplicates == "IGNORE",
     )
 
@@ -288,5 +306,3 @@ def selected_column(name: str, number: int, sql_type: SqlType, nullable: bool, f
     if nullable:
         return Column(name, number, sql_type, True, has_default=True, default_text="NULL", declared=declared)
     return Column(name, number, sql_type, False, declared=declared)
-
-

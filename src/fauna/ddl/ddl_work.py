@@ -130,7 +130,15 @@ class DdlWork:
         drops, makes = foreign_keys.trigger_changes(self.before, catalog)
         gone, made = partitions.changes(self.before, catalog, self.context)
         return DdlPlan(
-            catalog, (*drops, *gone, *self.script, *makes, *made, *self.late_script), tuple(self.notes.items), self.fill,
-            self.temporaries, self.commits or self._lasts, self.database, self.affected_rows, self.count_rows, self.hashes,
+            catalog,
+            (*drops, *gone, *self.script, *makes, *made, *self.late_script),
+            tuple(self.notes.items),
+            self.fill,
+            self.temporaries,
+            self.commits or self._lasts,
+            self.database,
+            self.affected_rows,
+            self.count_rows,
+            self.hashes,
             self.ordered_copy,
         )

@@ -228,8 +228,9 @@ def _indexes(table: Table, resolved: list[Key], words: Callable[[], Rules]) -> t
     by_rowid = bare.rowid_column is not None
     prefix = f"i{table.id}_"
     used = [
-        int(key.previous.physical[len(prefix):])
-        for key in resolved if key.previous is not None and key.previous.physical.startswith(prefix)
+        int(key.previous.physical[len(prefix) :])
+        for key in resolved
+        if key.previous is not None and key.previous.physical.startswith(prefix)
     ]
     number = max(used, default=0)
     indexes = []

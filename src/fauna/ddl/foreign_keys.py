@@ -24,8 +24,13 @@ def define_foreign_key(definition: ast.ForeignKeyDef, schema: str) -> ForeignKey
     if len(reference.columns) != len(definition.columns) and reference.columns:
         raise error("WRONG_FK_DEF", name or "foreign key without name", "Key reference and table reference don't match")
     return ForeignKey(
-        name, definition.columns, reference.table.schema or schema, reference.table.name, reference.columns,
-        _action(reference.on_delete), _action(reference.on_update),
+        name,
+        definition.columns,
+        reference.table.schema or schema,
+        reference.table.name,
+        reference.columns,
+        _action(reference.on_delete),
+        _action(reference.on_update),
     )
 
 
@@ -44,7 +49,7 @@ def name_foreign_keys(keys: Sequence[ForeignKey], table: str, existing: Iterable
     existing  the table's keys before the statement, dropped ones included: a new number marks a key whose rows need checking"""
     taken = list(existing)
     prefix = f"{table}_ibfk_"
-    used = [int(key.name[len(prefix):]) for key in taken if key.name.startswith(prefix) and key.name[len(prefix):].isdigit()]
+    used = [int(key.name[len(prefix) :]) for key in taken if key.name.startswith(prefix) and key.name[len(prefix) :].isdigit()]
     next_name = max(used, default=0) + 1
     number = max((key.number for key in taken), default=0) + 1
     named = []
@@ -111,7 +116,8 @@ def has_index_on(table: Table, columns: Sequence[str], without: str | None = Non
     """Whether an index (other than `without`) begins with these columns, whole, in any order."""
     wanted = sorted(column.lower() for column in columns)
     return any(
-        index.name != without and index.kind in ("PRIMARY", "UNIQUE", "INDEX")
+        index.name != without
+        and index.kind in ("PRIMARY", "UNIQUE", "INDEX")
         and sorted(part.column.lower() for part in index.parts[: len(columns)] if part.length is None) == wanted
         for index in table.indexes
     )
@@ -133,10 +139,13 @@ def rename_in_references(
     for child in {child.id: child for child, _ in catalog.references_to(*old)}.values():
         keys = tuple(
             replace(
-                key, ref_schema=new[0], ref_table=new[1],
+                key,
+                ref_schema=new[0],
+                ref_table=new[1],
                 ref_columns=tuple(columns.get(name.lower(), name) for name in key.ref_columns),
             )
-            if (key.ref_schema, key.ref_table) == old else key
+            if (key.ref_schema, key.ref_table) == old
+            else key
             for key in child.foreign_keys
         )
         catalog = catalog.with_relation(replace(child, foreign_keys=keys))

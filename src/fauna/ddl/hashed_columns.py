@@ -31,9 +31,7 @@ def with_room(column: Column, notes: Notes) -> Column:
     return replace(column, sql_type=sql_type.with_(length=LENGTH_MAX))
 
 
-def check(
-    columns: Mapping[str, Column], key_columns: Iterable[str], checks: Sequence[Check], context: DdlContext
-) -> None:
+def check(columns: Mapping[str, Column], key_columns: Iterable[str], checks: Sequence[Check], context: DdlContext) -> None:
     """Error 1235 for what would work on the hashes as if they were the texts.  columns: by lower-case name."""
     hashed = {name for name, column in columns.items() if column.is_hashed}
     if not hashed:
@@ -66,5 +64,3 @@ def note_passwords(columns: Sequence[Column], notes: Notes) -> None:
     for column in columns:
         if not column.secret and column.name.lower() in _PASSWORD_NAMES and column.sql_type.kind in _TYPES:
             notes.add("PLAIN_PASSWORD", column.name)
-
-

@@ -45,10 +45,21 @@ def create_routine(work: DdlWork, statement: ast.CreateProcedure) -> None:
         return
     asked = statement.characteristics
     procedure = Procedure(
-        database.name, name, tuple(_parameter(work, database, each) for each in statement.parameters), statement.text,
-        in_order(work.context.sql_mode), asked.security, asked.comment, "@".join(work.context.user), work.context.now_utc[:19],
-        statement.parameter_list, asked.deterministic, asked.data_access, work.context.character_set_client,
-        work.context.collation_connection, database.collation,
+        database.name,
+        name,
+        tuple(_parameter(work, database, each) for each in statement.parameters),
+        statement.text,
+        in_order(work.context.sql_mode),
+        asked.security,
+        asked.comment,
+        "@".join(work.context.user),
+        work.context.now_utc[:19],
+        statement.parameter_list,
+        asked.deterministic,
+        asked.data_access,
+        work.context.character_set_client,
+        work.context.collation_connection,
+        database.collation,
         _parameter(work, database, statement.returns) if statement.returns is not None else None,
     )
     _put(work, database, kind, {**existing, name.lower(): procedure})

@@ -56,9 +56,7 @@ def _settled(query: ast.Query, select_columns: SelectColumns) -> ast.Query:
     sources = _sources(query.source)
     if sources is None:
         return query
-    known = {
-        alias: [name for name, *_ in select_columns(_star_of(query, alias))] for alias in sources
-    }
+    known = {alias: [name for name, *_ in select_columns(_star_of(query, alias))] for alias in sources}
     merged = _merges(query.source)
     items: list[ast.SelectItem] = []
     for item in query.items:
@@ -101,7 +99,8 @@ def _items(item: ast.SelectItem, known: dict[str, list[str]]) -> list[ast.Select
     wanted = item.expr.parts[-1].lower() if item.expr.parts else None
     return [
         ast.SelectItem(ast.Name((alias, name)), name, name)
-        for alias, names in known.items() if wanted is None or alias.lower() == wanted
+        for alias, names in known.items()
+        if wanted is None or alias.lower() == wanted
         for name in names
     ]
 
@@ -135,8 +134,7 @@ def _qualified(query: ast.Select, known: dict[str, list[str]], aliases: set[str]
         return replace(ref, left=in_source(ref.left), right=in_source(ref.right), on=on)
 
     items = tuple(
-        item if isinstance(item.expr, ast.Star)
-        else ast.SelectItem(in_expr(item.expr), item.alias or item.text, item.text)  # type: ignore[arg-type]
+        item if isinstance(item.expr, ast.Star) else ast.SelectItem(in_expr(item.expr), item.alias or item.text, item.text)  # type: ignore[arg-type]
         for item in query.items
     )
     where = in_expr(query.where) if query.where is not None else None

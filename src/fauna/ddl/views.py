@@ -55,9 +55,18 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
         raise error("VIEW_NONUPD_CHECK", schema, name)
     work.put(
         View(
-            schema, name, text, () if named is not None else statement.columns,
-            statement.check_option, statement.algorithm, statement.security, "@".join(work.context.user), columns,
-            updatable, work.context.character_set_client, work.context.collation_connection,
+            schema,
+            name,
+            text,
+            () if named is not None else statement.columns,
+            statement.check_option,
+            statement.algorithm,
+            statement.security,
+            "@".join(work.context.user),
+            columns,
+            updatable,
+            work.context.character_set_client,
+            work.context.collation_connection,
         )
     )
 

@@ -1,10 +1,10 @@
 """SQLAlchemy's dialect `faunadb`.
 
-    create_engine("faunadb:///./data")                      # embedded, in the directory ./data; ////srv/data is /srv/data
-    create_engine("faunadb:///./data?database=shop")        # without it the database is called `main`
-    create_engine("faunadb:///:memory:")                    # in memory, until the engine is disposed of
-    create_engine("faunadb://root:secret@127.0.0.1/shop")   # a server
-    create_async_engine(…)                                  # the same URLs
+create_engine("faunadb:///./data")                      # embedded, in the directory ./data; ////srv/data is /srv/data
+create_engine("faunadb:///./data?database=shop")        # without it the database is called `main`
+create_engine("faunadb:///:memory:")                    # in memory, until the engine is disposed of
+create_engine("faunadb://root:secret@127.0.0.1/shop")   # a server
+create_async_engine(…)                                  # the same URLs
 """
 
 from __future__ import annotations

@@ -126,7 +126,10 @@ def shard_opener(
     commit; foundation: what commits rest on."""
     native.turn(settings.native)
     return partial(
-        SqliteShard, directory, callbacks=Callbacks(configure, equal_key, offer_collations), settings=engine_settings(settings),
+        SqliteShard,
+        directory,
+        callbacks=Callbacks(configure, equal_key, offer_collations),
+        settings=engine_settings(settings),
         node=InstanceParts(WaitGraph(), clock, grown, foundation),
     )
 

@@ -550,9 +550,7 @@ def number_of(value: Stored) -> int:
     return from_unsigned(value) if isinstance(value, bytes) else int(value or 0) & UINT64_MAX
 
 
-def insert(
-    run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args, make: type[Inserter] = Inserter
-) -> Counts:
+def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args, make: type[Inserter] = Inserter) -> Counts:
     """Insert the rows of `plans`, which differ only in the shape of their rows; `tail` are the arguments of the rest of the
     statement (ON DUPLICATE KEY UPDATE, a SELECT).  make: of an inserter that does what such a plan asks for."""
     plan = plans[0][0]
@@ -592,5 +590,3 @@ def _count(plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> int:
             return 0
         total += len(plan.rows) * len(args)
     return total
-
-

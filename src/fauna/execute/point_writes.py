@@ -141,9 +141,7 @@ def _writer(run: RowRun, point: PointWrite, rowid: int) -> Statements:
     return run.transaction.writer(point.shard_of((rowid,)) if point.shard_of is not None else SINGLE_SHARD)
 
 
-def _row(
-    run: RowRun, writer: Statements, point: PointWrite, rowid: int, params: Sequence[Stored]
-) -> Sequence[Row] | None:
+def _row(run: RowRun, writer: Statements, point: PointWrite, rowid: int, params: Sequence[Stored]) -> Sequence[Row] | None:
     found = writer.read_row(point.table, rowid, point.select.sql, params, inline=run.inline)
     run.must_be_current()  # from here on nobody changes the table's definition
     return found

@@ -139,9 +139,7 @@ class Applier:
             meta = first.read(store.LOAD_META)
             catalog = store.load(meta[0], first.read(store.LOAD_ENTRIES)) if meta else None
         blocks = [block for group in groups for block in group]
-        applied = Applied(
-            groups[-1][0].time_us, len(blocks), sum([block.changes_count for block in blocks]), catalog, changed
-        )
+        applied = Applied(groups[-1][0].time_us, len(blocks), sum([block.changes_count for block in blocks]), catalog, changed)
         gate = self._gate()
         with gate.commit() if gate is not None else nullcontext():
             waiting = list(applying.values())

@@ -1,8 +1,8 @@
 """Following: a thread that asks the source for blocks and applies them, as long as the server runs.
 
-    connecting   the source does not answer; it is asked again, after a while that grows
-    following    what there is has been applied, or is being applied
-    stopped      a block does not fit, or the source has other chains: nothing is applied any more, and reads go on
+connecting   the source does not answer; it is asked again, after a while that grows
+following    what there is has been applied, or is being applied
+stopped      a block does not fit, or the source has other chains: nothing is applied any more, and reads go on
 """
 
 from __future__ import annotations

@@ -20,7 +20,12 @@ if TYPE_CHECKING:
 
 
 def follow(
-    address: Address, server_id: str, storage: Storage, past: Past, accounts: Accounts, auto_increments: AutoIncrement,
+    address: Address,
+    server_id: str,
+    storage: Storage,
+    past: Past,
+    accounts: Accounts,
+    auto_increments: AutoIncrement,
     secrets: ColumnSecrets,
 ) -> Follower:
     """Apply what the server at `address` commits, from now on.  server_id: of this one, which is not to follow itself."""

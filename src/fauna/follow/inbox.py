@@ -67,7 +67,7 @@ class Inbox:
             ) from None
 
     def get(self, key: str) -> str:
-        """"" when it is not known."""
+        """ "" when it is not known."""
         for (value,) in self._connection.execute("SELECT value FROM fauna_source WHERE key = ?", (key,)):
             return str(value)
         return ""
@@ -99,9 +99,7 @@ class Inbox:
             self._connection.execute("DELETE FROM fauna_inbox_parts")
 
     def put_part(self, shard: int, height: int, part: int, payload: bytes) -> None:
-        self._connection.execute(
-            "INSERT OR REPLACE INTO fauna_inbox_parts VALUES (?, ?, ?, ?)", (shard, height, part, payload)
-        )
+        self._connection.execute("INSERT OR REPLACE INTO fauna_inbox_parts VALUES (?, ?, ?, ?)", (shard, height, part, payload))
 
     def parts(self, shard: int, height: int) -> Iterator[bytes]:
         sql = "SELECT payload FROM fauna_inbox_parts WHERE shard = ? AND height = ? ORDER BY part"

@@ -103,9 +103,7 @@ def _connect(address: Address, *, must_answer: bool) -> Source | None:
         return None
 
 
-def prepare(
-    directory: DataDirectory, settings: Settings, address: Address, source: Source | None, heads: Heads | None
-) -> None:
+def prepare(directory: DataDirectory, settings: Settings, address: Address, source: Source | None, heads: Heads | None) -> None:
     """Have all shards of one moment in the directory, which nobody reads yet: that of a copy, or of the last batch."""
     clock = HybridClock()
     new = not is_follower(directory.path)
@@ -199,4 +197,3 @@ def promote(settings: Settings) -> None:
         remove_database(directory / FILE)
     finally:
         opened.close()
-

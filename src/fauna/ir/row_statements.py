@@ -13,6 +13,7 @@ from fauna.ir.expressions import SessionValue, Typed
 
 Referring = tuple[tuple[Table, Column], ...]
 
+
 @dataclass(frozen=True, slots=True)
 class Insert:
     """Values for `columns`; numbered: then the hidden row id.  returning: what is given of the row."""

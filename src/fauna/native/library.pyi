@@ -25,16 +25,13 @@ def register_is_new(connection: apsw.Connection, /) -> None: ...
 def register_function(
     connection: apsw.Connection, name: str, python: Callable[..., Any], collation_of: Callable[[str], Collation], /
 ) -> None: ...
-
 def register_conversions(connection: apsw.Connection, python: Callable[..., Any], bits: bytes, /) -> None: ...
-
 def changes_of(
     images: list[Any], readers: dict[str, str | None], names: dict[str, bytes], /
 ) -> tuple[bytes, list[bytes]] | None: ...
 def header(
     shard: int, height: int, previous: bytes, root: bytes, changes: int, time_us: int, name: bytes, user: str, schema: int, /
 ) -> bytes: ...
-
 def calls_openssl(asked: bool, /) -> bool: ...
 def past_rows(data: bytes, position: int, /) -> int: ...
 
@@ -43,9 +40,20 @@ class RowWriter:
 
     def __init__(self, connection: apsw.Connection, syncs: Any = None, /) -> None: ...
     def commit(
-        self, changes: list[Any], readers: dict[str, str | None], names: dict[str, bytes], insert_block: str,
-        pack: Callable[[bytes], bytes], shard: int, height: int, previous: bytes, time_us: int,
-        name: tuple[bytes, str, tuple[str, int]] | None, user: str, schema: int, /
+        self,
+        changes: list[Any],
+        readers: dict[str, str | None],
+        names: dict[str, bytes],
+        insert_block: str,
+        pack: Callable[[bytes], bytes],
+        shard: int,
+        height: int,
+        previous: bytes,
+        time_us: int,
+        name: tuple[bytes, str, tuple[str, int]] | None,
+        user: str,
+        schema: int,
+        /,
     ) -> bytes | None: ...
     def run(self, sql: str, parameters: Sequence[Any], /) -> bool: ...
     def read(self, sql: str, parameters: Sequence[Any], /) -> list[tuple[Any, ...]] | None: ...
@@ -65,7 +73,14 @@ class Query:
         self, arguments: Sequence[Any], format: Format, sequence: int, rows_max: int, bytes_max: int, sort: Sort | None
     ) -> bytes | None: ...
     def answer(
-        self, packet: bytes, codes: bytes, types: bytes, format: Format, sequence: int, rows_max: int, bytes_max: int,
+        self,
+        packet: bytes,
+        codes: bytes,
+        types: bytes,
+        format: Format,
+        sequence: int,
+        rows_max: int,
+        bytes_max: int,
         sort: Sort | None,
     ) -> bytes | None: ...
     def start(self, arguments: Sequence[Any], /) -> bool: ...
@@ -93,9 +108,13 @@ class ReaderThread:
 
     def __init__(self, connection: apsw.Connection, commits: Any, steps: int, /) -> None: ...
     def offload_socket(
-        self, socket: tuple[int, TlsRecords | None, Notifier, int], generations: tuple[tuple[Any, int], ...],
+        self,
+        socket: tuple[int, TlsRecords | None, Notifier, int],
+        generations: tuple[tuple[Any, int], ...],
         reads: tuple[tuple[int, bytes, str, bytes, bytes, Format, int, Sort | None, bytes, bytes], ...],
-        rows_max: int, bytes_max: int, /
+        rows_max: int,
+        bytes_max: int,
+        /,
     ) -> ReadOffload | None: ...
     def offloads(self) -> int: ...
     def answered(self) -> tuple[int, int]: ...
@@ -117,9 +136,16 @@ class RelayOffload:
 
 class RelayThread:
     def offload_socket(
-        self, socket: tuple[int, TlsRecords | None, Notifier, int], generations: tuple[tuple[Any, int], ...], server: int,
-        tls: TlsRecords | None, deprecate_eof: bool, status: int, warnings: int,
-        statements: tuple[tuple[int, int, bytes, bytes, bool], ...], /
+        self,
+        socket: tuple[int, TlsRecords | None, Notifier, int],
+        generations: tuple[tuple[Any, int], ...],
+        server: int,
+        tls: TlsRecords | None,
+        deprecate_eof: bool,
+        status: int,
+        warnings: int,
+        statements: tuple[tuple[int, int, bytes, bytes, bool], ...],
+        /,
     ) -> RelayOffload | None: ...
     def offloads(self) -> int: ...
     def written(self) -> int: ...
@@ -148,7 +174,11 @@ class Insert:
     def close(self) -> None: ...
 
 def read_lines(
-    stores: Stores, constants: tuple[Any, ...], text: str | bytes, position: int, separators: tuple[bytes, bytes, bytes, bytes],
+    stores: Stores,
+    constants: tuple[Any, ...],
+    text: str | bytes,
+    position: int,
+    separators: tuple[bytes, bytes, bytes, bytes],
     rows_max: int,
 ) -> tuple[list[tuple[Any, ...]], int]: ...
 
@@ -159,6 +189,7 @@ class ChangeCapture:
     def note(self, update: Any) -> None: ...
     def begin(self, table: str, name: bytes) -> None: ...
     def end(self, kept: bool) -> None: ...
+
 class ReadTransaction:
     def __init__(self, connection: apsw.Connection) -> None: ...
     def begin(self) -> bool: ...

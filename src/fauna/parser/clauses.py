@@ -87,13 +87,11 @@ def _limit_value(p: Stream) -> Expr:
     return value
 
 
-
 def unsupported_statement(p: Stream, what: str) -> Unsupported:
     """Skip the rest of the statement."""
     while p.token.kind != "end" and not (p.in_body and p.token.key == ";"):
         p.advance()
     return Unsupported(what)
-
 
 
 def account(p: Stream) -> tuple[str, str]:

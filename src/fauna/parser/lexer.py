@@ -30,7 +30,9 @@ _OURS: Final = re.compile(
     rf"/\*!{PLACEMENT_VERSION}\s+(?:BROADCAST|SINGLE|SYSTEM_VERSIONING_RETENTION\s*=\s*'[\w ]*'"
     r"|HASHED|ENCRYPTED(?:\s+DETERMINISTIC)?|(?:ENABLE|FORCE)\s+ROW\s+LEVEL\s+SECURITY|POLICY\s(?s:.*?)"
     r"|(?:,\s*DECRYPT(?:\s*\([^)]*\))?)+|OR\s+\w+\s+USING\s+'(?:[^'\\]|\\.)*'"
-    r"|(?:PASSWORD|PASSWORD_LOCK_TIME|FAILED_LOGIN_ATTEMPTS|ATTRIBUTE)\s(?:[\w ]|'(?:[^'\\]|\\.)*')*)\s*\*/", re.IGNORECASE)
+    r"|(?:PASSWORD|PASSWORD_LOCK_TIME|FAILED_LOGIN_ATTEMPTS|ATTRIBUTE)\s(?:[\w ]|'(?:[^'\\]|\\.)*')*)\s*\*/",
+    re.IGNORECASE,
+)
 
 # Token kinds.
 WORD: Final = "word"  # unquoted identifier or keyword; key is its upper case

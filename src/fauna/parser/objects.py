@@ -135,7 +135,18 @@ def _create_view(p: Stream, or_replace: bool, alter: bool) -> Statement:
         check = "LOCAL" if p.accept_any("CASCADED", "LOCAL") == "LOCAL" else "CASCADED"
         p.expect_words("CHECK", "OPTION")
     return CreateView(
-        view, columns, body, text, or_replace, if_not_exists, alter, check, algorithm, security, definer, keeps_algorithm,
+        view,
+        columns,
+        body,
+        text,
+        or_replace,
+        if_not_exists,
+        alter,
+        check,
+        algorithm,
+        security,
+        definer,
+        keeps_algorithm,
         keeps_security,
     )
 

@@ -136,7 +136,6 @@ _STATEMENTS: Final[dict[str, Callable[[Stream], Statement]]] = {
 
 _UNSUPPORTED: Final = {
     "HANDLER": "HANDLER",
-
     "CHANGE": "CHANGE MASTER",
     "PURGE": "PURGE",
     "STOP": "STOP SLAVE",

@@ -28,9 +28,7 @@ def accesses(rules: Sequence[AccessRule]) -> Callable[[Sequence[Stored], Supply]
     if not any(r.low is not None or r.high is not None for r in rules):
         fixed = [TableAccess(r.table) for r in rules]
         return lambda args, supply: fixed
-    makers = [
-        (r.table, value_of(r.low) if r.low else None, value_of(r.high) if r.high else None, r.low == r.high) for r in rules
-    ]
+    makers = [(r.table, value_of(r.low) if r.low else None, value_of(r.high) if r.high else None, r.low == r.high) for r in rules]
 
     def build(args: Sequence[Stored], supply: Supply) -> list[TableAccess]:
         out = []

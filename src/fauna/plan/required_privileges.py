@@ -38,9 +38,17 @@ class RequiredPrivileges:
     """
 
     def __init__(
-        self, tables: tuple[RequiredPrivilege, ...], views: tuple[ViewPrivileges, ...], columns: tuple[RequiredPrivilege, ...], *, hashes: bool = False,
-        calls: bool = False, copies: tuple[tuple[RequiredPrivilege, RequiredPrivilege], ...] = (), outputs: tuple[RequiredPrivilege, ...] = (), assigns: bool = False,
-    ) -> None:  # fmt: skip
+        self,
+        tables: tuple[RequiredPrivilege, ...],
+        views: tuple[ViewPrivileges, ...],
+        columns: tuple[RequiredPrivilege, ...],
+        *,
+        hashes: bool = False,
+        calls: bool = False,
+        copies: tuple[tuple[RequiredPrivilege, RequiredPrivilege], ...] = (),
+        outputs: tuple[RequiredPrivilege, ...] = (),
+        assigns: bool = False,
+    ) -> None:
         self.tables = tables
         self.views = views
         self.columns = columns

@@ -158,4 +158,3 @@ def _chunks(rowids: Sequence[int] | set[int]) -> Iterator[list[int]]:
     left = iter(rowids)
     while chunk := list(islice(left, _ROWS)):
         yield chunk
-

@@ -1,8 +1,8 @@
 """What a reshard is to come to: how many shards, and whose each slot is.  Pure.
 
-    >>> goal = add(SlotMap.even(2), 2)
-    >>> [len(goal.left(SlotMap.even(2).grown(4))[move]) for move in ((0, 2), (1, 3))]
-    [4096, 4096]
+>>> goal = add(SlotMap.even(2), 2)
+>>> [len(goal.left(SlotMap.even(2).grown(4))[move]) for move in ((0, 2), (1, 3))]
+[4096, 4096]
 """
 
 from __future__ import annotations

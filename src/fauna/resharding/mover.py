@@ -321,7 +321,12 @@ class Mover:
 
 
 def _move_rows(
-    transaction: DistributedTransaction, moving: _Move, keys: Sequence[SpreadKey], table: Table, move: RowsMove, rowids: Sequence[int]
+    transaction: DistributedTransaction,
+    moving: _Move,
+    keys: Sequence[SpreadKey],
+    table: Table,
+    move: RowsMove,
+    rowids: Sequence[int],
 ) -> int:
     here, there = transaction.writer(moving.source), transaction.writer(moving.target)
     asked = json.dumps(rowids)

@@ -234,7 +234,13 @@ def _must_go_there(body: ast.Statement) -> None:
                     must_be_the_clients(item.name)
         elif isinstance(statement, (ast.QueryStatement, ast.Do)) and not Used(statement).asks_for_client:
             continue
-        elif route_of(statement, "").way not in (RouteKind.BACKEND, RouteKind.LAST, RouteKind.LISTS, RouteKind.SET, RouteKind.NAMED):
+        elif route_of(statement, "").way not in (
+            RouteKind.BACKEND,
+            RouteKind.LAST,
+            RouteKind.LISTS,
+            RouteKind.SET,
+            RouteKind.NAMED,
+        ):
             raise unsupported(f"{type(statement).__name__} in a procedure on a cluster")
 
 

@@ -117,7 +117,9 @@ def _template(text: str, flags: int) -> str | None:
 class _Offload:
     """An `result.offload.Offload`, with which the door comes back too."""
 
-    def __init__(self, offload: RelayOffload, statements: ClientStatements, offloaded: list[tuple[Relayed, Route]], adopt: Adopt) -> None:
+    def __init__(
+        self, offload: RelayOffload, statements: ClientStatements, offloaded: list[tuple[Relayed, Route]], adopt: Adopt
+    ) -> None:
         self._offload = offload
         self._statements = statements
         self._server = statements.server

@@ -147,8 +147,12 @@ class Permission:
     def _names_hashed(self, statement: ast.Statement) -> bool:
         """Whether it reads or writes a table with HASHED columns."""
         hashed, database = self._hashed(), self._session.database or ""
-        return bool(hashed) and isinstance(statement, OF_ROWS) and any(
-            isinstance(each, ast.TableName) and (each.schema or database, each.name) in hashed for each in walk(statement)
+        return (
+            bool(hashed)
+            and isinstance(statement, OF_ROWS)
+            and any(
+                isinstance(each, ast.TableName) and (each.schema or database, each.name) in hashed for each in walk(statement)
+            )
         )
 
     def _is_secured(self, statement: ast.Statement) -> bool:
@@ -183,7 +187,14 @@ class Permission:
         if isinstance(statement, ast.Explain):
             may_explain(session, self._bind(statement.statement).requirements)
         elif isinstance(statement, ast.SetForStatement):
-            must_hold(session, [requirement for item in statement.settings for requirement in required_to_set(item.name.lower(), of_server=False)])
+            must_hold(
+                session,
+                [
+                    requirement
+                    for item in statement.settings
+                    for requirement in required_to_set(item.name.lower(), of_server=False)
+                ],
+            )
             self._must_hold(statement.statement)
         elif isinstance(statement, CACHED):
             self._bind(statement)

@@ -69,7 +69,11 @@ class RelayThreads:
             thread.allow_until(self._until_s)
 
     def offload_socket(
-        self, socket: OffloadedSocket, generations: Sequence[native.GenerationCheck], backend: BackendConnection, statements: Sequence[Relayed]
+        self,
+        socket: OffloadedSocket,
+        generations: Sequence[native.GenerationCheck],
+        backend: BackendConnection,
+        statements: Sequence[Relayed],
     ) -> RelayOffload | None:
         """To the thread that has the fewest.  None: none takes it."""
         line = backend.quiet_line()

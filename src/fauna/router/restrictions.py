@@ -55,7 +55,10 @@ def check(session: Session, statement: ast.Statement, *, hashed: bool, in_routin
     elif isinstance(statement, ast.AdminTables) and statement.action == "CHECKSUM":
         tables = _tables(session, statement.tables)
         must_see_all(session, tables, "CHECKSUM TABLE")
-        must_hold(session, [RequiredPrivilege("SELECT", each.schema, each.name, tuple([c.name for c in each.columns])) for each in tables])
+        must_hold(
+            session,
+            [RequiredPrivilege("SELECT", each.schema, each.name, tuple([c.name for c in each.columns])) for each in tables],
+        )
     elif isinstance(statement, ast.Explain):
         _must_not_count_hidden_rows(session, statement)
     elif isinstance(statement, ast.CreateProcedure) and statement.kind == "FUNCTION":

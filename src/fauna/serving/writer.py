@@ -45,7 +45,9 @@ class SocketWriters:
     def of(self, transport: asyncio.Transport) -> SocketWriter:
         """For a transport whose bytes are those of its socket."""
         socket = transport.get_extra_info("socket") if self._sender is not None else None
-        socket_writer: SocketWriter = self._sender.socket_writer(transport, socket.fileno()) if socket is not None else _Direct(transport)
+        socket_writer: SocketWriter = (
+            self._sender.socket_writer(transport, socket.fileno()) if socket is not None else _Direct(transport)
+        )
         return socket_writer
 
     def close(self) -> None:

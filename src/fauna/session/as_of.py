@@ -54,5 +54,3 @@ def _time_text(value: Any) -> str | None:
 def as_of_shown(value: str, zone: str) -> str:
     """The variable as the session sees it."""
     return value if value == DEFAULT else timestamp_from_utc(value, zone, 6)
-
-

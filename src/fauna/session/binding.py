@@ -29,15 +29,16 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-def bind(
-    session: State, statement: ast.Statement, marker_types: tuple[SqlType, ...] = (), args: Sequence[Stored] = ()
-) -> Plan:
+def bind(session: State, statement: ast.Statement, marker_types: tuple[SqlType, ...] = (), args: Sequence[Stored] = ()) -> Plan:
     """A plan for a statement whose literals are constants, to be run with these arguments."""
     return planned(session, bind_context(session, SlotTypes(marker_types), args), statement)
 
 
 def planned(
-    session: State, context: BindContext, statement: ast.Statement, ask: Callable[[State, RequiredPrivileges], None] = must_hold_all
+    session: State,
+    context: BindContext,
+    statement: ast.Statement,
+    ask: Callable[[State, RequiredPrivileges], None] = must_hold_all,
 ) -> Plan:
     """The plan, if the session may run it.  Each run asks that again."""
     try:

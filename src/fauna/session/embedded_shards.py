@@ -148,9 +148,7 @@ class EmbeddedShards:
         if session.storage.gate is not None:
             transaction.writer(step.shard).branch.lock()
             session.must_be_current()
-        rows = transaction.writer(step.shard).lock_query(
-            statement.sql, params, reads, match=match, inline=inline, shared=shared
-        )
+        rows = transaction.writer(step.shard).lock_query(statement.sql, params, reads, match=match, inline=inline, shared=shared)
         return _kept(session, session.statement.past_states, rows)
 
     def lock(self, transaction: Transaction, step: WriteOnShards) -> None:
@@ -256,9 +254,7 @@ def _on_several(
     return _rows(session, step, args, partial(_query, statements, reads), locking=one_by_one)
 
 
-def _query(
-    statements: Callable[[int], Statements], reads: Sequence[TableAccess], shard: int, sql: str, params: Params
-) -> Rows:
+def _query(statements: Callable[[int], Statements], reads: Sequence[TableAccess], shard: int, sql: str, params: Params) -> Rows:
     return statements(shard).query(sql, params, reads, inline=False)
 
 

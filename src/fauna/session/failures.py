@@ -61,7 +61,9 @@ def failed(
     if isinstance(problem, SqlError):
         if problem.tables and session.security.granted_privileges is not None:
             granted_privileges = session.security.granted_privileges
-            problem = problem if all(sees_table(granted_privileges, *table) for table in problem.tables) else without_names(problem)
+            problem = (
+                problem if all(sees_table(granted_privileges, *table) for table in problem.tables) else without_names(problem)
+            )
         if problem.errno in STOPPED:
             problem = session.watch.stop_reason() or problem  # which may be that its time was up while it waited
         if problem.errno == _DEADLOCK and undoes:

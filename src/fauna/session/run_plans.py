@@ -144,9 +144,7 @@ def _with_known_hashes(session: State, plan: QueryPlan, args: Args) -> Result:
     return result
 
 
-def _past_query(
-    session: State, plan: QueryPlan, statement: ShardStatement, args: Args, sort: ShortSort | None
-) -> Result:
+def _past_query(session: State, plan: QueryPlan, statement: ShardStatement, args: Args, sort: ShortSort | None) -> Result:
     """What was is the same in every transaction."""
     session.transactions.must_open_tables()
     if not session.transactions.explicit:

@@ -130,7 +130,9 @@ class Session(State):
                 listed = plain_rows(self, text)
                 if listed is not None:
                     return self._run_listed(*listed)
-            normalized = normalize(text, scope.flags) if len(text) <= LONG_CHARACTERS else scanned(self, normalize, text, scope.flags)
+            normalized = (
+                normalize(text, scope.flags) if len(text) <= LONG_CHARACTERS else scanned(self, normalize, text, scope.flags)
+            )
             try:
                 plan = self.instance.plans.find(normalized.digest, scope.key, normalized) if normalized is not None else None
                 if normalized is not None and plan is not None:
@@ -351,7 +353,9 @@ class Session(State):
         """What `offload_socket` takes for texts like this one, which was answered with these columns, and their template."""
         return text_read(self, text, columns, query)
 
-    def offload_socket(self, reads: Sequence[tuple[FastPathSelect, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
+    def offload_socket(
+        self, reads: Sequence[tuple[FastPathSelect, OffloadedRead]], socket: OffloadedSocket
+    ) -> ReadOffload | None:
         """Have a reader thread answer these on the client's socket.  None: it stays with the loop."""
         return offload_socket(self, reads, socket)
 

@@ -206,7 +206,9 @@ class State:
             bool({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"} & modes),
             "ERROR_FOR_DIVISION_BY_ZERO" in modes,
             DateModes(
-                "NO_ZERO_DATE" in modes, "NO_ZERO_IN_DATE" in modes, "ALLOW_INVALID_DATES" in modes,
+                "NO_ZERO_DATE" in modes,
+                "NO_ZERO_IN_DATE" in modes,
+                "ALLOW_INVALID_DATES" in modes,
                 "TIME_ROUND_FRACTIONAL" in modes,
             ),  # fmt: skip
         )
@@ -295,8 +297,15 @@ class State:
             foreign_key_checks=values["foreign_key_checks"],
             limits=SizeLimits(values["group_concat_max_len"], values["max_allowed_packet"]),
             session=SessionCalls(
-                self.now, self.watch.stop_reason, lambda: not self.statement.inline, self.sequences, self.hashes,
-                self.security.may_decrypt, self.stored_function, self.bodies.variable, self._may_mask,
+                self.now,
+                self.watch.stop_reason,
+                lambda: not self.statement.inline,
+                self.sequences,
+                self.hashes,
+                self.security.may_decrypt,
+                self.stored_function,
+                self.bodies.variable,
+                self._may_mask,
             ),  # fmt: skip
         )
         context.warnings_max = values["max_error_count"]
@@ -390,9 +399,7 @@ class State:
         """What EXECUTE names, with bound parameters."""
         raise NotImplementedError
 
-    def plan_prepared(
-        self, statement: PreparedStatement, types: tuple[SqlType, ...], args: Sequence[Stored]
-    ) -> Plan:
+    def plan_prepared(self, statement: PreparedStatement, types: tuple[SqlType, ...], args: Sequence[Stored]) -> Plan:
         """The plan for parameters of these types, which may be kept."""
         raise NotImplementedError
 

@@ -18,6 +18,7 @@ from fauna.txn.history import Past
 if TYPE_CHECKING:
     from fauna.session.state import State
 
+
 class SessionPastReader:
     """What binding asks of the past, for a run with these arguments.  args: None when there are none yet (PREPARE): then every
     time is now, and nothing is waited for.  Implements `bind.times.PastReader`."""
@@ -114,9 +115,7 @@ def must_be_kept(session: State, states: Sequence[tuple[int, int]]) -> None:
         past.check_kept(table, us)
 
 
-def _times(
-    session: State, past: Past, moments: Sequence[Moment], args: Sequence[Stored]
-) -> list[int | None] | None:
+def _times(session: State, past: Past, moments: Sequence[Moment], args: Sequence[Stored]) -> list[int | None] | None:
     times = []
     for moment in moments:
         us = _time(session, moment, args)
@@ -158,4 +157,3 @@ def _time(session: State, moment: Moment, args: Sequence[Stored]) -> int | None:
             raise error("WRONG_TEMPORAL_LITERAL", "DATETIME", given)
         return None
     return microseconds(str(text), moment.zone)
-

@@ -30,7 +30,9 @@ class ChainedShard(Shard, Protocol):
     queue: WriteQueue
     starts: StartGate
 
-    def offload_socket(self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]) -> ReadOffload | None:
+    def offload_socket(
+        self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]
+    ) -> ReadOffload | None:
         """Have a thread answer these queries on a client's socket from the latest state, while all grounds hold.  None: no
         thread takes it.  From the loop's thread only."""
         ...

@@ -59,8 +59,9 @@ def _make(path: Path) -> None:
     except FileExistsError:
         raise StartError(f"'{path}' is not a directory", "give another data directory") from None
     except OSError as failed:
-        raise StartError(f"cannot create data directory '{path}': {failed.strerror}",
-                         "create it and make it writable, or give another one") from None
+        raise StartError(
+            f"cannot create data directory '{path}': {failed.strerror}", "create it and make it writable, or give another one"
+        ) from None
 
 
 def _lock(path: Path) -> int:
@@ -68,8 +69,10 @@ def _lock(path: Path) -> int:
     try:
         descriptor = os.open(path / LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     except OSError as failed:
-        raise StartError(f"cannot write to data directory '{path}': {failed.strerror}",
-                         "make the directory and the files in it writable for this user") from None
+        raise StartError(
+            f"cannot write to data directory '{path}': {failed.strerror}",
+            "make the directory and the files in it writable for this user",
+        ) from None
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError:
@@ -78,8 +81,9 @@ def _lock(path: Path) -> int:
         os.close(descriptor)
         if verifying:
             raise StartError(f"data directory '{path}' is being verified", "wait until that is done") from None
-        raise InUse(f"data directory '{path}' is in use by process {pid}",
-                    "stop that process, or give another data directory") from None
+        raise InUse(
+            f"data directory '{path}' is in use by process {pid}", "stop that process, or give another data directory"
+        ) from None
     with contextlib.suppress(OSError):  # a full disk: the lock is held, only its owner's name is missing
         os.ftruncate(descriptor, 0)
         os.pwrite(descriptor, f"{os.getpid()}\n".encode("ascii"), 0)

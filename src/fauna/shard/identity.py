@@ -1,8 +1,8 @@
 """Which shard is which: each carries the name of its database and its own number.
 
-    'database'   a random name, the same on all shards of one database
-    'shard'      the number
-    'chain'      whether its commits are sealed, from the first on
+'database'   a random name, the same on all shards of one database
+'shard'      the number
+'chain'      whether its commits are sealed, from the first on
 """
 
 from __future__ import annotations

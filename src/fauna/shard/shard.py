@@ -292,9 +292,7 @@ class Statements(Protocol):
         """The same for the arguments in a client's packet."""
         ...
 
-    def packet_source(
-        self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm
-    ) -> PacketSource | None:
+    def packet_source(self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm) -> PacketSource | None:
         """The same for a long result, which is not inline."""
         ...
 

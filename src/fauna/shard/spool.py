@@ -61,13 +61,13 @@ class Spool:
     def _write(self, data: bytes | bytearray) -> None:
         left = memoryview(data)
         while left:
-            left = left[self._file.write(left):]
+            left = left[self._file.write(left) :]
         self._stored += len(data)
 
     def cut_back(self, size: int) -> None:
         """Forget what was added since it had that size."""
         if size >= self._stored:
-            del self._tail[size - self._stored:]
+            del self._tail[size - self._stored :]
             return
         self._tail = bytearray()
         self._file.truncate(size)

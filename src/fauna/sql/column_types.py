@@ -20,8 +20,12 @@ Note = Callable[..., None]
 VARCHAR_BYTES_MAX: Final = 65_532
 MEMBERS_MAX: Final = {"ENUM": 65_535, "SET": 64}
 _TEXT_OF_BLOB: Final = {
-    Kind.CHAR: Kind.BINARY, Kind.VARCHAR: Kind.VARBINARY, Kind.TINYTEXT: Kind.TINYBLOB, Kind.TEXT: Kind.BLOB,
-    Kind.MEDIUMTEXT: Kind.MEDIUMBLOB, Kind.LONGTEXT: Kind.LONGBLOB,
+    Kind.CHAR: Kind.BINARY,
+    Kind.VARCHAR: Kind.VARBINARY,
+    Kind.TINYTEXT: Kind.TINYBLOB,
+    Kind.TEXT: Kind.BLOB,
+    Kind.MEDIUMTEXT: Kind.MEDIUMBLOB,
+    Kind.LONGTEXT: Kind.LONGBLOB,
 }
 _TEXT_SIZES: Final = (Kind.TINYTEXT, Kind.TEXT, Kind.MEDIUMTEXT, Kind.LONGTEXT)
 _BLOB_SIZES: Final = (Kind.TINYBLOB, Kind.BLOB, Kind.MEDIUMBLOB, Kind.LONGBLOB)
@@ -112,9 +116,7 @@ def _collation(name: ast.TypeName, table_collation: str) -> str:
     return current_revision(collation)
 
 
-def _string(
-    kind: Kind, name: ast.TypeName, column: str, table_collation: str, strict: bool, note: Note
-) -> SqlType:
+def _string(kind: Kind, name: ast.TypeName, column: str, table_collation: str, strict: bool, note: Note) -> SqlType:
     if kind in CHARS:
         collation = _collation(name, table_collation)
         if collation == "binary":

@@ -41,9 +41,7 @@ class ShardFacts:
 
 
 def _columns(table: str, *columns: tuple[str, SqlType], nullable: Sequence[str] = ()) -> tuple[ResultColumn, ...]:
-    return tuple(
-        [ResultColumn(name, sql_type, name in nullable, SCHEMA, table, table, name) for name, sql_type in columns]
-    )
+    return tuple([ResultColumn(name, sql_type, name in nullable, SCHEMA, table, table, name) for name, sql_type in columns])
 
 
 _LONGTEXT: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation=DEFAULT_COLLATION)

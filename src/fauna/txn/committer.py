@@ -106,9 +106,7 @@ class HeldTransaction:
 
 
 class Committer:
-    def __init__(
-        self, coordinator: Coordinator | None, gate: CommitGate, clock: HybridClock, *, threads: bool = True
-    ) -> None:
+    def __init__(self, coordinator: Coordinator | None, gate: CommitGate, clock: HybridClock, *, threads: bool = True) -> None:
         """coordinator: None where there is one shard alone, and so nothing to decide.  clock: the shards'.  threads: False:
         nothing goes on but by `work`."""
         self._maybe_coordinator = coordinator
@@ -131,9 +129,7 @@ class Committer:
             self._runner = threading.Thread(target=self._run, name="fauna-two-phase", daemon=True)
             self._runner.start()
 
-    def commit(
-        self, branches: Mapping[int, Branch], held: Sequence[Branch] = (), shown: Shown | None = None
-    ) -> Ticket:
+    def commit(self, branches: Mapping[int, Branch], held: Sequence[Branch] = (), shown: Shown | None = None) -> Ticket:
         """Commit `branches` (by shard, two or more) on all shards or on none.  They are the committer's from now on.
         shown: called just before they become visible, with the gate in hand; what it gives, when that could not be."""
         gtrid = self._new_gtrid()
@@ -206,7 +202,8 @@ class Committer:
             decisions, prepared = self._decisions(), _prepared(shards)
             held = held_by_clients(decisions, prepared)
             busy = [
-                number for number, shard in enumerate(shards)
+                number
+                for number, shard in enumerate(shards)
                 if any(shard.prepared.branch(gtrid).keeps_lock for gtrid in held.intersection(prepared[number]))
             ]
             for gtrid in set().union(*[prepared[number] for number in busy]) - held - later:
@@ -270,9 +267,7 @@ class Committer:
             return
         at_us = shown_us or self._clock.next_us()
         # A shard that had no space for it has gone on without it: there it is as late as it is.
-        tickets = [
-            shard.prepared.commit(gtrid, at_us if at_us > shard.time_us else self._clock.next_us()) for shard in shards
-        ]
+        tickets = [shard.prepared.commit(gtrid, at_us if at_us > shard.time_us else self._clock.next_us()) for shard in shards]
         for ticket in tickets:
             ticket.wait()
 

@@ -328,7 +328,8 @@ class DistributedTransaction:
             raise error("UNKNOWN_ERROR", "the transaction has ended")
         serializable = self._isolation is Isolation.SERIALIZABLE
         held = {
-            shard: branch for shard, branch in sorted(self._branches.items())
+            shard: branch
+            for shard, branch in sorted(self._branches.items())
             if serializable or branch.has_written or branch.has_locked
         }
         if len(held) > 1 and (serializable or any(branch.keeps_lock for branch in held.values())):  # as in `commit`

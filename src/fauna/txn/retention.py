@@ -49,9 +49,7 @@ class PrunedTable:
 class Retention:
     """Any thread may call."""
 
-    def __init__(
-        self, shards: Callable[[], Sequence[ChainedShard]], catalog: Callable[[], Catalog], clock: HybridClock
-    ) -> None:
+    def __init__(self, shards: Callable[[], Sequence[ChainedShard]], catalog: Callable[[], Catalog], clock: HybridClock) -> None:
         self._shards = shards
         self._catalog = catalog
         self._clock = clock

@@ -23,7 +23,7 @@ from fauna.shard.shard import Isolation, Terms, Transaction, locked
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.committer import Committer
-from fauna.txn.distributed_transaction import SharedParts, DistributedTransaction
+from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
 from fauna.txn.row_ownership import CatalogHomes
 
 

@@ -474,10 +474,13 @@ def recover(
     """
     finish = tuple(
         Commit(gtrid, shard) if is_committed(decisions, gtrid) else Rollback(gtrid, shard)
-        for shard in sorted(prepared) for gtrid in sorted(prepared[shard]) if gtrid not in held
+        for shard in sorted(prepared)
+        for gtrid in sorted(prepared[shard])
+        if gtrid not in held
     )
     forget = tuple(
-        Forget(gtrid) for gtrid, decision in sorted(decisions.items())
+        Forget(gtrid)
+        for gtrid, decision in sorted(decisions.items())
         if gtrid not in held and all(s in prepared and gtrid not in prepared[s] for s in decision.participants)
     )
     return finish + forget

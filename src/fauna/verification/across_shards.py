@@ -123,7 +123,8 @@ def check_decisions(scope: Scope, shards: Mapping[int, ShardFound]) -> None:
         scope.find(-1, what, table=COORDINATOR_FILE)
     prepared = {
         n: [gtrid for gtrid, _ in shard.engine.prepared if not is_part(gtrid)]
-        for n, shard in shards.items() if shard.engine is not None
+        for n, shard in shards.items()
+        if shard.engine is not None
     }
     with ExitStack() as opened:
         fresh = {number: opened.enter_context(closing(scope.fresh(number))) for number in shards}

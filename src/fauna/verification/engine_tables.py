@@ -64,9 +64,7 @@ def _named(scope: Scope, shard: ShardFound) -> None:
             header = decode_header(encoded)
             if header.gtrid:
                 what = f"the transaction {header.gtrid!r} is not among those that have a name"
-                scope.find(
-                    shard.number, what, block=header.height, transaction=header.transaction, table="fauna_transactions"
-                )
+                scope.find(shard.number, what, block=header.height, transaction=header.transaction, table="fauna_transactions")
                 told += 1
     except Stopped:
         raise

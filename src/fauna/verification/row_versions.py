@@ -184,6 +184,4 @@ def _tell_versions(scope: Scope, shard: ShardFound, tables: list[str]) -> None:
         if table not in told:
             scope.find(shard.number, "the row versions are not what the chain says", table=scope.names.table(table))
         elif table in narrowing.more:
-            scope.find(
-                shard.number, "more row versions of the table differ than are told here", table=scope.names.table(table)
-            )
+            scope.find(shard.number, "more row versions of the table differ than are told here", table=scope.names.table(table))

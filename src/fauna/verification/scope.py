@@ -11,7 +11,7 @@ import apsw
 from fauna.verification.files import open_to_read
 from fauna.verification.findings import Finding, Report, Stop
 from fauna.verification.names import Names
-from fauna.verification.work import Worker, Setup
+from fauna.verification.work import Setup, Worker
 
 
 @dataclass(frozen=True, slots=True)

@@ -153,9 +153,7 @@ def add_versions(hashes: Hashes, table: str, rows: Iterable[tuple[Any, ...]]) ->
     return total, count, wrong
 
 
-def add_kept_versions(
-    hashes: Hashes, table: str, rows: Iterable[tuple[Any, ...]], pruned_us: int
-) -> tuple[int, int, int]:
+def add_kept_versions(hashes: Hashes, table: str, rows: Iterable[tuple[Any, ...]], pruned_us: int) -> tuple[int, int, int]:
     """Of versions of a table whose changes are pruned up to the commit of that time: `versions`, without the row_start of those
     that were there then; the sum of the rows of these; the sum of the rows that are there now."""
     base = hashes.of_table(table.encode("utf-8", "surrogatepass"))

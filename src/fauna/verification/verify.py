@@ -27,8 +27,8 @@ from fauna.verification.rows import check_rows
 from fauna.verification.scope import Scope
 from fauna.verification.shard_findings import ShardFound, take
 from fauna.verification.tasks import tasks, weight
-from fauna.verification.work import Worker, Opened, Setup
-from fauna.verification.worker_pool import WorkerPool, InProcessPool, Processes
+from fauna.verification.work import Opened, Setup, Worker
+from fauna.verification.worker_pool import InProcessPool, Processes, WorkerPool
 
 _BYTES_HERE_MAX: Final = 8 << 20
 
@@ -101,7 +101,9 @@ class _Verification:
         with closing(self._own):
             own = self._own.open()
             scope = self._scope(own)
-            pool: WorkerPool = InProcessPool(self._own) if not self._processes else Processes(self._setup, self._processes, self._stop)
+            pool: WorkerPool = (
+                InProcessPool(self._own) if not self._processes else Processes(self._setup, self._processes, self._stop)
+            )
             with closing(pool):
                 seen = [own, *pool.open()]
                 roots_at = self._request.roots_at

@@ -15,7 +15,7 @@ from typing import Any, Final, Protocol
 from fauna.encryption import keyring
 from fauna.operating_system import readable
 from fauna.verification.findings import CannotVerify, Stop, Stopped, never
-from fauna.verification.work import Worker, Opened, Setup
+from fauna.verification.work import Opened, Setup, Worker
 
 Task = tuple[str, tuple[Any, ...]]
 _END_S: Final = 10.0

@@ -68,9 +68,11 @@ class Logins:
             await asyncio.sleep(delays.told_after(wait_s))
             raise refusal
         try:
-            self.admission.must_admit(ClientInfo(
-                0, user, host, None, tls_version="TLS", tls_cipher=request.tls_cipher, tls_certificate=request.tls_certificate
-            ))
+            self.admission.must_admit(
+                ClientInfo(
+                    0, user, host, None, tls_version="TLS", tls_cipher=request.tls_cipher, tls_certificate=request.tls_certificate
+                )
+            )
         except SqlError as problem:
             self.admission.refused(user, host, problem)
             raise HttpError(403, problem) from None

@@ -78,9 +78,7 @@ def error_response(problem: HttpError | SqlError) -> Response:
     return json_response(problem.status, error_object(problem.problem), *problem.headers)
 
 
-def read_request(
-    method: bytes, target: bytes, headers: Iterable[tuple[bytes, bytes]], body: bytes, peer_host: str
-) -> Request:
+def read_request(method: bytes, target: bytes, headers: Iterable[tuple[bytes, bytes]], body: bytes, peer_host: str) -> Request:
     """The request in what the parser found; HttpError 400 for a target that cannot be read."""
     try:
         parts = urlsplit(target.decode("ascii"))

@@ -37,7 +37,6 @@ _KNOWN: Final = ("sql", "params", "database")
 _FORM: Final = 'the body is to be JSON: {"sql": "SELECT ?", "params": [1], "database": "shop"}'
 
 
-
 class Session(Protocol):
     """What is asked of one: see `wire.backend.Session`."""
 
@@ -63,9 +62,7 @@ class Queries:
     connection_id  a number that no other session has
     """
 
-    def __init__(
-        self, open_session: Callable[[ClientInfo], Session], connection_id: Callable[[], int], workers: Workers
-    ) -> None:
+    def __init__(self, open_session: Callable[[ClientInfo], Session], connection_id: Callable[[], int], workers: Workers) -> None:
         self._open_session = open_session
         self._connection_id = connection_id
         self._workers = workers
@@ -242,5 +239,3 @@ def _bound(params: Sequence[Any]) -> Iterator[tuple[SqlType, Stored]]:
         elif isinstance(value, (dict, list)):
             raise bad_request(f'parameter {number} is to be null, true, false, a number, a text or {{"base64": "…"}}')
         yield bind(value)
-
-

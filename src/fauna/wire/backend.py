@@ -99,7 +99,8 @@ class Session(Protocol):
         ...
 
     def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[object, str] | None:
-        """The same as `fastpath_select` for a text that was answered with these columns, and the `text_template` of those like it."""
+        """The same as `fastpath_select` for a text that was answered with these columns, and the `text_template` of those like
+        it."""
         ...
 
     def offload_socket(self, reads: Sequence[tuple[Any, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:

@@ -54,9 +54,7 @@ class BulkExecution:
 
     __slots__ = ("_data", "_decoder", "_execute", "_position", "_rows")
 
-    def __init__(
-        self, execute: Callable[..., Result], data: bytes, position: int, decoder: ParamDecoder
-    ) -> None:
+    def __init__(self, execute: Callable[..., Result], data: bytes, position: int, decoder: ParamDecoder) -> None:
         """execute: `Session.execute_bulk` of the statement."""
         self._execute = execute
         self._data = data

@@ -97,7 +97,9 @@ class Connection(asyncio.Protocol):
         self.write = self.layers.write
         self._unwrap = self.layers.unwrap
         self.incoming = Incoming(self.transport, self.server.loop, self.fail, self.broken)
-        self.offloader = SocketOffloader(self.transport, self._socket_writer, self.layers, self.incoming, self.server.offloads, self._left_by_thread)
+        self.offloader = SocketOffloader(
+            self.transport, self._socket_writer, self.layers, self.incoming, self.server.offloads, self._left_by_thread
+        )
         try:
             refusal = self.server.admit(self)
             if refusal is not None:

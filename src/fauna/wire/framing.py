@@ -138,8 +138,21 @@ class PacketReader:
     join 30 MB is nothing for the event loop.
     """
 
-    __slots__ = ("_buffer", "_expected", "_last", "_missing", "_parts", "_parts_bytes", "_skip", "_skipping", "_whole",
-                 "check_sequence", "long_bytes", "payload_bytes_max", "sequence")
+    __slots__ = (
+        "_buffer",
+        "_expected",
+        "_last",
+        "_missing",
+        "_parts",
+        "_parts_bytes",
+        "_skip",
+        "_skipping",
+        "_whole",
+        "check_sequence",
+        "long_bytes",
+        "payload_bytes_max",
+        "sequence",
+    )
 
     def __init__(self, payload_bytes_max: int, long_bytes: int = 1 << 20) -> None:
         self.long_bytes = long_bytes

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final, TypeVar
 
-from fauna.result.offload import OffloadedSocket, Offload
+from fauna.result.offload import Offload, OffloadedSocket
 from fauna.serving.offload import Offloads
 from fauna.serving.writer import SocketWriter
 from fauna.wire.incoming import Incoming
@@ -62,7 +62,9 @@ class SocketOffloader:
         self._streak_end = command
         return self._streak >= self._streak_wanted and self._layers.can_offload
 
-    def offload_socket(self, accept_socket: Callable[[OffloadedSocket], Offloaded | None], take_count: Callable[[Offloaded], int]) -> None:
+    def offload_socket(
+        self, accept_socket: Callable[[OffloadedSocket], Offloaded | None], take_count: Callable[[Offloaded], int]
+    ) -> None:
         """If nothing is on its way in either direction.
 
         take_count: tells the session what the thread has answered since the last call, and gives how many that are."""
@@ -73,7 +75,9 @@ class SocketOffloader:
             self._socket_writer.flush()
             if not transport.is_closing() and not transport.get_write_buffer_size():
                 descriptor = transport.get_extra_info("socket").fileno()
-                offload = accept_socket(OffloadedSocket(descriptor, self._layers.tls_records, notifier, incoming.straight_bytes_max))
+                offload = accept_socket(
+                    OffloadedSocket(descriptor, self._layers.tls_records, notifier, incoming.straight_bytes_max)
+                )
         if offload is None:
             self._streak_wanted = next_streak(self._streak_wanted, 0)
             return

@@ -89,7 +89,7 @@ def eof(sequence: int, status: int, warnings: int, deprecate_eof: bool) -> bytes
 def err(sequence: int, problem: SqlError, charset: Charset = UTF8MB4, *, before_handshake: bool = False) -> bytes:
     """An ERR packet, framed.  Before the client has said what it speaks there is no SQLSTATE in it."""
     state = b"" if before_handshake else b"#" + problem.sqlstate.encode("ascii", "replace")[:5].ljust(5, b"0")
-    message = charset.encode_message(problem.message[:2048])[:512 * charset.bytes_max]
+    message = charset.encode_message(problem.message[:2048])[: 512 * charset.bytes_max]
     return frame(b"\xff" + problem.errno.to_bytes(2, "little") + state + message, sequence)
 
 

@@ -333,9 +333,7 @@ def _shared_encoder(sql_type: SqlType, charset: Charset) -> CellEncoder | None:
 
 
 BYTE_KINDS: Final = frozenset({Kind.BINARY, Kind.VARBINARY, Kind.TINYBLOB, Kind.BLOB, Kind.MEDIUMBLOB, Kind.LONGBLOB})
-CHAR_KINDS: Final = frozenset(
-    {Kind.CHAR, Kind.VARCHAR, Kind.TINYTEXT, Kind.TEXT, Kind.MEDIUMTEXT, Kind.LONGTEXT, Kind.JSON}
-)
+CHAR_KINDS: Final = frozenset({Kind.CHAR, Kind.VARCHAR, Kind.TINYTEXT, Kind.TEXT, Kind.MEDIUMTEXT, Kind.LONGTEXT, Kind.JSON})
 
 
 # --- binary protocol -------------------------------------------------------------------------------------------------

@@ -19,9 +19,15 @@ class TextStatements:
     """multi_statements  a text may have several"""
 
     def __init__(
-        self, reply: CommandReply, charsets: ClientCharsets, execution: Execution, counters: Counters, offloaded: ReadOffloader, *,
+        self,
+        reply: CommandReply,
+        charsets: ClientCharsets,
+        execution: Execution,
+        counters: Counters,
+        offloaded: ReadOffloader,
+        *,
         multi_statements: bool,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self.multi_statements = multi_statements
         self._reply = reply
         self._session = reply.session

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.access.acl import Document, Name, AclSnapshot, StoredAccount
+from fauna.access.acl import AclSnapshot, Document, Name, StoredAccount
 from fauna.access.privileges import RequiredPrivilege
 from fauna.access.stored_documents import load
 from fauna.errors import SqlError, StartError

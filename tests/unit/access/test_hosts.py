@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.acl import Name, AclSnapshot, StoredAccount
+from fauna.access.acl import AclSnapshot, Name, StoredAccount
 from fauna.access.hosts import fits, names_somebody
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.privileges import Grants, RequiredPrivilege, GrantedPrivileges, matches
+from fauna.access.privileges import GrantedPrivileges, Grants, RequiredPrivilege, matches
 
 SELECT = frozenset({"SELECT"})
 
@@ -17,7 +17,9 @@ def test_a_privilege_counts_on_all_levels_below() -> None:
     ):  # fmt: skip
         assert not GrantedPrivileges((grants,)).lacks(on_column)
         assert GrantedPrivileges((grants,)).lacks(RequiredPrivilege("UPDATE", "shop", "t", ("a",)))
-        assert GrantedPrivileges((Grants(), grants)).first_lacking([on_column, RequiredPrivilege("DROP", "shop", "t")]) == RequiredPrivilege("DROP", "shop", "t")
+        assert GrantedPrivileges((Grants(), grants)).first_lacking(
+            [on_column, RequiredPrivilege("DROP", "shop", "t")]
+        ) == RequiredPrivilege("DROP", "shop", "t")
     assert GrantedPrivileges((Grants(databases={"shop": SELECT}),)).lacks(RequiredPrivilege("SELECT", "shops", "t", ("a",)))
 
 
@@ -26,13 +28,21 @@ def test_columns_may_come_from_several_roles() -> None:
     assert not GrantedPrivileges((a, b)).lacks(RequiredPrivilege("SELECT", "d", "t", ("a", "b")))
     assert GrantedPrivileges((a,)).lacks(RequiredPrivilege("SELECT", "d", "t", ("a", "b")))
     assert not GrantedPrivileges((a,)).lacks(RequiredPrivilege("SELECT", "d", "t", ()))
-    assert GrantedPrivileges((a,)).lacks(RequiredPrivilege("SELECT", "d", "t")) and GrantedPrivileges((a,)).lacks(RequiredPrivilege("SELECT", "d", "u", ()))
+    assert GrantedPrivileges((a,)).lacks(RequiredPrivilege("SELECT", "d", "t")) and GrantedPrivileges((a,)).lacks(
+        RequiredPrivilege("SELECT", "d", "u", ())
+    )
 
 
 def test_the_pattern_that_says_most_counts_alone() -> None:
-    granted_privileges = GrantedPrivileges((Grants(databases={"shop%": SELECT, r"shop\_1": frozenset({"INSERT"}), "%": frozenset({"DROP"})}),))
-    assert granted_privileges.lacks(RequiredPrivilege("SELECT", "shop_1", "t")) and not granted_privileges.lacks(RequiredPrivilege("INSERT", "shop_1", "t"))
-    assert not granted_privileges.lacks(RequiredPrivilege("SELECT", "shopX1", "t")) and not granted_privileges.lacks(RequiredPrivilege("DROP", "other", "t"))
+    granted_privileges = GrantedPrivileges(
+        (Grants(databases={"shop%": SELECT, r"shop\_1": frozenset({"INSERT"}), "%": frozenset({"DROP"})}),)
+    )
+    assert granted_privileges.lacks(RequiredPrivilege("SELECT", "shop_1", "t")) and not granted_privileges.lacks(
+        RequiredPrivilege("INSERT", "shop_1", "t")
+    )
+    assert not granted_privileges.lacks(RequiredPrivilege("SELECT", "shopX1", "t")) and not granted_privileges.lacks(
+        RequiredPrivilege("DROP", "other", "t")
+    )
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ import pytest
 
 from fauna.cluster.certificates import make_authority, make_certificate
 from fauna.cluster.proxy.tls_connection import accepted, connect
-from fauna.cluster.tls import server_context, client_context
+from fauna.cluster.tls import client_context, server_context
 
 SIZES = (1, 100, 16_384, 16_385, 3_000_000)
 

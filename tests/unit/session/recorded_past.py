@@ -122,7 +122,9 @@ class RecordedPast:
         name = layout.table
         rows = []
         if current:
-            rows = list(self.instance.storage.shards[number].autocommit_query(f"SELECT {names} FROM t{table_id}", (), inline=False))
+            rows = list(
+                self.instance.storage.shards[number].autocommit_query(f"SELECT {names} FROM t{table_id}", (), inline=False)
+            )
         kept = list(file.execute(f"SELECT {names}, rowid FROM {name} WHERE row_end = {FOREVER}"))
         for *values, rowid in kept:
             if tuple(values) not in rows:

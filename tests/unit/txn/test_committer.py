@@ -25,7 +25,7 @@ from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.sqltypes import MustWait, Ticket
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
-from fauna.txn.distributed_transaction import SharedParts, DistributedTransaction
+from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
 from fauna.txn.recorded_commits import RecordedCommit
 
 SHARDS = 2

@@ -10,7 +10,7 @@ from fauna.clock import HybridClock
 from fauna.shard.shard import Isolation, Shard, Terms
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
-from fauna.txn.distributed_transaction import SharedParts, DistributedTransaction
+from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
 
 
 class OneBranch:

@@ -1,6 +1,6 @@
 """What encrypts and decrypts the values of ENCRYPTED columns, as SQLite calls it while it writes and reads rows.
 
-    master key --HKDF--> key of a column --AES key wrap--> random key of a row (or, DETERMINISTIC, of the column) --> value
+master key --HKDF--> key of a column --AES key wrap--> random key of a row (or, DETERMINISTIC, of the column) --> value
 """
 
 from __future__ import annotations
@@ -356,7 +356,9 @@ class ColumnSecrets:
         def grant(value: Stored, authority: str, database: str, table: str, name: str) -> Stored:
             if not may_decrypt(database, table, name):
                 granted_privileges = acl().definer_privileges(authority) if "@" in authority else NO_PRIVILEGES
-                if granted_privileges is not None and granted_privileges.lacks(RequiredPrivilege("DECRYPT", database, table, (name,))):
+                if granted_privileges is not None and granted_privileges.lacks(
+                    RequiredPrivilege("DECRYPT", database, table, (name,))
+                ):
                     raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
             return value
 

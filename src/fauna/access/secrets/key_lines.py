@@ -1,7 +1,7 @@
 """Wrapped keys as they leave `row-keys.db`, for backups and followers: lines of JSON.
 
-    {"salt": …, "master": …, "change": …}     first: the change is that of the latest key
-    [number, column, row, wrapped, change]    a key; bytes are hexadecimal
+{"salt": …, "master": …, "change": …}     first: the change is that of the latest key
+[number, column, row, wrapped, change]    a key; bytes are hexadecimal
 """
 
 from __future__ import annotations

@@ -48,7 +48,7 @@ def restore(source: Path, directory: Path, secret: Secret | None, at_us: int | N
     server = Server(Place(partial.absolute(), "127.0.0.1", free_ports(1)[0], 1, acknowledges=True, certificates=None))
     try:
         replace_with(server.process, content(source, runs[0].files[0], key, watcher))
-        server.start(leads=True)
+        server.start(is_primary=True)
         _must_be_whole(server)
         for run in runs[1:]:
             _apply(server, source, run, key, at_us, watcher)

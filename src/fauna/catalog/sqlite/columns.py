@@ -42,5 +42,3 @@ def column_collation(column: Column) -> str:
 
 def collate_clause(sql_type: SqlType) -> str:
     return f" COLLATE {sql_type.collation}" if sql_type.kind in CHARS and sql_type.collation else ""
-
-

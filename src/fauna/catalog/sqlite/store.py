@@ -48,10 +48,16 @@ ACCOUNT: Final = "account"
 ROLE: Final = "role"
 
 SYSTEM_TABLES: Final[tuple[ScriptLine, ...]] = (
-    ("CREATE TABLE IF NOT EXISTS catalog_meta (id INTEGER PRIMARY KEY CHECK (id = 1), version INTEGER NOT NULL, "
-     "next_id INTEGER NOT NULL) STRICT", ()),
-    ("CREATE TABLE IF NOT EXISTS catalog_entries (kind TEXT NOT NULL, schema TEXT NOT NULL, name TEXT NOT NULL, "
-     "definition TEXT NOT NULL, PRIMARY KEY (kind, schema, name)) STRICT, WITHOUT ROWID", ()),
+    (
+        "CREATE TABLE IF NOT EXISTS catalog_meta (id INTEGER PRIMARY KEY CHECK (id = 1), version INTEGER NOT NULL, "
+        "next_id INTEGER NOT NULL) STRICT",
+        (),
+    ),
+    (
+        "CREATE TABLE IF NOT EXISTS catalog_entries (kind TEXT NOT NULL, schema TEXT NOT NULL, name TEXT NOT NULL, "
+        "definition TEXT NOT NULL, PRIMARY KEY (kind, schema, name)) STRICT, WITHOUT ROWID",
+        (),
+    ),
     ("CREATE TABLE IF NOT EXISTS auto_increment (table_id INTEGER PRIMARY KEY, next INTEGER NOT NULL) STRICT", ()),
     ("INSERT OR IGNORE INTO catalog_meta(id, version, next_id) VALUES (1, 0, 1)", ()),
 )
@@ -99,11 +105,13 @@ def save_statements(old: Catalog, new: Catalog) -> tuple[ScriptLine, ...]:
             script.append((_SAVE, ("database", name, "", _dump(_database_json(database)))))
         script += [
             (_SAVE, (kind.lower(), name, key, _dump(_procedure_json(procedure))))
-            for kind in _ROUTINES for key, procedure in database.routines(kind).items()
+            for kind in _ROUTINES
+            for key, procedure in database.routines(kind).items()
             if before is None or before.routines(kind).get(key) != procedure
         ]
         script += [
-            (_SAVE, ("event", name, key, _dump(events.saved(event)))) for key, event in database.events.items()
+            (_SAVE, ("event", name, key, _dump(events.saved(event))))
+            for key, event in database.events.items()
             if before is None or before.events.get(key) != event
         ]
     for relation in difference.made(old, new):
@@ -135,7 +143,8 @@ def _relation_json(relation: Relation) -> dict[str, Any]:
         return {
             **_fields(relation, ("text", "check_option", "algorithm", "security", "definer", "updatable")),
             **_brief(relation, ("character_set_client", "collation_connection")),
-            "columns": list(relation.columns), "result_columns": [_column_json(column) for column in relation.result_columns],
+            "columns": list(relation.columns),
+            "result_columns": [_column_json(column) for column in relation.result_columns],
         }
     return _fields(relation, ("id", "start", "increment", "minimum", "maximum", "cache", "cycle"))
 
@@ -154,13 +163,35 @@ def _parameter_json(parameter: Parameter) -> list[Any]:
 
 _ROUTINES: Final[tuple[OneOf["PROCEDURE", "FUNCTION"], ...]] = ("PROCEDURE", "FUNCTION")
 _PROCEDURE_FIELDS: Final = (
-    "name", "body", "sql_mode", "security", "comment", "definer", "created", "parameter_list", "deterministic", "data_access",
+    "name",
+    "body",
+    "sql_mode",
+    "security",
+    "comment",
+    "definer",
+    "created",
+    "parameter_list",
+    "deterministic",
+    "data_access",
 )
 _PROCEDURE_SURROUNDINGS: Final = ("character_set_client", "collation_connection", "database_collation", "altered")
 _TABLE_FIELDS: Final = ("id", "collation", "comment", "engine", "placement", "next_column", "created", "row_format")
 _COLUMN_FIELDS: Final = (
-    "name", "number", "nullable", "has_default", "default_expr", "default_text", "on_update_now", "auto_increment", "generated",
-    "stored", "comment", "invisible", "declared_json", "declared", "secret",
+    "name",
+    "number",
+    "nullable",
+    "has_default",
+    "default_expr",
+    "default_text",
+    "on_update_now",
+    "auto_increment",
+    "generated",
+    "stored",
+    "comment",
+    "invisible",
+    "declared_json",
+    "declared",
+    "secret",
 )
 _TYPE_FIELDS: Final = ("length", "scale", "unsigned", "zerofill", "collation", "wide")
 
@@ -215,7 +246,8 @@ def _index_json(index: Index) -> dict[str, Any]:
 def _foreign_key_json(key: ForeignKey) -> dict[str, Any]:
     return {
         **_fields(key, ("name", "ref_schema", "ref_table", "on_delete", "on_update", "number")),
-        "columns": list(key.columns), "ref_columns": list(key.ref_columns),
+        "columns": list(key.columns),
+        "ref_columns": list(key.ref_columns),
     }
 
 
@@ -247,8 +279,14 @@ def load(meta: tuple[int, int], rows: Iterable[tuple[str, str, str, str]]) -> Ca
         databases[relation.schema][1][relation.name] = relation
     made = {
         name: Database(
-            name, saved["collation"], saved["comment"], of_database, routines.get(("procedure", name), {}),
-            routines.get(("function", name), {}), of_databases.get(name, {}), saved.get("generation", 0),
+            name,
+            saved["collation"],
+            saved["comment"],
+            of_database,
+            routines.get(("procedure", name), {}),
+            routines.get(("function", name), {}),
+            of_databases.get(name, {}),
+            saved.get("generation", 0),
         )
         for name, (saved, of_database) in databases.items()
     }
@@ -263,9 +301,7 @@ def load_table(schema: str, name: str, definition: str) -> Table:
 def _parsed(kind: str, schema: str, name: str, definition: str) -> dict[str, Any]:
     saved: dict[str, Any] = json.loads(definition)
     if saved.pop("format") > FORMAT:
-        raise StartError(
-            f"The definition of {kind} {schema}.{name} was written by a newer version", "start it with that version"
-        )
+        raise StartError(f"The definition of {kind} {schema}.{name} was written by a newer version", "start it with that version")
     return saved
 
 
@@ -283,7 +319,8 @@ def _table(schema: str, name: str, saved: dict[str, Any]) -> Table:
     for each in (*saved["columns"], *saved["checks"]):
         _forget_table_names(each)
     return Table(
-        schema, name,
+        schema,
+        name,
         columns=tuple(_column(column) for column in saved["columns"]),
         indexes=tuple(_index(index) for index in saved.pop("indexes")),
         foreign_keys=tuple(_foreign_key(key) for key in saved.pop("foreign_keys")),

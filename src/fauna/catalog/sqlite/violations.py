@@ -156,8 +156,7 @@ def find_duplicate(table: Table, index: Index) -> str:
     ]
     present = " AND ".join(f"{name} IS NOT NULL" for name in columns)
     return (
-        f"SELECT {', '.join(shown)} FROM {table.physical} WHERE {present} "
-        f"GROUP BY {', '.join(keys)} HAVING count(*) > 1 LIMIT 1"
+        f"SELECT {', '.join(shown)} FROM {table.physical} WHERE {present} GROUP BY {', '.join(keys)} HAVING count(*) > 1 LIMIT 1"
     )
 
 

@@ -93,7 +93,9 @@ class View:
 def after_resigning(group: Group, me: str) -> Group:
     """What the group is when I give up the lease: closed if I led it, and no longer waiting for me if I have failed."""
     led = group.primary == me and group.state is not State.CLOSED
-    return replace(group, state=State.CLOSED if led else group.state, candidate=None if group.candidate == me else group.candidate)
+    return replace(
+        group, state=State.CLOSED if led else group.state, candidate=None if group.candidate == me else group.candidate
+    )
 
 
 class Do(Enum):

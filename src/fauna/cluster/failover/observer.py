@@ -37,7 +37,9 @@ class Observer:
     rests_until_s  I do not stand before
     """
 
-    def __init__(self, node: Node, server: Server, watcher: TopologyWatcher, promises: Promises, lives: Callable[[str], bool]) -> None:
+    def __init__(
+        self, node: Node, server: Server, watcher: TopologyWatcher, promises: Promises, lives: Callable[[str], bool]
+    ) -> None:
         """lives: whether the coordinator says so of an agent."""
         self.fenced: tuple[int, dict[str, int]] = (0, {})
         self.attached = 0

@@ -11,7 +11,7 @@ from fauna.cluster.admin import wait_for_change
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.local.processes import Process
 from fauna.cluster.local.programs import LOG_NAME
-from fauna.cluster.local.supervisor import supervisor_of, start_supervisor
+from fauna.cluster.local.supervisor import start_supervisor, supervisor_of
 from fauna.cluster.topology import GROUP, Group, State, query_lease
 from fauna.coordinator.protocol import Coordinator, CoordinatorUnreachable
 from fauna.errors import StartError

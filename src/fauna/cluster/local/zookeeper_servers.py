@@ -28,8 +28,7 @@ def zookeeper_members(cluster: Path, count: int) -> list[Program]:
     peers = zip(ports[count : 2 * count], ports[2 * count :], strict=True)
     together = "".join(f"server.{number}=127.0.0.1:{peer}:{election}\n" for number, (peer, election) in enumerate(peers, 1))
     return [
-        _member(cluster / f"coordinator{number}", number, port, together, java)
-        for number, port in enumerate(ports[:count], 1)
+        _member(cluster / f"coordinator{number}", number, port, together, java) for number, port in enumerate(ports[:count], 1)
     ]
 
 

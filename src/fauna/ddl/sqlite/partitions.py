@@ -1,7 +1,7 @@
 """What goes with the partitions of a table in the engine.
 
-    p<id>        an index on what RANGE, LIST and HASH are about, where no index of the table begins with it
-    p<id>_i, _u  triggers that refuse a row for which there is no partition
+p<id>        an index on what RANGE, LIST and HASH are about, where no index of the table begins with it
+p<id>_i, _u  triggers that refuse a row for which there is no partition
 """
 
 from __future__ import annotations
@@ -55,7 +55,8 @@ def changes(old: Catalog, new: Catalog, context: DdlContext) -> tuple[list[Scrip
     after = _objects(difference.made(old, new), context)
     drops: list[ScriptLine] = [
         (f"DROP {'INDEX' if text.startswith('CREATE INDEX') else 'TRIGGER'} IF EXISTS {name}", ())
-        for name, text in before.items() if after.get(name) != text
+        for name, text in before.items()
+        if after.get(name) != text
     ]
     return drops, [(text, ()) for name, text in after.items() if before.get(name) != text]
 

@@ -32,7 +32,13 @@ _NOW: Final = re.compile(r"current_timestamp\((\d?)\)")
 
 
 def apply(
-    work: DdlWork, old: Table, new: Table, *, renames: Mapping[str, str], auto_increment: int | None, ignore: bool,
+    work: DdlWork,
+    old: Table,
+    new: Table,
+    *,
+    renames: Mapping[str, str],
+    auto_increment: int | None,
+    ignore: bool,
     force: bool = False,
 ) -> Table:
     """Add to the script what makes SQLite's table fit `new`; gives `new` with the id it ends up with."""
@@ -256,7 +262,7 @@ def _now(work: DdlWork, column: Column) -> str:
     """Return the time of the statement as a DATETIME or TIMESTAMP column stores it."""
     now = work.context.now_utc if column.sql_type.kind is Kind.TIMESTAMP else work.context.now_local or work.context.now_utc
     scale = column.sql_type.scale
-    return now[:19] + ("." + now[20:20 + scale].ljust(scale, "0") if scale else "")
+    return now[:19] + ("." + now[20 : 20 + scale].ljust(scale, "0") if scale else "")
 
 
 def _hashed(column: Column, value: Stored) -> Stored:
@@ -454,5 +460,3 @@ def _orphan_check(work: DdlWork, table: Table, key: ForeignKey) -> list[ScriptLi
         ),
         (f"DROP TABLE {guard}", ()),
     ]
-
-

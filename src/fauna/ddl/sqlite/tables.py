@@ -26,6 +26,7 @@ from fauna.sqltypes import BLOBS, TEXTS, Stored
 
 _KEPT_BY_TRIGGERS: Final = ("FULLTEXT", "SPATIAL")
 
+
 def column_text(table: Table, column: Column, context: DdlContext, checks: Sequence[Check] = ()) -> str:
     """One column of a CREATE TABLE, with the checks that belong to it."""
     text = f"{column.physical} {column_class(column)}"

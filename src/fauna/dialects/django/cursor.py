@@ -58,5 +58,3 @@ def _time(value: Any) -> Any:
     """What is no time of day stays what it is."""
     inside = isinstance(value, timedelta) and timedelta() <= value < _DAY
     return (datetime.min + value).time() if inside else value
-
-

@@ -866,9 +866,26 @@ class EnableKeys:
 
 
 AlterAction = (
-    AddColumn | ChangeColumn | RenameColumn | AlterColumnDefault | DropColumn | AddKey | AddForeignKey | AddCheck | DropKey
-    | DropForeignKey | DropConstraint | RenameKey | IgnoreKey | RenameTableTo | ConvertCharset | SetTableOptions | OrderTable
-    | RebuildTable | EnableKeys | EnforceCheck
+    AddColumn
+    | ChangeColumn
+    | RenameColumn
+    | AlterColumnDefault
+    | DropColumn
+    | AddKey
+    | AddForeignKey
+    | AddCheck
+    | DropKey
+    | DropForeignKey
+    | DropConstraint
+    | RenameKey
+    | IgnoreKey
+    | RenameTableTo
+    | ConvertCharset
+    | SetTableOptions
+    | OrderTable
+    | RebuildTable
+    | EnableKeys
+    | EnforceCheck
     | PartitionAction
 )
 

@@ -17,7 +17,7 @@ from typing import Final, Protocol
 
 from fauna.cluster.topology import Group
 from fauna.errors import SqlError, error
-from fauna.router.backend.connection import BackendConnection, BackendClosed, BackendRefused
+from fauna.router.backend.connection import BackendClosed, BackendConnection, BackendRefused
 from fauna.router.backend.response_parser import PREPARED
 from fauna.router.backend.session import ServerSession
 from fauna.router.relay_threads import RelayThreads
@@ -204,7 +204,9 @@ class Pool:
 
     def _shared(self) -> int:
         """With those outside of the pool."""
-        shared = sum(owner is None or not owner.remembered.stays and not owner.in_transaction for owner in self._backends.values())
+        shared = sum(
+            owner is None or not owner.remembered.stays and not owner.in_transaction for owner in self._backends.values()
+        )
         return shared + len(self._made) - len(self._backends)
 
     def _given(self, backend: BackendConnection, session: ServerSession) -> BackendConnection:

@@ -255,7 +255,11 @@ class ServerSession:
         return is_idle and backends.current and not backends.alone and backends.has_spare(self)
 
     def offload_socket(
-        self, socket: OffloadedSocket, generations: Sequence[native.GenerationCheck], statements: Sequence[Relayed], recall: Callable[[], None]
+        self,
+        socket: OffloadedSocket,
+        generations: Sequence[native.GenerationCheck],
+        statements: Sequence[Relayed],
+        recall: Callable[[], None],
     ) -> RelayOffload | None:
         """Its door, with the client's socket.  recall: has the loan taken back."""
         assert self.backend is not None

@@ -9,7 +9,7 @@ from typing import Final
 
 from fauna.access.accounts import Accounts
 from fauna.access.acl import AclSnapshot
-from fauna.access.acl_json import acl_to_json, acl_from_json
+from fauna.access.acl_json import acl_from_json, acl_to_json
 from fauna.parser.deparse import quote_string
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.metadata.connection import Control

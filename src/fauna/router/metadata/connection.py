@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.errors import error
-from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, BackendConnection, BackendClosed, BackendRefused
+from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, BackendClosed, BackendConnection, BackendRefused
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.text_rows import Row
 

@@ -111,7 +111,9 @@ class Kills:
         if backend is None or not session.running:
             return
         try:
-            state = await self._control.ask(f"SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = {backend.connection_id}")
+            state = await self._control.ask(
+                f"SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = {backend.connection_id}"
+            )
             if not _waits_for_replica(state) and session.running:
                 session.killed = True
                 await self._control.ask(f"KILL QUERY {backend.connection_id}")

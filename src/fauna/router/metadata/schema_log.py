@@ -11,7 +11,7 @@ from fauna.errors import SqlError, error
 from fauna.parser.deparse import quote_string
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.text_rows import Row
-from fauna.router.metadata.schema_tracker import SHARED, SchemaTracker, Named
+from fauna.router.metadata.schema_tracker import SHARED, Named, SchemaTracker
 from fauna.router.rewrite.hashed_columns import hashed_tables
 from fauna.session.instance.instance import Instance
 

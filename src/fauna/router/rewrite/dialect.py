@@ -1,14 +1,14 @@
 """A statement in MariaDB's dialect: what only MySQL and FaunaDB write is replaced in the text, all else stays as it is.  Pure.
 
-    a ->> '$.x'                     JSON_UNQUOTE(JSON_EXTRACT(a, '$.x'))
-    FOR SHARE                       LOCK IN SHARE MODE
-    INSERT … VALUES (…) AS new      VALUES(a) in place of new.a
-    DELETE FROM t x WHERE …         DELETE x FROM t x WHERE …
-    PARTITION BY KEY (a)            nothing: it says on which shard a row is, and there is one
-    ENGINE = MyISAM                 InnoDB
-    COLLATE utf8mb4_0900_ai_ci      utf8mb4_unicode_520_nopad_ci
-    CURRENT_USER()                  the client's own
-    DEFINER = ann                   CURRENT_USER: the server has no account of that name, and query nodes keep who it is
+a ->> '$.x'                     JSON_UNQUOTE(JSON_EXTRACT(a, '$.x'))
+FOR SHARE                       LOCK IN SHARE MODE
+INSERT … VALUES (…) AS new      VALUES(a) in place of new.a
+DELETE FROM t x WHERE …         DELETE x FROM t x WHERE …
+PARTITION BY KEY (a)            nothing: it says on which shard a row is, and there is one
+ENGINE = MyISAM                 InnoDB
+COLLATE utf8mb4_0900_ai_ci      utf8mb4_unicode_520_nopad_ci
+CURRENT_USER()                  the client's own
+DEFINER = ann                   CURRENT_USER: the server has no account of that name, and query nodes keep who it is
 """
 
 from __future__ import annotations
@@ -109,8 +109,10 @@ class Dialect:
                     self._replace(place, place, self._value_of(token.key))
 
     def _is_name(self, place: int) -> bool:
-        return self._tokens[place - 1].key in (".", "AS", "DEFINER", "=") and self._tokens[place - 2].key == "DEFINER" or (
-            self._tokens[place - 1].key in (".", "AS")
+        return (
+            self._tokens[place - 1].key in (".", "AS", "DEFINER", "=")
+            and self._tokens[place - 2].key == "DEFINER"
+            or (self._tokens[place - 1].key in (".", "AS"))
         )
 
     # ── in statements ──

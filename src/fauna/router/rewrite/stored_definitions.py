@@ -90,7 +90,8 @@ class StoredDefinitions(Permission):
         sources = walk(query.source, without=(ast.Query,)) if isinstance(query, ast.Select) else ()
         names = [(each.table.schema or schema, each.table.name) for each in sources if isinstance(each, ast.NamedTable)]
         return not any(
-            any(lacks(self._session, RequiredPrivilege(privilege, *name)) for privilege in _WRITES) or not self._passes_no_more(*name)
+            any(lacks(self._session, RequiredPrivilege(privilege, *name)) for privilege in _WRITES)
+            or not self._passes_no_more(*name)
             for name in names
         )
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
-from fauna.access.acl import Name, AclSnapshot
+from fauna.access.acl import AclSnapshot, Name
 from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import SqlError, error
 from fauna.result import Result

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Final
 from typing import Literal as OneOf
 
 from fauna.access import granting
-from fauna.access.acl import PUBLIC, Document, Name, AclSnapshot, StoredAccount
+from fauna.access.acl import PUBLIC, AclSnapshot, Document, Name, StoredAccount
 from fauna.access.granting import SERVER, Granted, Level
 from fauna.access.privilege_names import ON_DATABASE
-from fauna.access.privileges import GRANT_OPTION, Grants, RequiredPrivilege, GrantedPrivileges
+from fauna.access.privileges import GRANT_OPTION, GrantedPrivileges, Grants, RequiredPrivilege
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, error
 from fauna.parser.ast.accounts import AccountSpec, Grant, GrantProxy, Privilege, PrivilegeLevel, Revoke, RevokeAll, RevokeProxy
@@ -61,7 +61,9 @@ def _may_set_options(session: State, name: Name) -> None:
     if not name.host:
         raise error("PASSWORD_NO_MATCH")
     is_own_or_new = name == current_account(session) or name not in session.instance.accounts.acl.accounts
-    if lacks(session, RequiredPrivilege("UPDATE", "mysql")) and (not is_own_or_new or lacks(session, RequiredPrivilege("CREATE USER"))):
+    if lacks(session, RequiredPrivilege("UPDATE", "mysql")) and (
+        not is_own_or_new or lacks(session, RequiredPrivilege("CREATE USER"))
+    ):
         raise error("DBACCESS_DENIED", *current_account(session), "mysql")
 
 
@@ -223,14 +225,22 @@ def _privileges(level: Level, written: tuple[Privilege, ...]) -> Granted:
 def _grantable(session: State, level: Level, written: tuple[Privilege, ...]) -> Granted:
     """Leave DECRYPT out of ALL for an account that lacks it: on MariaDB it would hold all privileges."""
     privileges, granted_privileges = _privileges(level, written), _granted_at(session, level)
-    if granted_privileges is not None and any(each.name == ALL for each in written) and granted_privileges.lacks(RequiredPrivilege(DECRYPT, *level[:2])):
+    if (
+        granted_privileges is not None
+        and any(each.name == ALL for each in written)
+        and granted_privileges.lacks(RequiredPrivilege(DECRYPT, *level[:2]))
+    ):
         return {name: columns for name, columns in privileges.items() if name != DECRYPT}
     return privileges
 
 
 def _granted_at(session: State, level: Level) -> GrantedPrivileges | None:
     granted_privileges = session.security.granted_privileges
-    return granted_privileges.within_pattern(level.database) if granted_privileges is not None and level.database and not level.table else granted_privileges
+    return (
+        granted_privileges.within_pattern(level.database)
+        if granted_privileges is not None and level.database and not level.table
+        else granted_privileges
+    )
 
 
 def _existing(session: State, level: Level, privileges: Granted) -> Granted:
@@ -272,7 +282,9 @@ def _may_grant(session: State, level: Level, privileges: Granted, *, revokes: bo
     granted_privileges, table = _granted_at(session, level), level.table
     columns = tuple({column: None for each in privileges.values() for column in each})
     names = sorted(privileges, key=_ORDER.index)
-    requirements = [RequiredPrivilege(name, level.database, table, columns if privileges[name] else None, level.routine) for name in names]
+    requirements = [
+        RequiredPrivilege(name, level.database, table, columns if privileges[name] else None, level.routine) for name in names
+    ]
     requirements = [requirement._replace(columns=()) for requirement in requirements] if revokes else requirements
     requirements.append(RequiredPrivilege(GRANT_OPTION, level.database, table, None, level.routine))
     lacking = granted_privileges.first_lacking(requirements) if granted_privileges is not None else None
@@ -286,7 +298,9 @@ def _may_grant(session: State, level: Level, privileges: Granted, *, revokes: bo
     if not table:
         raise error("DBACCESS_DENIED", *session.security.effective, level.database)
     client = session.client
-    lacked = [requirement.privilege for requirement in requirements if granted_privileges.lacks(requirement._replace(columns=()))]  # on each of its columns, too
+    lacked = [
+        requirement.privilege for requirement in requirements if granted_privileges.lacks(requirement._replace(columns=()))
+    ]  # on each of its columns, too
     if not lacked and lacking.columns:
         column = next(each for each in lacking.columns if granted_privileges.lacks(lacking._replace(columns=(each,))))
         raise error("COLUMNACCESS_DENIED", lacking.privilege, client.user, client.host, column, table)

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
-from fauna.access.acl import ROOT, Name, AclSnapshot
+from fauna.access.acl import ROOT, AclSnapshot, Name
 from fauna.access.passwords import NOBODY_S, PLUGINS
 from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
@@ -140,9 +140,7 @@ def _rows(
             raise error("BAD_FIELD", ".".join(assignment.column.parts), "SET")
     read = [ast.SelectItem(ast.Name((column.name,)), None, "") for column in columns.values()]
     wanted = [ast.SelectItem(each.value, f"set{at}", "") for at, each in enumerate(assignments)]
-    query = ast.Select(
-        (*read, *wanted), statement.source, statement.where, order_by=statement.order_by, limit=statement.limit
-    )
+    query = ast.Select((*read, *wanted), statement.source, statement.where, order_by=statement.order_by, limit=statement.limit)
     types, rows = queried(session, query)
     found = []
     for at, row in enumerate(rows, 1):

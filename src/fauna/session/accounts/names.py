@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.acl import PUBLIC, ROOT, Name, AclSnapshot
+from fauna.access.acl import PUBLIC, ROOT, AclSnapshot, Name
 from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import error
 from fauna.parser.ast.accounts import CURRENT_ROLE, CURRENT_USER, UNSAID, AccountName

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from fauna.access.acl import PUBLIC, USER_CHARACTERS_MAX, Document, Name, AclSnapshot
+from fauna.access.acl import PUBLIC, USER_CHARACTERS_MAX, AclSnapshot, Document, Name
 from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import SqlError, error
 from fauna.parser.ast.accounts import (

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from fauna.access.acl import Name, AclSnapshot
+from fauna.access.acl import AclSnapshot, Name
 from fauna.access.granting import Level, granted, held, revoked
 from fauna.access.privileges import RequiredPrivilege
 from fauna.parser import ast

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from fauna.access.account_sql import Quick, create_user, grants_of
-from fauna.access.acl import PUBLIC, Document, Name, AclSnapshot, StoredAccount
+from fauna.access.acl import PUBLIC, AclSnapshot, Document, Name, StoredAccount
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.result import Result

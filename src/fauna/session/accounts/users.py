@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.accounts import stored_form
-from fauna.access.acl import USER_CHARACTERS_MAX, Name, Option, AclSnapshot, StoredAccount
+from fauna.access.acl import USER_CHARACTERS_MAX, AclSnapshot, Name, Option, StoredAccount
 from fauna.access.passwords import verify_password
 from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import SqlError, error

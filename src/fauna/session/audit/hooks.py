@@ -1,8 +1,8 @@
 """What sessions tell the audit trail: each statement that its rules are about, as it runs.
 
-    planned, stated    a statement begins of which something is to be recorded: it has a `Note` from then on
-    sealed             it has changed something: its record goes into the transaction
-    failed, ended      how it came out; all that is not in a transaction is recorded now
+planned, stated    a statement begins of which something is to be recorded: it has a `Note` from then on
+sealed             it has changed something: its record goes into the transaction
+failed, ended      how it came out; all that is not in a transaction is recorded now
 """
 
 from __future__ import annotations

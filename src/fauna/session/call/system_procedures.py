@@ -107,7 +107,9 @@ def call(session: State, name: str, args: Sequence[tuple[SqlType, Stored]]) -> R
 
 def _must_hold(session: State, name: str, right: str) -> None:
     granted_privileges = session.security.granted_privileges
-    if granted_privileges is None or any("EXECUTE" in each.routines.get((SCHEMA, "PROCEDURE", name), NONE) for each in granted_privileges.of):
+    if granted_privileges is None or any(
+        "EXECUTE" in each.routines.get((SCHEMA, "PROCEDURE", name), NONE) for each in granted_privileges.of
+    ):
         return
     must_hold(session, (RequiredPrivilege(right),))
 

@@ -63,7 +63,9 @@ def ddl_context(session: State) -> DdlContext:
         words=lambda: rules_of_new_keys(session),
         row_ids=session.instance.numbers.row_ids,
         granted_privileges=DefinerPrivileges(
-            must_govern=lambda table: must_hold(session, [RequiredPrivilege(each, table.schema, table.name) for each in GOVERNING]),
+            must_govern=lambda table: must_hold(
+                session, [RequiredPrivilege(each, table.schema, table.name) for each in GOVERNING]
+            ),
             grantee=lambda name: grantee(session, name),
             must_have_master_key=session.instance.secrets.open,
             may_decrypt=session.security.may_decrypt,

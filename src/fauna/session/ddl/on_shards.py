@@ -76,9 +76,7 @@ def _make_indexes(
         list(threads.map(make, writers))
 
 
-def _run_script(
-    writer: Statements, script: Sequence[ScriptLine], changed: set[str], before: Catalog, after: Catalog
-) -> None:
+def _run_script(writer: Statements, script: Sequence[ScriptLine], changed: set[str], before: Catalog, after: Catalog) -> None:
     try:
         writer.execute_ddl(script, changed)
     except SqlError as problem:

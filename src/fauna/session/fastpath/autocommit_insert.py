@@ -54,7 +54,11 @@ def cached_insert(session: State, statement: PreparedStatement) -> KeyedWrite | 
 def insert_again(session: State, kept: KeyedWrite, values: Any) -> tuple[int, Ticket] | None:
     """The same with a program's own values: committed on return, and durable when the ticket is done; and the row's number, if
     the client is told of it.  None: nothing was done, and the usual way does it."""
-    if not may_run(session, kept.scope_key, kept.requirements) or session.scope.old_slots or session.instance.variables.values["read_only"]:
+    if (
+        not may_run(session, kept.scope_key, kept.requirements)
+        or session.scope.old_slots
+        or session.instance.variables.values["read_only"]
+    ):
         return None
     row = kept.stores.take(values, kept.constants)
     if row is None:

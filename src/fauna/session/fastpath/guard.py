@@ -36,7 +36,12 @@ def may_run(session: State, scope_key: int, requirements: RequiredPrivileges) ->
     scope, security = session.scope, session.security
     if session.scope_is_old or scope.key != scope_key or scope.catalog is not session.storage.catalog:
         return False
-    if security.restricted or security.audited or requirements.held_by is not security.granted_privileges or session.table_locks.active:
+    if (
+        security.restricted
+        or security.audited
+        or requirements.held_by is not security.granted_privileges
+        or session.table_locks.active
+    ):
         return False
     if session.storage.starts.ticket is not None and session.transactions.is_about_to_begin:
         return False

@@ -20,7 +20,9 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[FastPathSelect, str] | None:
+def text_read(
+    session: State, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery
+) -> tuple[FastPathSelect, str] | None:
     """For texts that differ from this one only in literals which its plan takes as they are; and their template."""
     scope = session.scope
     normalized = normalize(text, scope.flags)
@@ -37,7 +39,9 @@ def text_read(session: State, text: str, columns: tuple[ResultColumn, ...], quer
     return (FastPathSelect(text, plan, scope.key, query), template) if template is not None else None
 
 
-def offload_socket(session: State, reads: Sequence[tuple[FastPathSelect, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
+def offload_socket(
+    session: State, reads: Sequence[tuple[FastPathSelect, OffloadedRead]], socket: OffloadedSocket
+) -> ReadOffload | None:
     """Right after C has answered a query without a warning, which is how each of the thread's statements leaves the session.
 
     Until the loan is taken back the session changes only from outside: by another catalog, or by its rights."""
@@ -49,7 +53,9 @@ def offload_socket(session: State, reads: Sequence[tuple[FastPathSelect, Offload
     return storage.shards[SINGLE_SHARD].offload_socket(socket, offloaded, generations) if offloaded else None
 
 
-def count_offloaded(session: State, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]) -> None:
+def count_offloaded(
+    session: State, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]
+) -> None:
     """A reader thread has answered so many more, the last one with so many rows.  efforts: each of so many statements."""
     for stats, statements in all_stats:
         session.status_counters.worked(stats, statements)

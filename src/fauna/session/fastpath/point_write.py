@@ -138,7 +138,11 @@ def _is_assignment(slot: Slot, column: Column, table: Table, given: SqlType) -> 
 def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
     """None: nothing was done, though the row may be locked."""
     transactions = session.transactions
-    if not may_run(session, kept.scope_key, kept.requirements) or session.scope.old_slots or session.instance.variables.values["read_only"]:
+    if (
+        not may_run(session, kept.scope_key, kept.requirements)
+        or session.scope.old_slots
+        or session.instance.variables.values["read_only"]
+    ):
         return None
     if not transactions.explicit or transactions.read_only or transactions.is_xa:
         return None

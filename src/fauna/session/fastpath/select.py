@@ -1,6 +1,7 @@
 """A prepared SELECT that is answered from the client's packet to the packets of its rows, without a plan being looked up.
 
-`fastpath_select` makes what is kept for the statement once it has run by a plan that C may run and that takes its arguments as they
+`fastpath_select` makes what is kept for the statement once it has run by a plan that C may run and that takes its arguments as
+they
 are.  `answer` runs it as long as nothing has changed that the plan or the right to run it depends on, and leaves the session as
 the usual way does; else it says None, and the usual way does the same and finds out more.
 """

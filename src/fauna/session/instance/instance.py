@@ -159,7 +159,12 @@ class Instance:
 
         assert self.chain is not None
         self.follower = follow(
-            address, self.chain.server_id, self.storage, self.chain.past, self.accounts, self.numbers.auto_increments,
+            address,
+            self.chain.server_id,
+            self.storage,
+            self.chain.past,
+            self.accounts,
+            self.numbers.auto_increments,
             self.secrets,
         )
         self.start_background()

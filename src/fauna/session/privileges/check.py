@@ -40,7 +40,11 @@ def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
         if whose is not None and whose.first_lacking(view.requirements) is not None:
             raise error("VIEW_INVALID", view.schema, view.name)
         # A function that the definer has put into the view must not be handed what only the reader may decrypt.
-        if requirements.calls and whose is not None and any(whose.lacks(requirement) and not lacks(session, requirement) for requirement in view.secrets):
+        if (
+            requirements.calls
+            and whose is not None
+            and any(whose.lacks(requirement) and not lacks(session, requirement) for requirement in view.secrets)
+        ):
             raise error("VIEW_INVALID", view.schema, view.name)
     if granted_privileges is not None:
         must_hold(session, requirements.columns)
@@ -78,7 +82,13 @@ def may_explain(session: State, requirements: RequiredPrivileges) -> None:
 def may_name(session: State, requirements: RequiredPrivileges) -> None:
     """Less than `must_hold_all`: any privilege on the rows will do."""
     for asked in requirements.tables, requirements.columns:
-        must_hold(session, [requirement if requirement.routine else requirement._replace(privilege="ANY", instead=ANY_OF_ROWS) for requirement in asked])
+        must_hold(
+            session,
+            [
+                requirement if requirement.routine else requirement._replace(privilege="ANY", instead=ANY_OF_ROWS)
+                for requirement in asked
+            ],
+        )
 
 
 def must_hold(session: State, requirements: Sequence[RequiredPrivilege]) -> None:
@@ -98,7 +108,10 @@ _UNKNOWN_COLUMN: Final = re.compile(r"Unknown column '(?:[^']*\.)?([^'.]+)'")
 
 
 def refusal_of_failed(
-    session: State, context: BindContext, statement: ast.Statement, problem: SqlError,
+    session: State,
+    context: BindContext,
+    statement: ast.Statement,
+    problem: SqlError,
     ask: Callable[[State, RequiredPrivileges], None] = must_hold_all,
 ) -> SqlError | None:
     """What is told instead of why `statement` cannot be planned: who lacks a privilege on a table, or has it on some columns,

@@ -107,7 +107,11 @@ def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableNa
         table = moved[new] = moved.pop(old, None) or session.catalog.relation(*old)
         if not isinstance(table, Table):
             continue
-        if table.row_security.enabled and not table.temporary and not any(lacks(session, RequiredPrivilege(name, *new)) for name in GOVERNING):
+        if (
+            table.row_security.enabled
+            and not table.temporary
+            and not any(lacks(session, RequiredPrivilege(name, *new)) for name in GOVERNING)
+        ):
             yield from [RequiredPrivilege(name, *old) for name in GOVERNING]
         for column in table.columns:
             if column.secret and not lacks(session, RequiredPrivilege(DECRYPT, *new, (column.name,))):
@@ -181,11 +185,15 @@ def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[Requir
 
 
 def drop_routine(session: State, statement: ast.DropProcedure) -> Iterator[RequiredPrivilege]:
-    yield RequiredPrivilege("ALTER ROUTINE", _schema(session, statement.procedure), statement.procedure.name.lower(), None, statement.kind)
+    yield RequiredPrivilege(
+        "ALTER ROUTINE", _schema(session, statement.procedure), statement.procedure.name.lower(), None, statement.kind
+    )
 
 
 def alter_routine(session: State, statement: AlterRoutine) -> Iterator[RequiredPrivilege]:
-    yield RequiredPrivilege("ALTER ROUTINE", _schema(session, statement.routine), statement.routine.name.lower(), None, statement.kind)
+    yield RequiredPrivilege(
+        "ALTER ROUTINE", _schema(session, statement.routine), statement.routine.name.lower(), None, statement.kind
+    )
 
 
 def create_trigger(session: State, statement: CreateTrigger) -> Iterator[RequiredPrivilege]:
@@ -259,4 +267,3 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Iterator[Require
             yield from on_table(session, name, "SELECT")
         else:
             yield from on_table(session, name, "SELECT", "INSERT")
-

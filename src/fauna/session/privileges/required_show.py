@@ -57,7 +57,11 @@ def show(session: State, statement: ast.Show) -> Iterator[RequiredPrivilege]:
         yield RequiredPrivilege("EVENT", _database(session, statement.database))
     elif what in _IN_DATABASE:
         database, granted_privileges = _database(session, statement.database), session.security.granted_privileges
-        if granted_privileges is not None and database.lower() != INFORMATION_SCHEMA and not may_list(granted_privileges, database):
+        if (
+            granted_privileges is not None
+            and database.lower() != INFORMATION_SCHEMA
+            and not may_list(granted_privileges, database)
+        ):
             raise error("DBACCESS_DENIED", *session.security.effective, database)
     elif what == "CREATE DATABASE":
         client = Name(session.security.effective.user, session.client.host)
@@ -72,7 +76,11 @@ def describe(session: State, statement: ast.Describe) -> Iterator[RequiredPrivil
 
 def _columns(session: State, name: tuple[str, str]) -> Iterator[RequiredPrivilege]:
     """What is granted on the very table will do, whatever it is."""
-    if session.security.granted_privileges is not None and not _is_free(session, *name) and not is_granted(session.security.granted_privileges, *name):
+    if (
+        session.security.granted_privileges is not None
+        and not _is_free(session, *name)
+        and not is_granted(session.security.granted_privileges, *name)
+    ):
         yield RequiredPrivilege("SELECT", *name)
 
 

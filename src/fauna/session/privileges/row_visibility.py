@@ -98,7 +98,11 @@ class RowVisibility:
             self._scope, self._granted_privileges, self._tables = key, granted_privileges, {}
         found = self._tables.get(id(table))
         if found is None:
-            found = _Visible(table, True, None, frozenset()) if granted_privileges is None else self._restricted(table, granted_privileges)
+            found = (
+                _Visible(table, True, None, frozenset())
+                if granted_privileges is None
+                else self._restricted(table, granted_privileges)
+            )
             self._tables[id(table)] = found
         return found
 

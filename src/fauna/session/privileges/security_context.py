@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from fauna.access.accounts import Accounts
-from fauna.access.acl import NO_PRIVILEGES, Name, AclSnapshot
+from fauna.access.acl import NO_PRIVILEGES, AclSnapshot, Name
 from fauna.access.privileges import GrantedPrivileges
 from fauna.access.subjects import Subject
 from fauna.session.client_info import ClientInfo
@@ -83,7 +83,8 @@ class SecurityContext:
         return Principal(definer, self.role if self.role and self._account_of(definer) == self.effective else "")
 
     def switch(self, principal: Principal, granted_privileges: GrantedPrivileges | None, acl: AclSnapshot | None) -> None:
-        """Act as `principal`.  `granted_privileges`, its privileges in `acl`, are used only if that is still the current snapshot."""
+        """Act as `principal`.  `granted_privileges`, its privileges in `acl`, are used only if that is still the current
+        snapshot."""
         with self._lock:
             self.definer, self.role = principal
             self.granted_privileges = granted_privileges if acl is self._accounts.acl else self._granted_privileges()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from fauna.access.acl import Name, AclSnapshot
+from fauna.access.acl import AclSnapshot, Name
 from fauna.changes.reader import ChangeReader, ChangeSource
 from fauna.changes.transaction_events import Told
 from fauna.session.client_info import ClientInfo

@@ -65,7 +65,9 @@ def value_of(session: State, schema: str, name: str, label: str, signature: str,
     """Run it.  Errors and waits are the whole statement's."""
     call = _signature(signature)
     if not schema:
-        return python_functions.value_of(session.instance.functions.by_name[name.upper()], list(zip(call.types, values, strict=True)))
+        return python_functions.value_of(
+            session.instance.functions.by_name[name.upper()], list(zip(call.types, values, strict=True))
+        )
     security, before = session.security, session.security.policy_for
     try:
         if call.in_policy:

@@ -19,9 +19,7 @@ if TYPE_CHECKING:
 WITHIN_MAX: Final = 24  # bodies inside one another; each takes some of the thread's stack
 
 
-def run_within(
-    session: State, frame: Frame, kind: OneOf["function", "trigger"], label: str = ""
-) -> tuple[Frame, Value | None]:
+def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"], label: str = "") -> tuple[Frame, Value | None]:
     """Run a body to its end.  Its frame has what became of its variables; a function has a value, too, of
     which errors speak as `label`.
 

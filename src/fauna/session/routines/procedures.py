@@ -90,9 +90,7 @@ class Called(NamedTuple):
                 yield target, parameter.name, over.values[slot] if row is None else rows.whole(over, row)
 
 
-def called(
-    session: State, name: tuple[str, ...], values: Sequence[Value], targets: Sequence[Target | None]
-) -> Called:
+def called(session: State, name: tuple[str, ...], values: Sequence[Value], targets: Sequence[Target | None]) -> Called:
     """The procedure, with the arguments as its parameters' types hold them."""
     schema = name[0] if len(name) > 1 else session.database
     if schema is None:

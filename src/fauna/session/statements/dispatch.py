@@ -102,7 +102,11 @@ def _kill(session: State, statement: ast.Kill) -> Result:
     if not isinstance(value, int):
         raise error("NO_SUCH_THREAD", value)
     owner = session.instance.sessions.owner(value)
-    if owner is not None and owner != session.security.effective and lacks(session, RequiredPrivilege("CONNECTION ADMIN", instead=("SUPER",))):
+    if (
+        owner is not None
+        and owner != session.security.effective
+        and lacks(session, RequiredPrivilege("CONNECTION ADMIN", instead=("SUPER",)))
+    ):
         raise error("KILL_DENIED", value)
     session.instance.sessions.kill(value, query_only=statement.query_only)
     return session.done()

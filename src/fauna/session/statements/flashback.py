@@ -138,7 +138,9 @@ def _must_own_past(session: State, then: Table, now: Table) -> None:
     last = must_read_past(session, then)
     if last.id != now.id:
         must_see_all(session, [last], "FLASHBACK")
-        must_hold(session, [RequiredPrivilege(DECRYPT, last.schema, last.name, (each.name,)) for each in last.columns if each.secret])
+        must_hold(
+            session, [RequiredPrivilege(DECRYPT, last.schema, last.name, (each.name,)) for each in last.columns if each.secret]
+        )
         if lineage(then) != lineage(now) and any(column.is_encrypted for column in then.columns):
             raise unsupported(f"FLASHBACK TABLE of ENCRYPTED columns to an earlier table named {now.schema}.{now.name}")
 

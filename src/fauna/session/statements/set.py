@@ -76,7 +76,11 @@ def _set_names(session: State, item: ast.SetNames) -> None:
 def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
     variable = must_variable(item.name)
     name, of_server = variable.name, item.scope == "GLOBAL"
-    if session.security.granted_privileges is not None and not variable.read_only and (variable.scope != "session" or not of_server):
+    if (
+        session.security.granted_privileges is not None
+        and not variable.read_only
+        and (variable.scope != "session" or not of_server)
+    ):
         must_hold(session, required_to_set(name, of_server=of_server))
     given = item.name
     variables = session.variables

@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, cast
 
 from fauna.parser import Parsed, ast, parse_full
-from fauna.parser.normalize import Normalized, LiteralValue
+from fauna.parser.normalize import LiteralValue, Normalized
 from fauna.parser.trees import replaced
 
 if TYPE_CHECKING:

@@ -77,4 +77,4 @@ def _words(session: State, plan: QueryPlan) -> list[str]:
     rows = list(reading.read(session, transaction, plan.statement, plan.distribution, (), reads))
     if len(rows) > STOP_WORDS_MAX:
         raise unsupported(f"more than {STOP_WORDS_MAX} stop words")
-    return [str(word) for word, in rows if word]
+    return [str(word) for (word,) in rows if word]

@@ -320,4 +320,3 @@ def _shown(xid: Xid, form: str) -> bytes | str:
     elif not xid.bqual:
         del parts[1]
     return ",".join(parts)
-

@@ -46,7 +46,9 @@ def info_context(session: State) -> InfoContext:
     instance, subject = session.instance, session.security.subject()
     only_of = session.security.effective.user if session.security.definer else session.client.user
     return InfoContext(
-        session.catalog if session.security.granted_privileges is None else seen_by(session.security.granted_privileges, session.catalog),
+        session.catalog
+        if session.security.granted_privileges is None
+        else seen_by(session.security.granted_privileges, session.catalog),
         session.security.effective,
         session.database,
         _Statistics(session, subject),
@@ -185,5 +187,5 @@ def _next_auto_increment(session: State, table: Table) -> int:
     if following:
         return following
     kept = "SELECT next FROM auto_increment WHERE table_id = ?1"
-    found = [int(each) for read in readers_of(session, table) for each, in read(kept, (table.id,))]
+    found = [int(each) for read in readers_of(session, table) for (each,) in read(kept, (table.id,))]
     return max(found, default=1)

@@ -47,10 +47,19 @@ def _described(session: State, each: Connected, transaction: Transaction, number
     runs = each.statement.runs or wanted is not None  # who waits is called again when it may go on
     text = shown_text(each, session.storage.catalog) if runs else None
     return OpenTransaction(
-        opened.number, client.connection_id, client.user, client.host,
-        _time(session, opened.at_s), int(time.time() - opened.at_s),
-        opened.isolation + 1, text, sum([shard.locks_count(owner) for shard in shards]),
-        transaction.changes_count, each.transactions.read_only, int(values["unique_checks"]), int(values["foreign_key_checks"]),
+        opened.number,
+        client.connection_id,
+        client.user,
+        client.host,
+        _time(session, opened.at_s),
+        int(time.time() - opened.at_s),
+        opened.isolation + 1,
+        text,
+        sum([shard.locks_count(owner) for shard in shards]),
+        transaction.changes_count,
+        each.transactions.read_only,
+        int(values["unique_checks"]),
+        int(values["foreign_key_checks"]),
         wanted,
     )
 

@@ -182,7 +182,9 @@ _OF_STATS: Final = (
     "Created_tmp_tables", "Created_tmp_disk_tables",
 )  # fmt: skip
 _OF_ROWS: Final = {
-    "Innodb_rows_inserted": "Handler_write", "Innodb_rows_updated": "Handler_update", "Innodb_rows_deleted": "Handler_delete"
+    "Innodb_rows_inserted": "Handler_write",
+    "Innodb_rows_updated": "Handler_update",
+    "Innodb_rows_deleted": "Handler_delete",
 }
 """Each is also what MariaDB asks its engines for."""
 _NAMES: Final = frozenset(

@@ -426,7 +426,9 @@ class SqliteBranch:
         if not writer.change_capture.knows_every_row():
             self.rollback()
             raise error("TRANS_CACHE_FULL")
-        if snapshot.mixed is not None and not snapshot.mixed.are_mine(writer.change_capture.changes, 0, writer.change_capture.whole):
+        if snapshot.mixed is not None and not snapshot.mixed.are_mine(
+            writer.change_capture.changes, 0, writer.change_capture.whole
+        ):
             self.deadlock()
         if shard.homes is not None and not are_at_home(shard, shard.homes, self.placed, self.results):
             self.deadlock()

@@ -22,9 +22,13 @@ from fauna.shard.engine_errors import (
 )
 from fauna.shard.sqlite_files import NO_SPACE
 
-_UNIQUE: Final = frozenset({
-    apsw.SQLITE_CONSTRAINT_UNIQUE, apsw.SQLITE_CONSTRAINT_PRIMARYKEY, apsw.SQLITE_CONSTRAINT_ROWID,
-})
+_UNIQUE: Final = frozenset(
+    {
+        apsw.SQLITE_CONSTRAINT_UNIQUE,
+        apsw.SQLITE_CONSTRAINT_PRIMARYKEY,
+        apsw.SQLITE_CONSTRAINT_ROWID,
+    }
+)
 # What SQLite finds only when it prepares or runs a statement.
 _SAID_WHEN_RUN: Final = (
     ("argument of ntile must be", "INVALID_NTILE_ARGUMENT"),
@@ -92,7 +96,7 @@ def _constraint(text: str, extended: int) -> EngineError:
 def _unique(text: str, subject: str, *, primary: bool) -> UniqueViolation:
     """`subject` is "t1.c1, t1.c2" or "index 'i1'"."""
     if subject.startswith("index '"):
-        return UniqueViolation(text, "", (), subject[len("index '"):-1], primary=primary)
+        return UniqueViolation(text, "", (), subject[len("index '") : -1], primary=primary)
     parts = [part.rpartition(".") for part in subject.split(", ")]
     return UniqueViolation(text, parts[0][0], tuple(column for _, _, column in parts), primary=primary)
 

@@ -29,9 +29,7 @@ class PacketReader:
 
     __slots__ = ("_connection", "_counter", "_kept_max", "_library", "_queries", "_rows_max")
 
-    def __init__(
-        self, library: Any, connection: apsw.Connection, counter: StatsCounter, *, kept_max: int, rows_max: int
-    ) -> None:
+    def __init__(self, library: Any, connection: apsw.Connection, counter: StatsCounter, *, kept_max: int, rows_max: int) -> None:
         """library: `fauna.native`'s.  kept_max: so many queries stay prepared."""
         self._library = library
         self._connection = connection

@@ -162,9 +162,7 @@ def _more_rows(sample: list[Row], rows_max: int) -> int:
     return min(rows_max - len(sample), _BATCH_BYTES // (max(_size_of(sample[0]), _size_of(sample[-1])) + 1))
 
 
-def run_streamed(
-    handle: Handle, sql: str, params: Params, prefetch_rows: int, finish: Callable[[StreamRows], None]
-) -> AnyRows:
+def run_streamed(handle: Handle, sql: str, params: Params, prefetch_rows: int, finish: Callable[[StreamRows], None]) -> AnyRows:
     """The result; in memory when it is short.  `finish` is called only for a StreamRows."""
     try:
         cursor = handle.execute(sql, params)

@@ -33,7 +33,9 @@ class ReaderThreads:
         self._threads_max = threads_max() if self._library is not None else 0
         self._may_last = True
 
-    def offload_socket(self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]) -> ReadOffload | None:
+    def offload_socket(
+        self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]
+    ) -> ReadOffload | None:
         """To the thread that has the fewest.  None: none takes it."""
         thread = least_busy(self._threads, self._threads_max, self._start)
         if thread is None:

@@ -25,7 +25,7 @@ from fauna.shard.deadlocks import Owner, WaitGraph
 from fauna.shard.interrupt import Watch
 from fauna.shard.lock_report import LockWait
 from fauna.shard.row_locks import RowLocks
-from fauna.shard.shard import Counted, RowOwnership, Params, RowChange, Siblings, Terms, locked
+from fauna.shard.shard import Counted, Params, RowChange, RowOwnership, Siblings, Terms, locked
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.chain.block_sealer import Sealer, Stamp
 from fauna.shard.sqlite.chain.pruning import Pruning
@@ -131,9 +131,7 @@ class SqliteShard(ShardParts):
             writer, self.recent_commits, self._group, self._checkpointer, self.settings, callbacks.equal_key, self._sealer
         )
         self.writer.grown = node.grown
-        self.past = ShardPast(
-            self.writer, lambda: self.height, self._open_versions, is_there=versions_file(self.path).exists()
-        )
+        self.past = ShardPast(self.writer, lambda: self.height, self._open_versions, is_there=versions_file(self.path).exists())
         self.pool = ReaderPool(self._open_reader, self.settings)
         self._inline_reader = self._open_reader(busy=True)
         self._reader_threads = ReaderThreads(
@@ -143,7 +141,11 @@ class SqliteShard(ShardParts):
         self._checkpointer.reads = self.lasting_reads
         self.pruning = Pruning(self, self._inline_reader.connection)
         self.prepared = PreparedBranches(
-            self.writer, self.queue, self.row_locks, self.check_writable, partial(self.autocommit_query, inline=False),
+            self.writer,
+            self.queue,
+            self.row_locks,
+            self.check_writable,
+            partial(self.autocommit_query, inline=False),
             self._group.must_sync,
         )
         try:
@@ -200,7 +202,9 @@ class SqliteShard(ShardParts):
         finally:
             self.lasting_reads.done(handle)
 
-    def offload_socket(self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]) -> ReadOffload | None:
+    def offload_socket(
+        self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]
+    ) -> ReadOffload | None:
         return self._reader_threads.offload_socket(socket, reads, generations)
 
     @property
@@ -428,8 +432,10 @@ class SqliteShard(ShardParts):
 def _cannot_start(path: Path, raised: apsw.Error) -> StartError:
     text = str(raised)
     if isinstance(raised, (apsw.NotADBError, apsw.CorruptError)):
-        return StartError(f"'{path}' is damaged or not a FaunaDB file: {text}",
-                          "put back its encryption.json, if it had one, or restore it from a backup; it has not been changed")
+        return StartError(
+            f"'{path}' is damaged or not a FaunaDB file: {text}",
+            "put back its encryption.json, if it had one, or restore it from a backup; it has not been changed",
+        )
     if isinstance(raised, (apsw.CantOpenError, apsw.ReadOnlyError, apsw.PermissionsError)):
         return StartError(f"cannot open '{path}' for writing: {text}", "make the directory and the files in it writable")
     if isinstance(raised, (apsw.BusyError, apsw.LockedError)):

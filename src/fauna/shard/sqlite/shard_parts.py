@@ -11,7 +11,7 @@ import apsw
 from fauna.result.packets import PacketForm, PacketQuery, Packets
 from fauna.shard.interrupt import Watch
 from fauna.shard.row_locks import RowLocks
-from fauna.shard.shard import Branch, RowOwnership, Params, Terms
+from fauna.shard.shard import Branch, Params, RowOwnership, Terms
 from fauna.shard.sqlite.fastpath_stream import PacketStream
 from fauna.shard.sqlite.history.shard_history import ShardPast
 from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits

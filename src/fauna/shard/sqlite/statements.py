@@ -120,9 +120,7 @@ class SqliteStatements:
             branch.snapshot.remember_later(query, packet)
         return packets
 
-    def packet_source(
-        self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm
-    ) -> PacketStream | None:
+    def packet_source(self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm) -> PacketStream | None:
         branch = self.branch
         if not self._reads_alone():
             return None
@@ -151,7 +149,9 @@ class SqliteStatements:
         branch = self.branch
         writer = branch.work.writer
         if branch.work.locked:
-            return any(change[0] in tables for change in writer.change_capture.changes) or not writer.change_capture.whole.isdisjoint(tables)
+            return any(
+                change[0] in tables for change in writer.change_capture.changes
+            ) or not writer.change_capture.whole.isdisjoint(tables)
         return branch.work.has_written([TableAccess(table) for table in tables])
 
     # -- locking reads

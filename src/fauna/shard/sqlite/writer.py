@@ -52,8 +52,14 @@ class Writer:
     """
 
     def __init__(
-        self, handle: Handle, recent_commits: RecentCommits, group: GroupCommit, checkpointer: WalCheckpointer,
-        settings: EngineSettings, equal_key: EqualKey, sealer: Sealer | None,
+        self,
+        handle: Handle,
+        recent_commits: RecentCommits,
+        group: GroupCommit,
+        checkpointer: WalCheckpointer,
+        settings: EngineSettings,
+        equal_key: EqualKey,
+        sealer: Sealer | None,
     ) -> None:
         """sealer: None: commits are not sealed in blocks."""
         self.handle = handle

@@ -70,9 +70,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         apart = apart or statement.ignore and bool(context.catalog.references_to(source.table.schema, source.table.name))
         if not apart and not children_of(context.compiler, context.catalog, source.table):
             route = route_to(context, source, where)
-            return DeletePlan(
-                source.table, written, match, reads, returning, statement.ignore, point, spread=spread, route=route
-            )
+            return DeletePlan(source.table, written, match, reads, returning, statement.ignore, point, spread=spread, route=route)
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or chosen[0].order(limited=limit is not None)
     outputs: list[OutputColumn] = []

@@ -126,4 +126,3 @@ def most_relevant_first(select: BoundSelect) -> BoundSelect:
             relevance = replace(term, type=DOUBLE_TYPE, operation=replace(term.operation, tests=False))
             return replace(select, order_by=(OrderKey(relevance, descending=True),))
     return select
-

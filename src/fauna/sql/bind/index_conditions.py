@@ -387,7 +387,8 @@ def _conditions_by_table(test: Op) -> list[Typed]:
     if len(test.args) > _OR_BRANCHES_MAX or len(sources_read(test)) < 2:
         return []
     branches = [
-        [(sources_read(term), term) for term in conjuncts(arg) if _is_repeatable(term) and is_leakproof(term)] for arg in test.args
+        [(sources_read(term), term) for term in conjuncts(arg) if _is_repeatable(term) and is_leakproof(term)]
+        for arg in test.args
     ]
     implied = []
     for source in sorted({source for sources, _ in branches[0] for source in sources}):

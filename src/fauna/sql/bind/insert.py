@@ -321,9 +321,7 @@ class InsertBinder:
                 if output.expr.type.kind is not Kind.NULL:
                     must_be_default(self.context, self.table, column, ast.Name((output.name,)), ignore=self.statement.ignore)
                 continue
-            ref = ColumnRef(
-                output.expr.type, output.expr.nullable, alias, output.alias, output.name, form=output_form(output)
-            )
+            ref = ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name, form=output_form(output))
             given = as_given(self.table, column, "INSERT")
             value = as_selected(loaded(self.context, ref), output.expr)
             values[column.name] = stored(self.context, value, self.table, given, insert=True)

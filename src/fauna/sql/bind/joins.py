@@ -10,7 +10,9 @@ from fauna.parser import ast
 from fauna.sql.bind.scope import Place, Scope, ScopeSource, visible_columns
 
 
-def merge_columns(join: ast.Join, lefts: Sequence[ScopeSource], granted_privileges: Sequence[ScopeSource]) -> list[tuple[Typed, Typed]]:
+def merge_columns(
+    join: ast.Join, lefts: Sequence[ScopeSource], granted_privileges: Sequence[ScopeSource]
+) -> list[tuple[Typed, Typed]]:
     """Make one column of each pair that the join compares, and return the pairs.
 
     `*` shows the common columns first, then the others of the left side, then those of the right.  A RIGHT JOIN is the LEFT JOIN

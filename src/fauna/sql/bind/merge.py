@@ -125,8 +125,10 @@ def _is_integer_column(node: Typed) -> bool:
     """Not an ENUM or SET column that is taken for its number."""
     if isinstance(node, Op):
         return is_column(node) and node.type.kind in INTEGERS and node.args[0].type.kind in INTEGERS
-    return isinstance(node, ColumnRef) and node.type.kind in INTEGERS and (
-        node.column is None or node.column.sql_type.kind in INTEGERS
+    return (
+        isinstance(node, ColumnRef)
+        and node.type.kind in INTEGERS
+        and (node.column is None or node.column.sql_type.kind in INTEGERS)
     )
 
 

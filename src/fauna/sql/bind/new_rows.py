@@ -71,9 +71,7 @@ def columns_of(context: BindContext, table: Table, given: Given) -> list[tuple[s
     return nodes
 
 
-def asked_of_new(
-    context: BindContext, table: Table, given: Given, command: Command, *, seen: bool
-) -> Typed | None:
+def asked_of_new(context: BindContext, table: Table, given: Given, command: Command, *, seen: bool) -> Typed | None:
     """What policies ask of a new row; seen: it is given back, or was found by what it had, so it must be visible."""
     if not table.row_security.enabled:
         return None

@@ -43,9 +43,7 @@ def number_rows(context: BindContext, schema: str, name: str) -> BoundQuery | No
     return _counted(context, 0, "+", 1, count, lambda number: Op(UBIGINT_TYPE, False, sign, (start, number), following))
 
 
-def _counted(
-    context: BindContext, first: int, sign: str, step: int, last: int, shown: Callable[[Typed], Typed]
-) -> BoundQuery:
+def _counted(context: BindContext, first: int, sign: str, step: int, last: int, shown: Callable[[Typed], Typed]) -> BoundQuery:
     """A recursion from `first` to `last`, up or down by `step`; `shown` makes the column of a number."""
     table, inner, outer = f"w{context.new_alias()}", context.new_alias(), context.new_alias()
     number = ColumnRef(UBIGINT_TYPE, False, inner, "k1", "seq")

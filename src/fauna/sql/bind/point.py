@@ -30,9 +30,7 @@ def point_insert(
         return None
     find = context.compiler.statement(Named(table, value))
     given = _given(zip(written, values, strict=True))
-    return PointWrite(
-        table.physical, value_of(value), value, find, sql, _required(written), _shard_of(catalog, table), given
-    )
+    return PointWrite(table.physical, value_of(value), value, find, sql, _required(written), _shard_of(catalog, table), given)
 
 
 def point_update(context: BindContext, source: TableSource, sets: Sets, where: Typed | None) -> PointWrite | None:

@@ -590,9 +590,7 @@ class QueryBinder:
         derived = ast.DerivedTable(cte.cte.query, ref.alias or ref.table.name, cte.cte.columns, system_time=ref.system_time)
         return QueryBinder(self.context, dict(cte.ctes))._derived(derived, scope)
 
-    def _table(
-        self, table: Table, name: str, scope: Scope, period: Period | None, partitions: tuple[str, ...]
-    ) -> Source:
+    def _table(self, table: Table, name: str, scope: Scope, period: Period | None, partitions: tuple[str, ...]) -> Source:
         alias = self.context.new_alias()
         self.context.needed.secrets.update([(table.schema, table.name, c.name) for c in table.columns if c.secret])
         past, now, schema = None, table, table.schema
@@ -706,9 +704,19 @@ class QueryBinder:
                 (
                     output.name,
                     ColumnRef(
-                        output.expr.type, output.expr.nullable, alias, output.alias, output.name, name, None, column,
-                        form=merged_form(output, query), coercible=is_coercible(output), implicit=is_implicit(output),
-                        boolean=is_merged_boolean(output, query, view), shown_as=output.shown_as,
+                        output.expr.type,
+                        output.expr.nullable,
+                        alias,
+                        output.alias,
+                        output.name,
+                        name,
+                        None,
+                        column,
+                        form=merged_form(output, query),
+                        coercible=is_coercible(output),
+                        implicit=is_implicit(output),
+                        boolean=is_merged_boolean(output, query, view),
+                        shown_as=output.shown_as,
                     ),
                 )
             )
@@ -757,7 +765,9 @@ class QueryBinder:
             on = all_of([*[each.condition for each in asked], *([on] if on is not None else [])])
         on = on and with_index_conditions(self.context, on, of_outer_join=join.kind != "INNER")
         joined = JoinSource(right, left, "LEFT", on) if is_mirrored else JoinSource(left, right, join.kind, on)
-        check_reach(joined, {source.alias for source in (*scope.sources[:start], *(granted_privileges if is_mirrored else lefts))})
+        check_reach(
+            joined, {source.alias for source in (*scope.sources[:start], *(granted_privileges if is_mirrored else lefts))}
+        )
         return joined
 
     def _joined_by(self, left: Typed, right: Typed) -> Typed:

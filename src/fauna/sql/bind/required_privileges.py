@@ -139,7 +139,9 @@ class PrivilegeCollector:
         calls = bool(self.functions)
         asked = tuple(self.tables), tuple(self._of_views()), tuple(self.columns)
         copies = tuple(self.hashes.copies)
-        return RequiredPrivileges(*asked, hashes=self.hashes.any, calls=calls, copies=copies, outputs=self.outputs, assigns=self.assigns)
+        return RequiredPrivileges(
+            *asked, hashes=self.hashes.any, calls=calls, copies=copies, outputs=self.outputs, assigns=self.assigns
+        )
 
     def has_secrets(self) -> bool:
         """Tell whether a table of this text, or of a view in it, has a secret column."""

@@ -97,9 +97,7 @@ def policies_for(subject: Subject, table: Table, command: Command) -> list[Polic
     ]  # fmt: skip
 
 
-def _met(
-    context: BindContext, table: Table, columns: Columns, policies: Iterable[tuple[Policy, str]], bind_in: BindIn
-) -> Typed:
+def _met(context: BindContext, table: Table, columns: Columns, policies: Iterable[tuple[Policy, str]], bind_in: BindIn) -> Typed:
     permissive: list[Typed] = []
     restrictive: list[Typed] = []
     for policy, text in policies:

@@ -191,5 +191,8 @@ class Scope:
 def clause_name(clause: str) -> str:
     """The clause in the words of MariaDB's errors."""
     return {
-        "GROUP": "GROUP BY", "ORDER": "ORDER BY", "VALUES": "VALUES", "WINDOW": "ORDER BY",
+        "GROUP": "GROUP BY",
+        "ORDER": "ORDER BY",
+        "VALUES": "VALUES",
+        "WINDOW": "ORDER BY",
     }.get(clause, clause)

@@ -66,8 +66,10 @@ class SearchedColumns:
         """Not the rows of a query that binding has put inside of another: their columns still name their table."""
         if isinstance(source, JoinSource):
             return self._has_numbers(source.left, alias) or self._has_numbers(source.right, alias)
-        return source is not None and source.alias == alias and (
-            isinstance(source, TableSource) or any(noted == alias for noted, _ in self.origins)
+        return (
+            source is not None
+            and source.alias == alias
+            and (isinstance(source, TableSource) or any(noted == alias for noted, _ in self.origins))
         )
 
     def _searched(self, node: Typed) -> tuple[str, Origin] | None:

@@ -60,7 +60,10 @@ def check_written(context: BindContext, values: BoundQuery, table: Table, target
     if any(target.is_hashed for target in targets):
         for found, target in zip(_origins(values, _Rows(None, lambda each: each.is_hashed)), targets, strict=False):
             for schema, name, column in found if target.is_hashed else ():
-                copy = RequiredPrivilege(DECRYPT, table.schema, table.name, (target.name,)), RequiredPrivilege(DECRYPT, schema, name, (column,))
+                copy = (
+                    RequiredPrivilege(DECRYPT, table.schema, table.name, (target.name,)),
+                    RequiredPrivilege(DECRYPT, schema, name, (column,)),
+                )
                 context.needed.hashes.copies[copy] = None
 
 
@@ -71,7 +74,9 @@ def check_result(context: BindContext, query: BoundQuery, *, into: bool) -> None
         return
     rows = _Rows(None, lambda each: each.is_encrypted)
     found = _all(_origins(query, rows))
-    context.needed.outputs = tuple([RequiredPrivilege(DECRYPT, *name[:2], name[2:]) for name, table in found.items() if not table.temporary])
+    context.needed.outputs = tuple(
+        [RequiredPrivilege(DECRYPT, *name[:2], name[2:]) for name, table in found.items() if not table.temporary]
+    )
     _require(context, found if into else _all(rows.assigned))
 
 

@@ -156,7 +156,8 @@ def reused_random_columns(select: BoundSelect) -> list[Typed]:
         node
         for node in random
         if any(_has(reader, node) for reader in readers)
-        or not select.aggregate and sum(_has(output.expr, node) for output in select.outputs) > 1
+        or not select.aggregate
+        and sum(_has(output.expr, node) for output in select.outputs) > 1
     ]
 
 

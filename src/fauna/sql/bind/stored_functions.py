@@ -128,7 +128,12 @@ def _of_program(binder: Binder, node: ast.Call, function: ProgramFunction) -> Ty
 
 
 def _called(
-    binder: Binder, node: ast.Call, schema: str, name: str, returns: SqlType, args: _Arguments,
+    binder: Binder,
+    node: ast.Call,
+    schema: str,
+    name: str,
+    returns: SqlType,
+    args: _Arguments,
     targets: Sequence[Target | None] = (),
 ) -> Typed:
     """schema: "" for a function of the program."""

@@ -297,4 +297,3 @@ def generated_value(context: BindContext, table: Table, column: Column, scope: S
 
 def _no_query(query: ast.Query, scope: Scope | None) -> NoReturn:
     raise error("UNKNOWN_ERROR", "a generated column cannot have a subquery")
-

@@ -74,9 +74,7 @@ def _is_outer(source: Source) -> bool:
     return source.kind in ("LEFT", "RIGHT") or _is_outer(source.left) or _is_outer(source.right)
 
 
-def turns(
-    queries: QueryBinder, scope: Scope, statement: ast.Update | ast.Delete
-) -> tuple[tuple[OrderKey, ...], Typed | None]:
+def turns(queries: QueryBinder, scope: Scope, statement: ast.Update | ast.Delete) -> tuple[tuple[OrderKey, ...], Typed | None]:
     """In which order rows have their turn, and how many of them: ORDER BY and LIMIT."""
     scope.clause = "ORDER"
     binder, none = ExpressionBinder(queries.context, scope, queries.subquery), SelectNames()

@@ -45,9 +45,7 @@ def with_ties(context: BindContext, query: BoundQuery) -> BoundQuery:
     outer = context.new_alias()
     rank, number = (_column(outer, place) for place in places)
     first = query.offset if query.offset is not None else Const(_NUMBER, False, 0)
-    stays = Op(
-        BOOL_TYPE, False, "TIES", (query.limit, first, rank, number), Tied()
-    )
+    stays = Op(BOOL_TYPE, False, "TIES", (query.limit, first, rank, number), Tied())
     shown = tuple(replace(o, expr=_column(outer, o)) for o in query.outputs)
     return BoundSelect(shown, DerivedSource(ranked, outer), stays, order_by=(OrderKey(number),))
 

@@ -349,8 +349,10 @@ class _Distributor:
         limited = select.limit is not None and not select.distinct
         first_row = -1
         # Without an order the first rows are those that one shard would give first; so are, of equal texts, the ones shown.
-        by_appearance = limited and not order or (
-            select.distinct and len(outputs) > len(select.outputs) and any(o.expr.type.kind in CHARS for o in select.outputs)
+        by_appearance = (
+            limited
+            and not order
+            or (select.distinct and len(outputs) > len(select.outputs) and any(o.expr.type.kind in CHARS for o in select.outputs))
         )
         if by_appearance and _has_row_numbers(select.source) and not select.group_by:
             assert isinstance(select.source, TableSource)
@@ -594,6 +596,7 @@ def _is_about(term: Typed, alias: str) -> bool:
 
 # ── aggregates in two steps ──────────────────────────────────────────────────────────────────────────────────────
 
+
 def _has_bare_columns(select: BoundSelect) -> bool:
     """Whether a column is named outside aggregates: a shard without rows has no value for it."""
 
@@ -607,10 +610,7 @@ def _has_bare_columns(select: BoundSelect) -> bool:
 
 def _can_be_merged(select: BoundSelect) -> bool:
     return all(
-        _is_two_step(node)
-        for expression in _expressions(select)
-        for node in _nodes(expression)
-        if isinstance(node, AggregateOp)
+        _is_two_step(node) for expression in _expressions(select) for node in _nodes(expression) if isinstance(node, AggregateOp)
     )
 
 
@@ -726,4 +726,3 @@ class _Merge:
         total = self._place(replace(node, name="SUM", args=node.args[:1], operation=Sum(average.numbers)))
         counted = self._place(AggregateOp(BIGINT_TYPE, False, "COUNT", node.args[-1:], Count()))
         return replace(node, args=(total, counted), operation=replace(average, of_parts=True))
-

@@ -76,9 +76,7 @@ def _number_key(text: str) -> bytes:
     return b"\x01" + size.translate(_INVERTED) if number < 0 else b"\x03" + size
 
 
-def json_value_as(
-    text: Any, path: Any, if_empty: Any, if_error: Any, rule: str, kind: str, on_empty: str, on_error: str
-) -> Any:
+def json_value_as(text: Any, path: Any, if_empty: Any, if_error: Any, rule: str, kind: str, on_empty: str, on_error: str) -> Any:
     """JSON_VALUE … RETURNING.
 
     rule                the conversion that stores a text in the type

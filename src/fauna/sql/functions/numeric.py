@@ -109,11 +109,7 @@ _double("POW", _finite("pow", _power), "POWER", args=2)
 _double("SQRT", lambda x: math.sqrt(x) if x >= 0.0 else None)
 _double("DEGREES", _finite("degrees", lambda x: x * (180.0 / math.pi)), nullable=False)
 _double("RADIANS", lambda x: x * (math.pi / 180.0), nullable=False)
-register(
-    Function(
-        "PI", (), 0, 0, fixed(SqlType(Kind.DOUBLE, 8, 6)), lambda: math.pi, native=Native("PI"), nullable=False
-    )
-)
+register(Function("PI", (), 0, 0, fixed(SqlType(Kind.DOUBLE, 8, 6)), lambda: math.pi, native=Native("PI"), nullable=False))
 
 # --- number bases -----------------------------------------------------------------------------------------------
 

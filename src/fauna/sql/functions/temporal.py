@@ -303,11 +303,7 @@ def _native_date(types: Sequence[SqlType]) -> Operation | None:
     return SAME if types[0].kind is Kind.DATE else None
 
 
-register(
-    Function(
-        "DATE", (Arg.DATE,), 1, 1, date_rule, lambda date: date[:10], native=Native("DATE"), native_for=_native_date
-    )
-)
+register(Function("DATE", (Arg.DATE,), 1, 1, date_rule, lambda date: date[:10], native=Native("DATE"), native_for=_native_date))
 register(Function("DAYNAME", (Arg.DATE,), 1, 1, text_of(9), _dayname, setting="locale"))
 register(Function("DAYOFWEEK", (Arg.DATE,), 1, 1, int_type(1), _on_whole(lambda d: weekday(_day(d), sunday_first=True) + 1)))
 register(Function("WEEKDAY", (Arg.DATE,), 1, 1, int_type(1), _on_whole(lambda d: weekday(_day(d)))))

@@ -33,7 +33,17 @@ def key_column_usage(context: InfoContext) -> Iterator[Row]:
                     if table.expression_of(part):
                         continue
                     yield (
-                        CATALOG, table.schema, index.name, CATALOG, table.schema, table.name, part.column, at, None, None, None,
+                        CATALOG,
+                        table.schema,
+                        index.name,
+                        CATALOG,
+                        table.schema,
+                        table.name,
+                        part.column,
+                        at,
+                        None,
+                        None,
+                        None,
                         None,
                     )
         for key in _sorted_keys(table):
@@ -41,8 +51,18 @@ def key_column_usage(context: InfoContext) -> Iterator[Row]:
                 continue
             for at, (name, target) in enumerate(zip(key.columns, key.ref_columns, strict=True), 1):
                 yield (
-                    CATALOG, table.schema, key.name, CATALOG, table.schema, table.name, name, at, at, key.ref_schema,
-                    key.ref_table, target,
+                    CATALOG,
+                    table.schema,
+                    key.name,
+                    CATALOG,
+                    table.schema,
+                    table.name,
+                    name,
+                    at,
+                    at,
+                    key.ref_schema,
+                    key.ref_table,
+                    target,
                 )
 
 
@@ -62,8 +82,17 @@ def referential_constraints(context: InfoContext) -> Iterator[Row]:
     for table in _constrained(context):
         for key in _sorted_keys(table):
             yield (
-                CATALOG, table.schema, key.name, CATALOG, key.ref_schema, _parent_key(context, key), "NONE", key.on_update,
-                key.on_delete, table.name, key.ref_table,
+                CATALOG,
+                table.schema,
+                key.name,
+                CATALOG,
+                key.ref_schema,
+                _parent_key(context, key),
+                "NONE",
+                key.on_update,
+                key.on_delete,
+                table.name,
+                key.ref_table,
             )
 
 

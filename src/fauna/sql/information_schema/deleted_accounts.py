@@ -9,7 +9,7 @@ from collections.abc import Callable, Hashable, Mapping
 from dataclasses import replace
 from typing import Final, TypeVar
 
-from fauna.access.acl import Name, AclSnapshot
+from fauna.access.acl import AclSnapshot, Name
 from fauna.access.privileges import Grants
 from fauna.sql.information_schema.dumped_accounts import Values, holder
 

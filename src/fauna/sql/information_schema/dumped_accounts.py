@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.access.acl import Document, Name, Option, AclSnapshot, StoredAccount
+from fauna.access.acl import AclSnapshot, Document, Name, Option, StoredAccount
 from fauna.access.granting import SERVER, Level, granted, held, revoked
 from fauna.access.passwords import NOBODY_S, PLUGINS, is_stored_password
 from fauna.access.privileges import GRANT_OPTION

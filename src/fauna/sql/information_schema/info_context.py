@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from fauna.access.acl import NOBODY, AclSnapshot
-from fauna.access.privileges import RequiredPrivilege, GrantedPrivileges
+from fauna.access.privileges import GrantedPrivileges, RequiredPrivilege
 from fauna.access.visibility import on_column, sees_all_tables, sees_column, sees_constraints
 from fauna.catalog.events import Event
 from fauna.catalog.schema import Catalog, Procedure, Table, View
@@ -57,6 +57,7 @@ class SystemVariable:
     type: str = "VARCHAR"
     help: str = ""
     read_only: bool = False
+
 
 ALL_ON_COLUMN: Final = "select,insert,update,references"
 
@@ -151,7 +152,9 @@ class InfoContext:
 
     def sees_key(self, schema: str, table: str, columns: Iterable[str]) -> bool:
         """One is told of a key when one may do something with each of its columns."""
-        return self.granted_privileges is None or all(sees_column(self.granted_privileges, schema, table, column) for column in columns)
+        return self.granted_privileges is None or all(
+            sees_column(self.granted_privileges, schema, table, column) for column in columns
+        )
 
     def sees_constraints(self, schema: str, table: str) -> bool:
         return self.granted_privileges is None or sees_constraints(self.granted_privileges, schema, table)

@@ -28,11 +28,28 @@ def transactions(context: InfoContext) -> Iterator[Row]:
     for each in _listed(context):
         wanted = each.wanted
         yield (
-            each.number, "LOCK WAIT" if wanted is not None else "RUNNING", each.started,
-            wanted.id_of(each.number) if wanted is not None else None, wanted.since if wanted is not None else None,
-            each.locks + each.changes, each.connection, each.query[:QUERY_MAX] if each.query is not None else None, "",
-            int(each.query is not None), int(each.locks > 0), each.locks, 0, each.locks, each.changes, 0, each.isolation,
-            each.unique_checks, each.foreign_key_checks, None, int(each.read_only), 0,
+            each.number,
+            "LOCK WAIT" if wanted is not None else "RUNNING",
+            each.started,
+            wanted.id_of(each.number) if wanted is not None else None,
+            wanted.since if wanted is not None else None,
+            each.locks + each.changes,
+            each.connection,
+            each.query[:QUERY_MAX] if each.query is not None else None,
+            "",
+            int(each.query is not None),
+            int(each.locks > 0),
+            each.locks,
+            0,
+            each.locks,
+            each.changes,
+            0,
+            each.isolation,
+            each.unique_checks,
+            each.foreign_key_checks,
+            None,
+            int(each.read_only),
+            0,
         )
 
 
@@ -59,8 +76,15 @@ def monitor(context: InfoContext) -> str:
     line = "=" * 37
     listed = _listed(context)
     text = [
-        "", line, f"{context.now()} INNODB MONITOR OUTPUT", line, _LINE, "TRANSACTIONS", _LINE,
-        f"Trx id counter {max([each.number for each in listed], default=0) + 1}", "LIST OF TRANSACTIONS FOR EACH SESSION:",
+        "",
+        line,
+        f"{context.now()} INNODB MONITOR OUTPUT",
+        line,
+        _LINE,
+        "TRANSACTIONS",
+        _LINE,
+        f"Trx id counter {max([each.number for each in listed], default=0) + 1}",
+        "LIST OF TRANSACTIONS FOR EACH SESSION:",
     ]
     for each in sorted(listed, key=lambda one: one.number, reverse=True):
         text += _described(each, listed)

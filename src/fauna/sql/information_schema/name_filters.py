@@ -37,9 +37,7 @@ def said_by(table: str, column: str) -> What | None:
 _TABLE: Final = frozenset({"TABLE_SCHEMA", "TABLE_NAME"})
 _CONSTRAINT: Final = frozenset({"CONSTRAINT_SCHEMA", "TABLE_NAME"})
 NAMED: Final[Mapping[str, frozenset[str]]] = {
-    **dict.fromkeys(
-        ("tables", "columns", "statistics", "views", "partitions", "key_column_usage", "table_constraints"), _TABLE
-    ),
+    **dict.fromkeys(("tables", "columns", "statistics", "views", "partitions", "key_column_usage", "table_constraints"), _TABLE),
     **dict.fromkeys(("referential_constraints", "check_constraints"), _CONSTRAINT),
     "schemata": frozenset({"SCHEMA_NAME"}),
     "routines": frozenset({"ROUTINE_SCHEMA"}),
@@ -137,8 +135,7 @@ class Names:
         names = {database.name for database in databases}
         tests = [_test(each) for each in conditions if each.what == "table" and each is not first]
         found = [
-            each for each in self._found(databases, first)
-            if each.schema in names and all(test(each.name) for test in tests)
+            each for each in self._found(databases, first) if each.schema in names and all(test(each.name) for test in tests)
         ]
         return sorted(found, key=lambda each: (each.schema, each.name))
 

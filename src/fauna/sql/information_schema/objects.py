@@ -68,12 +68,35 @@ def tables(context: InfoContext, own: Mapping[str, tuple[ResultColumn, ...]]) ->
     listed = [(SCHEMA, name) for name in own if context.wanted.own_table(name)] if context.wanted.own else []
     if context.wanted.fauna:
         listed = [(fauna_schema.SCHEMA, name) for name in fauna_schema.COLUMNS]
-    if context.wanted.mysql and (context.granted_privileges is None or sees_all_tables(context.granted_privileges, mysql_tables.SCHEMA)):
+    if context.wanted.mysql and (
+        context.granted_privileges is None or sees_all_tables(context.granted_privileges, mysql_tables.SCHEMA)
+    ):
         listed = [(mysql_tables.SCHEMA, name) for name in mysql_tables.COLUMNS if context.wanted.own_table(name)]
     for schema, name in listed:
         yield (
-            CATALOG, schema, name, "SYSTEM VIEW", "MEMORY", 11, "Fixed", None, 0, 0, 0, 0, 0, None, context.now(), None, None,
-            COLLATION, None, "", "", 0, "Y",
+            CATALOG,
+            schema,
+            name,
+            "SYSTEM VIEW",
+            "MEMORY",
+            11,
+            "Fixed",
+            None,
+            0,
+            0,
+            0,
+            0,
+            0,
+            None,
+            context.now(),
+            None,
+            None,
+            COLLATION,
+            None,
+            "",
+            "",
+            0,
+            "Y",
         )
     for relation in relations(context):
         if isinstance(relation, Table):
@@ -88,9 +111,29 @@ def _table_row(table: Table, context: InfoContext) -> Row:
     average = statistics.data_bytes // statistics.rows if statistics.rows else 0
     next_value = context.next_auto_increment(table) if table.auto_column is not None else 0
     return (
-        CATALOG, table.schema, table.name, "BASE TABLE", table.engine, 10, _row_format(table), statistics.rows, average,
-        statistics.data_bytes, 0, statistics.index_bytes, 0, next_value or None, table.created or None, None, None,
-        table.collation, None, _create_options(table), table.comment, 0, "N",
+        CATALOG,
+        table.schema,
+        table.name,
+        "BASE TABLE",
+        table.engine,
+        10,
+        _row_format(table),
+        statistics.rows,
+        average,
+        statistics.data_bytes,
+        0,
+        statistics.index_bytes,
+        0,
+        next_value or None,
+        table.created or None,
+        None,
+        None,
+        table.collation,
+        None,
+        _create_options(table),
+        table.comment,
+        0,
+        "N",
     )
 
 
@@ -109,8 +152,29 @@ def _other_row(relation: View | Sequence, context: InfoContext) -> Row:
         return CATALOG, relation.schema, relation.name, "VIEW", *(None,) * 16, "VIEW", None, None
     collation = context.catalog.databases[relation.schema].collation
     return (
-        CATALOG, relation.schema, relation.name, "SEQUENCE", "InnoDB", 10, "Fixed", 1, 16384, 16384, 0, 0, 0, None, None, None,
-        None, collation, None, "", "", 0, "N",
+        CATALOG,
+        relation.schema,
+        relation.name,
+        "SEQUENCE",
+        "InnoDB",
+        10,
+        "Fixed",
+        1,
+        16384,
+        16384,
+        0,
+        0,
+        0,
+        None,
+        None,
+        None,
+        None,
+        collation,
+        None,
+        "",
+        "",
+        0,
+        "N",
     )
 
 
@@ -296,12 +360,23 @@ def statistics(context: InfoContext) -> Iterator[Row]:
                 continue
             for at, part in enumerate(index.parts, 1):
                 yield (
-                    CATALOG, table.schema, table.name, 0 if index.unique else 1, table.schema, index.name, at,
+                    CATALOG,
+                    table.schema,
+                    table.name,
+                    0 if index.unique else 1,
+                    table.schema,
+                    index.name,
+                    at,
                     None if table.expression_of(part) else part.column,
                     None if index.kind == "FULLTEXT" else "D" if part.descending else "A",
-                    None if index.kind in ("FULLTEXT", "SPATIAL") else rows, part.length, None,
+                    None if index.kind in ("FULLTEXT", "SPATIAL") else rows,
+                    part.length,
+                    None,
                     "YES" if _nullable(table, part.column) else "",
-                    index_type(index), "", index.comment, "YES" if index.ignored else "NO",
+                    index_type(index),
+                    "",
+                    index.comment,
+                    "YES" if index.ignored else "NO",
                 )
 
 
@@ -315,10 +390,16 @@ def views(context: InfoContext) -> Iterator[Row]:
     for relation in relations(context):
         if isinstance(relation, View):
             yield (
-                CATALOG, relation.schema, relation.name,
+                CATALOG,
+                relation.schema,
+                relation.name,
                 view_text(relation, context.catalog, None) if context.sees_text(relation) else "",
-                relation.check_option or "NONE", "YES" if relation.updatable else "NO", relation.definer, relation.security,
-                *made_under(relation), relation.algorithm,
+                relation.check_option or "NONE",
+                "YES" if relation.updatable else "NO",
+                relation.definer,
+                relation.security,
+                *made_under(relation),
+                relation.algorithm,
             )
 
 
@@ -342,9 +423,31 @@ def _partitions_of(table: Table, by: Partitioning, found: TableStatistics, rows:
         for sub_at, (sub_name, comment) in enumerate(subs):
             count = rows.get((at, sub_at), 0)
             yield (
-                CATALOG, table.schema, table.name, each.name, sub_name, at + 1, sub_at + 1 if sub else None, method, sub_method,
-                shown_expression(by), sub_subject, description(by, each), count, average if count else 0,
-                max(count * average, 16384), None, 0, 0, table.created or None, None, None, None, comment, "default", None,
+                CATALOG,
+                table.schema,
+                table.name,
+                each.name,
+                sub_name,
+                at + 1,
+                sub_at + 1 if sub else None,
+                method,
+                sub_method,
+                shown_expression(by),
+                sub_subject,
+                description(by, each),
+                count,
+                average if count else 0,
+                max(count * average, 16384),
+                None,
+                0,
+                0,
+                table.created or None,
+                None,
+                None,
+                None,
+                comment,
+                "default",
+                None,
             )
 
 
@@ -361,6 +464,21 @@ def partitions(context: InfoContext) -> Iterator[Row]:
         columns = ",".join(quote_name(name) for name in table.shard_key) or None
         partition = ("p0", None, 1, None, "KEY", None, columns, None, None) if columns else (None,) * 9
         yield (
-            CATALOG, table.schema, table.name, *partition, found.rows, average, found.data_bytes, None, found.index_bytes, 0,
-            table.created or None, None, None, None, "", "default" if columns else "", None,
+            CATALOG,
+            table.schema,
+            table.name,
+            *partition,
+            found.rows,
+            average,
+            found.data_bytes,
+            None,
+            found.index_bytes,
+            0,
+            table.created or None,
+            None,
+            None,
+            None,
+            "",
+            "default" if columns else "",
+            None,
         )

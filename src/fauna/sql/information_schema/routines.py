@@ -31,10 +31,28 @@ def routines(context: InfoContext) -> Iterator[Row]:
         body = routine.body if context.sees_body(routine) else None
         returns = _typed(routine.returns, 0, routine.sql_mode) if routine.returns is not None else ("", *(None,) * 8)
         yield (
-            routine.name, CATALOG, routine.schema, routine.name, routine.kind, *returns, "SQL", body, None, None,
-            "SQL", "YES" if routine.deterministic else "NO", routine.data_access, None, routine.security,
-            routine.created, routine.altered or routine.created, sql_mode_of(routine), routine.comment, routine.definer,
-            *made_under(routine), database_collation(routine, context.catalog),
+            routine.name,
+            CATALOG,
+            routine.schema,
+            routine.name,
+            routine.kind,
+            *returns,
+            "SQL",
+            body,
+            None,
+            None,
+            "SQL",
+            "YES" if routine.deterministic else "NO",
+            routine.data_access,
+            None,
+            routine.security,
+            routine.created,
+            routine.altered or routine.created,
+            sql_mode_of(routine),
+            routine.comment,
+            routine.definer,
+            *made_under(routine),
+            database_collation(routine, context.catalog),
         )
 
 
@@ -78,11 +96,27 @@ def proc(context: InfoContext) -> Iterator[Row]:
         returns = returns_text(routine.returns).encode() if routine.returns is not None else b""
         body = routine.body.encode()
         yield (
-            routine.schema, routine.name, KINDS.index(routine.kind) + 1, routine.name, 1,
-            ACCESS.index(routine.data_access) + 1, 1 if routine.deterministic else 2, 1 if routine.security == "INVOKER" else 2,
-            parameters_text(routine).encode(), returns, body, routine.definer, routine.created,
-            routine.altered or routine.created, bits_of(routine.sql_mode), routine.comment, client, connection,
-            database_collation(routine, context.catalog), body, 2 if is_aggregate(routine) else 1,
+            routine.schema,
+            routine.name,
+            KINDS.index(routine.kind) + 1,
+            routine.name,
+            1,
+            ACCESS.index(routine.data_access) + 1,
+            1 if routine.deterministic else 2,
+            1 if routine.security == "INVOKER" else 2,
+            parameters_text(routine).encode(),
+            returns,
+            body,
+            routine.definer,
+            routine.created,
+            routine.altered or routine.created,
+            bits_of(routine.sql_mode),
+            routine.comment,
+            client,
+            connection,
+            database_collation(routine, context.catalog),
+            body,
+            2 if is_aggregate(routine) else 1,
         )
 
 

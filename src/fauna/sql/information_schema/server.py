@@ -22,7 +22,11 @@ ENGINES: Final[tuple[Row, ...]] = (
     ("InnoDB", "DEFAULT", "Supports transactions, foreign keys and encryption for tables", "YES", "YES", "YES"),
 )
 _SORT_LENGTHS: Final = {
-    "cp1250_czech_cs": 2, "latin1_german2_ci": 2, "latin2_czech_cs": 4, "tis620_thai_ci": 4, "tis620_thai_nopad_ci": 4,
+    "cp1250_czech_cs": 2,
+    "latin1_german2_ci": 2,
+    "latin2_czech_cs": 4,
+    "tis620_thai_ci": 4,
+    "tis620_thai_nopad_ci": 4,
     **{f"{charset}_thai_520_w2": 4 for charset in ("ucs2", "utf16", "utf32", "utf8mb3", "utf8mb4")},
 }
 _BYTE_SORTED: Final = ("_bin", "_general_ci", "_general_nopad_ci")
@@ -73,8 +77,21 @@ def status(scope: str) -> Callable[[InfoContext], Iterator[Row]]:
 def system_variables(context: InfoContext) -> Iterator[Row]:
     for item in context.system_variables():
         yield (
-            item.name.upper(), item.session_value, item.global_value, "COMPILE-TIME", item.default, item.scope, item.type,
-            item.help, None, None, None, None, "YES" if item.read_only else "NO", "REQUIRED", None,
+            item.name.upper(),
+            item.session_value,
+            item.global_value,
+            "COMPILE-TIME",
+            item.default,
+            item.scope,
+            item.type,
+            item.help,
+            None,
+            None,
+            None,
+            None,
+            "YES" if item.read_only else "NO",
+            "REQUIRED",
+            None,
         )
 
 
@@ -83,8 +100,24 @@ def processlist(context: InfoContext) -> Iterator[Row]:
         time_ms = int((Decimal(str(item.time_ms)) * 1000).to_integral_value())
         info = item.info.encode() if item.info is not None else None
         yield (
-            item.id, item.user, item.host, item.database, item.command, item.time_s, item.state, item.info,
-            _wide(time_ms), 0, 0, 0, 0, 0, 0, 0, info, item.id,
+            item.id,
+            item.user,
+            item.host,
+            item.database,
+            item.command,
+            item.time_s,
+            item.state,
+            item.info,
+            _wide(time_ms),
+            0,
+            0,
+            0,
+            0,
+            0,
+            0,
+            0,
+            info,
+            item.id,
         )
 
 
@@ -104,7 +137,18 @@ def plugins(context: InfoContext) -> Iterator[Row]:
     ):
         type_version = "2.2" if kind == "AUTHENTICATION" else "101114.0"
         yield (
-            name, "1.0", "ACTIVE", kind, type_version, None, None, "FaunaDB", description, "Apache-2.0", "FORCE", "Stable",
+            name,
+            "1.0",
+            "ACTIVE",
+            kind,
+            type_version,
+            None,
+            None,
+            "FaunaDB",
+            description,
+            "Apache-2.0",
+            "FORCE",
+            "Stable",
             version,
         )
 

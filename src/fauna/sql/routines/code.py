@@ -168,9 +168,7 @@ class Run(Instruction):
 
     __slots__ = ("into", "keeps_warnings", "slots", "statement")
 
-    def __init__(
-        self, statement: ast.Statement, slots: tuple[Target, ...], into: tuple[Target, ...] | Row | None = None
-    ) -> None:
+    def __init__(self, statement: ast.Statement, slots: tuple[Target, ...], into: tuple[Target, ...] | Row | None = None) -> None:
         super().__init__()
         self.keeps_warnings = not any(isinstance(each, ast.TableName) for each in walk(statement))
         self.statement = statement
@@ -265,9 +263,7 @@ class Signal(Instruction):
 
     __slots__ = ("again", "condition", "items")
 
-    def __init__(
-        self, condition: Condition | None, items: tuple[tuple[str, Expression], ...], again: bool
-    ) -> None:
+    def __init__(self, condition: Condition | None, items: tuple[tuple[str, Expression], ...], again: bool) -> None:
         super().__init__()
         self.condition = condition
         self.items = items

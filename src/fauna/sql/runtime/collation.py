@@ -232,8 +232,11 @@ _TABLES: Final = {
     **{
         f"{family}_{variant}": table
         for family, table in (
-            ("0900_v2", "uca0900"), ("uca1400_v2", _CONTRACTING), ("uca1400_v2_nopad", _CONTRACTING),
-            ("uca1400", "uca1400"), ("uca1400_nopad", "uca1400"),
+            ("0900_v2", "uca0900"),
+            ("uca1400_v2", _CONTRACTING),
+            ("uca1400_v2_nopad", _CONTRACTING),
+            ("uca1400", "uca1400"),
+            ("uca1400_nopad", "uca1400"),
         )
         for variant in ("ai_ci", "ai_cs", "as_ci", "as_cs")
     },

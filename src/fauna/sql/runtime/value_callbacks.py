@@ -1,16 +1,16 @@
 """Functions that SQLite calls back for conversions and orderings that depend on a value's type.
 
-    snapped(x, stored_scale, scale, is_single)   a double in the stored form of a FLOAT(M,D) or DOUBLE(M,D)
-    round_temporal(x, digits, how, scale)        ROUND, TRUNCATE, FLOOR and CEILING of a TIME or a DATETIME
-    temporal_digits(text)                        the text of a date or a time as the text of a number
-    full_year(x), year_of_date(text)             a constant that is compared with a YEAR column
-    allowed_date(text, no_zero, no_zero_part)    the date, or NULL with a warning if sql_mode forbids it
-    declared_key(text, word)                     the sort key of an INET4, INET6 or UUID
-    declared_outermost(word, greatest, x, …)     GREATEST and LEAST of such values
-    last_argument(…)                             LAST_VALUE(a, …, z)
-    json_key(text)                               the sort key of a JSON value
-    json_cast(x, letter)                         CAST(x AS JSON)
-    json_value_as(…)                             JSON_VALUE with RETURNING, ON EMPTY or ON ERROR
+snapped(x, stored_scale, scale, is_single)   a double in the stored form of a FLOAT(M,D) or DOUBLE(M,D)
+round_temporal(x, digits, how, scale)        ROUND, TRUNCATE, FLOOR and CEILING of a TIME or a DATETIME
+temporal_digits(text)                        the text of a date or a time as the text of a number
+full_year(x), year_of_date(text)             a constant that is compared with a YEAR column
+allowed_date(text, no_zero, no_zero_part)    the date, or NULL with a warning if sql_mode forbids it
+declared_key(text, word)                     the sort key of an INET4, INET6 or UUID
+declared_outermost(word, greatest, x, …)     GREATEST and LEAST of such values
+last_argument(…)                             LAST_VALUE(a, …, z)
+json_key(text)                               the sort key of a JSON value
+json_cast(x, letter)                         CAST(x AS JSON)
+json_value_as(…)                             JSON_VALUE with RETURNING, ON EMPTY or ON ERROR
 """
 
 from __future__ import annotations

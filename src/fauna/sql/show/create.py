@@ -1,10 +1,10 @@
 """SHOW CREATE …: the statements that would make a table, view, sequence or database again, in MariaDB's own layout.
 
-    >>> show_create_table(table, next_auto_increment=7)
-    CREATE TABLE `t` (
-      `id` int(11) NOT NULL AUTO_INCREMENT,
-      PRIMARY KEY (`id`)
-    ) ENGINE=InnoDB AUTO_INCREMENT=7 DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_general_ci
+>>> show_create_table(table, next_auto_increment=7)
+CREATE TABLE `t` (
+  `id` int(11) NOT NULL AUTO_INCREMENT,
+  PRIMARY KEY (`id`)
+) ENGINE=InnoDB AUTO_INCREMENT=7 DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_general_ci
 """
 
 from __future__ import annotations

@@ -179,9 +179,16 @@ _PLUGINS: Final = (
     ("License", "PLUGIN_LICENSE"),
 )  # fmt: skip
 _ROUTINES: Final = (
-    ("Db", "ROUTINE_SCHEMA"), ("Name", "ROUTINE_NAME"), ("Type", "ROUTINE_TYPE"), ("Definer", "DEFINER"),
-    ("Modified", "LAST_ALTERED"), ("Created", "CREATED"), ("Security_type", "SECURITY_TYPE"), ("Comment", "ROUTINE_COMMENT"),
-    ("character_set_client", "CHARACTER_SET_CLIENT"), ("collation_connection", "COLLATION_CONNECTION"),
+    ("Db", "ROUTINE_SCHEMA"),
+    ("Name", "ROUTINE_NAME"),
+    ("Type", "ROUTINE_TYPE"),
+    ("Definer", "DEFINER"),
+    ("Modified", "LAST_ALTERED"),
+    ("Created", "CREATED"),
+    ("Security_type", "SECURITY_TYPE"),
+    ("Comment", "ROUTINE_COMMENT"),
+    ("character_set_client", "CHARACTER_SET_CLIENT"),
+    ("collation_connection", "COLLATION_CONNECTION"),
     ("Database Collation", "DATABASE_COLLATION"),
 )
 
@@ -191,12 +198,25 @@ _LISTS: Final[dict[str, _List]] = {
     "TABLE STATUS": _List(
         "TABLES",
         (
-            ("Name", "TABLE_NAME"), ("Engine", "ENGINE"), ("Version", "VERSION"), ("Row_format", "ROW_FORMAT"),
-            ("Rows", "TABLE_ROWS"), ("Avg_row_length", "AVG_ROW_LENGTH"), ("Data_length", "DATA_LENGTH"),
-            ("Max_data_length", "MAX_DATA_LENGTH"), ("Index_length", "INDEX_LENGTH"), ("Data_free", "DATA_FREE"),
-            ("Auto_increment", "AUTO_INCREMENT"), ("Create_time", "CREATE_TIME"), ("Update_time", "UPDATE_TIME"),
-            ("Check_time", "CHECK_TIME"), ("Collation", "TABLE_COLLATION"), ("Checksum", "CHECKSUM"),
-            ("Create_options", "CREATE_OPTIONS"), ("Comment", "TABLE_COMMENT"), ("Max_index_length", "MAX_INDEX_LENGTH"),
+            ("Name", "TABLE_NAME"),
+            ("Engine", "ENGINE"),
+            ("Version", "VERSION"),
+            ("Row_format", "ROW_FORMAT"),
+            ("Rows", "TABLE_ROWS"),
+            ("Avg_row_length", "AVG_ROW_LENGTH"),
+            ("Data_length", "DATA_LENGTH"),
+            ("Max_data_length", "MAX_DATA_LENGTH"),
+            ("Index_length", "INDEX_LENGTH"),
+            ("Data_free", "DATA_FREE"),
+            ("Auto_increment", "AUTO_INCREMENT"),
+            ("Create_time", "CREATE_TIME"),
+            ("Update_time", "UPDATE_TIME"),
+            ("Check_time", "CHECK_TIME"),
+            ("Collation", "TABLE_COLLATION"),
+            ("Checksum", "CHECKSUM"),
+            ("Create_options", "CREATE_OPTIONS"),
+            ("Comment", "TABLE_COMMENT"),
+            ("Max_index_length", "MAX_INDEX_LENGTH"),
             ("Temporary", "TEMPORARY"),
         ),
         "database",
@@ -204,32 +224,52 @@ _LISTS: Final[dict[str, _List]] = {
     "INDEX": _List(
         "STATISTICS",
         (
-            ("Table", "TABLE_NAME"), ("Non_unique", "NON_UNIQUE"), ("Key_name", "INDEX_NAME"), ("Seq_in_index", "SEQ_IN_INDEX"),
-            ("Column_name", "COLUMN_NAME"), ("Collation", "COLLATION"), ("Cardinality", "CARDINALITY"), ("Sub_part", "SUB_PART"),
-            ("Packed", "PACKED"), ("Null", "NULLABLE"), ("Index_type", "INDEX_TYPE"), ("Comment", "COMMENT"),
-            ("Index_comment", "INDEX_COMMENT"), ("Ignored", "IGNORED"),
+            ("Table", "TABLE_NAME"),
+            ("Non_unique", "NON_UNIQUE"),
+            ("Key_name", "INDEX_NAME"),
+            ("Seq_in_index", "SEQ_IN_INDEX"),
+            ("Column_name", "COLUMN_NAME"),
+            ("Collation", "COLLATION"),
+            ("Cardinality", "CARDINALITY"),
+            ("Sub_part", "SUB_PART"),
+            ("Packed", "PACKED"),
+            ("Null", "NULLABLE"),
+            ("Index_type", "INDEX_TYPE"),
+            ("Comment", "COMMENT"),
+            ("Index_comment", "INDEX_COMMENT"),
+            ("Ignored", "IGNORED"),
         ),
         "table",
     ),
     "ENGINES": _List(
         "ENGINES",
         (
-            ("Engine", "ENGINE"), ("Support", "SUPPORT"), ("Comment", "COMMENT"), ("Transactions", "TRANSACTIONS"), ("XA", "XA"),
+            ("Engine", "ENGINE"),
+            ("Support", "SUPPORT"),
+            ("Comment", "COMMENT"),
+            ("Transactions", "TRANSACTIONS"),
+            ("XA", "XA"),
             ("Savepoints", "SAVEPOINTS"),
         ),
     ),
     "CHARACTER SET": _List(
         "CHARACTER_SETS",
         (
-            ("Charset", "CHARACTER_SET_NAME"), ("Description", "DESCRIPTION"), ("Default collation", "DEFAULT_COLLATE_NAME"),
+            ("Charset", "CHARACTER_SET_NAME"),
+            ("Description", "DESCRIPTION"),
+            ("Default collation", "DEFAULT_COLLATE_NAME"),
             ("Maxlen", "MAXLEN"),
         ),
     ),
     "COLLATION": _List(
         "COLLATIONS",
         (
-            ("Collation", "COLLATION_NAME"), ("Charset", "CHARACTER_SET_NAME"), ("Id", "ID"), ("Default", "IS_DEFAULT"),
-            ("Compiled", "IS_COMPILED"), ("Sortlen", "SORTLEN"),
+            ("Collation", "COLLATION_NAME"),
+            ("Charset", "CHARACTER_SET_NAME"),
+            ("Id", "ID"),
+            ("Default", "IS_DEFAULT"),
+            ("Compiled", "IS_COMPILED"),
+            ("Sortlen", "SORTLEN"),
         ),
     ),
     "USER_VARIABLES": _List("user_variables", (("Variable_name", "VARIABLE_NAME"), ("Value", "VARIABLE_VALUE"))),
@@ -238,30 +278,51 @@ _LISTS: Final[dict[str, _List]] = {
     "TRIGGERS": _List(
         "TRIGGERS",
         (
-            ("Trigger", "TRIGGER_NAME"), ("Event", "EVENT_MANIPULATION"), ("Table", "EVENT_OBJECT_TABLE"),
-            ("Statement", "ACTION_STATEMENT"), ("Timing", "ACTION_TIMING"), ("Created", "CREATED"), ("sql_mode", "SQL_MODE"),
-            ("Definer", "DEFINER"), ("character_set_client", "CHARACTER_SET_CLIENT"),
-            ("collation_connection", "COLLATION_CONNECTION"), ("Database Collation", "DATABASE_COLLATION"),
+            ("Trigger", "TRIGGER_NAME"),
+            ("Event", "EVENT_MANIPULATION"),
+            ("Table", "EVENT_OBJECT_TABLE"),
+            ("Statement", "ACTION_STATEMENT"),
+            ("Timing", "ACTION_TIMING"),
+            ("Created", "CREATED"),
+            ("sql_mode", "SQL_MODE"),
+            ("Definer", "DEFINER"),
+            ("character_set_client", "CHARACTER_SET_CLIENT"),
+            ("collation_connection", "COLLATION_CONNECTION"),
+            ("Database Collation", "DATABASE_COLLATION"),
         ),
-        "database", 2,
+        "database",
+        2,
     ),
     "EVENTS": _List(
         "EVENTS",
         (
-            ("Db", "EVENT_SCHEMA"), ("Name", "EVENT_NAME"), ("Definer", "DEFINER"), ("Time zone", "TIME_ZONE"),
-            ("Type", "EVENT_TYPE"), ("Execute at", "EXECUTE_AT"), ("Interval value", "INTERVAL_VALUE"),
-            ("Interval field", "INTERVAL_FIELD"), ("Starts", "STARTS"), ("Ends", "ENDS"), ("Status", "STATUS"),
-            ("Originator", "ORIGINATOR"), ("character_set_client", "CHARACTER_SET_CLIENT"),
-            ("collation_connection", "COLLATION_CONNECTION"), ("Database Collation", "DATABASE_COLLATION"),
+            ("Db", "EVENT_SCHEMA"),
+            ("Name", "EVENT_NAME"),
+            ("Definer", "DEFINER"),
+            ("Time zone", "TIME_ZONE"),
+            ("Type", "EVENT_TYPE"),
+            ("Execute at", "EXECUTE_AT"),
+            ("Interval value", "INTERVAL_VALUE"),
+            ("Interval field", "INTERVAL_FIELD"),
+            ("Starts", "STARTS"),
+            ("Ends", "ENDS"),
+            ("Status", "STATUS"),
+            ("Originator", "ORIGINATOR"),
+            ("character_set_client", "CHARACTER_SET_CLIENT"),
+            ("collation_connection", "COLLATION_CONNECTION"),
+            ("Database Collation", "DATABASE_COLLATION"),
         ),
-        "database", 1,
+        "database",
+        1,
     ),
     "PROCEDURE STATUS": _List("ROUTINES", _ROUTINES, "", 1, ("ROUTINE_TYPE", "PROCEDURE")),
     "FUNCTION STATUS": _List("ROUTINES", _ROUTINES, "", 1, ("ROUTINE_TYPE", "FUNCTION")),
     "PACKAGE STATUS": _List("ROUTINES", _ROUTINES, "", 1, ("ROUTINE_TYPE", "PACKAGE")),
     "PACKAGE BODY STATUS": _List("ROUTINES", _ROUTINES, "", 1, ("ROUTINE_TYPE", "PACKAGE BODY")),
-    **{name: _List(name, _same_names(name))
-       for name in ("CLIENT_STATISTICS", "INDEX_STATISTICS", "TABLE_STATISTICS", "USER_STATISTICS")},
+    **{
+        name: _List(name, _same_names(name))
+        for name in ("CLIENT_STATISTICS", "INDEX_STATISTICS", "TABLE_STATISTICS", "USER_STATISTICS")
+    },
 }
 
 
@@ -274,9 +335,7 @@ def _listed(listing: _List, statement: ast.Show, context: ShowContext) -> ShowRe
     if listing.only is not None:
         wanted = {**wanted, listing.only[0]: listing.only[1]}
     tests = [(table.position(name), value) for name, value in wanted.items()]
-    rows = [
-        tuple([row[at] for at in positions]) for row in table.rows(info) if all(row[at] == value for at, value in tests)
-    ]
+    rows = [tuple([row[at] for at in positions]) for row in table.rows(info) if all(row[at] == value for at, value in tests)]
     if statement.what in ("TABLES", "TABLE STATUS", "DATABASES"):
         rows.sort(key=lambda row: str(row[0]))
     headings = [_heading(shown, statement, info) for shown, _ in fields]
@@ -370,8 +429,15 @@ def _heads(*specs: tuple[str, str], required: bool = True) -> tuple[ResultColumn
 
 
 _COLUMN_HEADS: Final = _heads(
-    ("Field", "varchar(64)"), ("Type", "longtext"), ("Collation", "varchar(64)?"), ("Null", "varchar(3)"), ("Key", "varchar(3)"),
-    ("Default", "longtext?"), ("Extra", "varchar(80)"), ("Privileges", "varchar(80)"), ("Comment", "varchar(1024)"),
+    ("Field", "varchar(64)"),
+    ("Type", "longtext"),
+    ("Collation", "varchar(64)?"),
+    ("Null", "varchar(3)"),
+    ("Key", "varchar(3)"),
+    ("Default", "longtext?"),
+    ("Extra", "varchar(80)"),
+    ("Privileges", "varchar(80)"),
+    ("Comment", "varchar(1024)"),
 )
 _BRIEF: Final = (0, 1, 3, 4, 5, 6)
 
@@ -405,9 +471,15 @@ def _column_row(column: Column, key: str, privileges: str) -> Row:
     sql_type = column.sql_type
     is_text = (sql_type.kind in CHARS or sql_type.kind in (Kind.ENUM, Kind.SET)) and not column.declared
     return (
-        column.name, column_type_text(column), public_name(sql_type.collation) if is_text else None,
-        "YES" if column.nullable else "NO", key,
-        objects.shown_default(column), objects.extra(column), privileges, column.comment,
+        column.name,
+        column_type_text(column),
+        public_name(sql_type.collation) if is_text else None,
+        "YES" if column.nullable else "NO",
+        key,
+        objects.shown_default(column),
+        objects.extra(column),
+        privileges,
+        column.comment,
     )
 
 
@@ -583,8 +655,14 @@ def _count(statement: ast.Show, context: ShowContext) -> ShowResult:
 
 
 _PROCESS_HEADS: Final = _heads(
-    ("Id", "bigint(11)"), ("User", "varchar(128)"), ("Host", "varchar(64)"), ("db", "varchar(64)?"), ("Command", "varchar(16)"),
-    ("Time", "int(7)"), ("State", "varchar(30)?"), ("Info", "longtext?"),
+    ("Id", "bigint(11)"),
+    ("User", "varchar(128)"),
+    ("Host", "varchar(64)"),
+    ("db", "varchar(64)?"),
+    ("Command", "varchar(16)"),
+    ("Time", "int(7)"),
+    ("State", "varchar(30)?"),
+    ("Info", "longtext?"),
 ) + (ResultColumn("Progress", SqlType(Kind.FLOAT, 7, 3), False),)
 
 
@@ -660,12 +738,18 @@ _FORMS: Final[dict[str, Callable[[ast.Show, ShowContext], ShowResult]]] = {
         ("Database", "varchar(64)"), ("Table", "varchar(64)"), ("In_use", "bigint(1)"), ("Name_locked", "bigint(4)")
     ),
     "MASTER STATUS": _empty(
-        ("File", "varchar(512)"), ("Position", "bigint(20) unsigned"), ("Binlog_Do_DB", "varchar(255)"),
+        ("File", "varchar(512)"),
+        ("Position", "bigint(20) unsigned"),
+        ("Binlog_Do_DB", "varchar(255)"),
         ("Binlog_Ignore_DB", "varchar(255)"),
     ),
     "BINLOG EVENTS": _empty(
-        ("Log_name", "varchar(20)"), ("Pos", "bigint(20) unsigned"), ("Event_type", "varchar(20)"),
-        ("Server_id", "int(10) unsigned"), ("End_log_pos", "bigint(20) unsigned"), ("Info", "varchar(20)"),
+        ("Log_name", "varchar(20)"),
+        ("Pos", "bigint(20) unsigned"),
+        ("Event_type", "varchar(20)"),
+        ("Server_id", "int(10) unsigned"),
+        ("End_log_pos", "bigint(20) unsigned"),
+        ("Info", "varchar(20)"),
     ),
     "SLAVE STATUS": _slave_status,
     "SLAVE HOSTS": _empty(

@@ -39,7 +39,9 @@ BY_KEYS = {1062, 1451, 1452, 1369}
 
 @pytest.fixture(params=[1, 3], ids=["one shard", "3 shards"])
 def pair(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Pair]:
-    nodes = [Instance.open(tmp_path / name, Settings(data=tmp_path / name, shards=request.param)) for name in ("guarded", "copied")]
+    nodes = [
+        Instance.open(tmp_path / name, Settings(data=tmp_path / name, shards=request.param)) for name in ("guarded", "copied")
+    ]
     roots = [made(node, guarded=node is nodes[0]) for node in nodes]
     ann = Session(nodes[0], ClientInfo(2, "ann", "localhost", None, account=Name("ann", "%")))
     ann.use("d")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.privileges import Grants, GrantedPrivileges
+from fauna.access.privileges import GrantedPrivileges, Grants
 from fauna.errors import SqlError
 from fauna.session.session import Session
 from tests.unit.session.conftest import Open

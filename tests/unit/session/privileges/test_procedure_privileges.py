@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fauna.access.privileges import Grants, GrantedPrivileges
+from fauna.access.privileges import GrantedPrivileges, Grants
 from fauna.errors import SqlError
 from fauna.session.call.system_procedures import NAMES
 from fauna.session.session import Session
@@ -62,7 +62,9 @@ def test_who_has_been_granted_nothing(session: Session, call: str) -> None:
 
 
 def test_execute_on_the_procedure_will_do(session: Session) -> None:
-    session.security.granted_privileges = GrantedPrivileges((Grants(routines={("fauna", "PROCEDURE", "shards_status"): frozenset({"EXECUTE"})}),))
+    session.security.granted_privileges = GrantedPrivileges(
+        (Grants(routines={("fauna", "PROCEDURE", "shards_status"): frozenset({"EXECUTE"})}),)
+    )
     assert told(session, "shards_status()") == ""
     assert told(session, "shards_stop()") == ON_SERVER.format("SUPER")
 

@@ -52,6 +52,7 @@ _INSERT_TRANSACTION: Final = "INSERT INTO fauna_transactions VALUES (?1, ?2)"
 _NO_NAME: Final = b"\0\0"
 _HEAD: Final = "SELECT header FROM fauna_blocks ORDER BY height DESC LIMIT 1"
 
+
 class Stamp:
     """What a block says of its transaction besides the changes.  time_us 0: the clock's next; user: who commits; gtrid and
     shards: of one that is on several shards, or that a client has named."""

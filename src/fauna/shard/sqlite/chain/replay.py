@@ -42,6 +42,8 @@ from fauna.sqltypes import Stored, Ticket
 
 _BLOCK: Final = "fauna_block"
 _SAVEPOINT: Final = "fauna_replay"
+
+
 class Replay:
     """One shard, which takes blocks from elsewhere.  One thread at a time."""
 

@@ -27,9 +27,7 @@ _DATABASES: Final = (
     "SELECT json_extract(definition, '$.generation'), row_start, row_end FROM h_catalog_entries "
     "WHERE kind = 'database' AND schema = ?1 AND row_end > ?2 ORDER BY row_start"
 )
-_BEFORE: Final = (
-    "SELECT definition FROM h_catalog_entries WHERE kind = 'table' AND schema = ?1 AND name = ?2 AND row_end = ?3"
-)
+_BEFORE: Final = "SELECT definition FROM h_catalog_entries WHERE kind = 'table' AND schema = ?1 AND name = ?2 AND row_end = ?3"
 _ENDED: Final = (
     "SELECT json_extract(definition, '$.id'), json_extract(definition, '$.retention'), schema, name, max(row_end) "
     f"FROM h_catalog_entries WHERE kind = 'table' AND row_end < {CURRENT} GROUP BY 1"

@@ -179,9 +179,7 @@ class Versions:
             (after, _FORGOTTEN_AT_ONCE - 1),
         ).fetchall()
         end, start = ends[0] if ends else (_LATEST, CURRENT)
-        self._connection.execute(
-            f"DELETE FROM {table} WHERE rowid > ? AND rowid <= ? AND row_end <= ?", (after, end, until_us)
-        )
+        self._connection.execute(f"DELETE FROM {table} WHERE rowid > ? AND rowid <= ? AND row_end <= ?", (after, end, until_us))
         return int(end), int(start) < until_us
 
     def close(self) -> None:

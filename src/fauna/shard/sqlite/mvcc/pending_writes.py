@@ -40,9 +40,7 @@ class Work:
         "offered", "rows_max", "savepoints",
     )  # fmt: skip
 
-    def __init__(
-        self, writer: Writer, queue: WriteQueue, settings: EngineSettings, *, pausable: bool, two_phase: bool
-    ) -> None:
+    def __init__(self, writer: Writer, queue: WriteQueue, settings: EngineSettings, *, pausable: bool, two_phase: bool) -> None:
         """pausable: others may write between its statements.  two_phase: it may be prepared."""
         self.writer = writer
         self._queue = queue
@@ -146,7 +144,11 @@ class Work:
     def can_be_repeated(self) -> bool:
         """Whether the write set is enough to do everything again, and not too much."""
         writer, settings = self.writer, self._settings
-        if writer.change_capture.whole or not writer.change_capture.complete or len(writer.change_capture.changes) > self.rows_max:
+        if (
+            writer.change_capture.whole
+            or not writer.change_capture.complete
+            or len(writer.change_capture.changes) > self.rows_max
+        ):
             return False
         bytes_max = settings.write_set_bytes_max * (_BATCH_BYTES_TIMES if self.has_room_for_many else 1)
         return size_of(writer.change_capture.changes[self.base :]) <= bytes_max
@@ -176,7 +178,9 @@ class Work:
     def is_empty(self) -> bool:
         writer = self.writer
         if self.offered:
-            written = self._queue.while_offered(self._give_up, lambda: bool(writer.change_capture.changes or writer.change_capture.whole))
+            written = self._queue.while_offered(
+                self._give_up, lambda: bool(writer.change_capture.changes or writer.change_capture.whole)
+            )
             if written is not None:
                 return not written
         return not (self.changes or self.locked and (writer.change_capture.changes or writer.change_capture.whole))

@@ -38,9 +38,7 @@ class TransactionRowLocks:
 
     __slots__ = ("_alone", "_barred", "_give_way", "_pausable", "_sole", "_writer", "keeps_lock", "locks", "owner")
 
-    def __init__(
-        self, locks: RowLocks, owner: Owner, writer: Writer, give_way: GiveWay, *, pausable: bool, alone: bool
-    ) -> None:
+    def __init__(self, locks: RowLocks, owner: Owner, writer: Writer, give_way: GiveWay, *, pausable: bool, alone: bool) -> None:
         """pausable: others may write between its statements.  alone: it is one statement."""
         self.locks = locks
         self.owner = owner

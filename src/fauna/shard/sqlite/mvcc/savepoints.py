@@ -50,7 +50,7 @@ class Savepoints:
         done = 0
         for point in self._points:
             if point.mark > done:
-                self._writer.repeat(changes[done:point.mark])
+                self._writer.repeat(changes[done : point.mark])
                 done = point.mark
             point.mark = self._writer.savepoint(point.physical)
         if done < len(changes):
@@ -98,7 +98,7 @@ class Savepoints:
         index = self._index(name)
         if self._begun:
             self._go_back_to(self._points[index])
-        del self._points[index + 1:]
+        del self._points[index + 1 :]
         self.kept = self._points[index].mark
         return self.kept
 

@@ -1,7 +1,7 @@
 """Which rows a read that passes over locked ones may take.  SQLite asks once a statement, and tests each row itself:
 
-    fauna_listed(table)   rowids, as JSON
-    fauna_free(table)     1: the listed rows are free; 0: all others are; NULL: none is
+fauna_listed(table)   rowids, as JSON
+fauna_free(table)     1: the listed rows are free; 0: all others are; NULL: none is
 """
 
 from __future__ import annotations

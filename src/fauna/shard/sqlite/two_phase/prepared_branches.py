@@ -277,15 +277,15 @@ class PreparedBranches:
         self._lock = threading.Lock()
         self._branches: dict[str, PreparedBranch] = {}
 
-    def prepare(
-        self, gtrid: str, owner: Owner, *, user: str, shards: tuple[int, ...], keeps_lock: bool
-    ) -> PreparedBranch:
+    def prepare(self, gtrid: str, owner: Owner, *, user: str, shards: tuple[int, ...], keeps_lock: bool) -> PreparedBranch:
         """Undo what the writer has open, and keep what it did.  On an error nothing is prepared."""
         change_capture, shapes = self.writer.change_capture, self.writer.shapes
         tables, parts = tuple(change_capture.many), many_effects(change_capture, shapes) if change_capture.many else None
         rows = () if tables else tuple(effects(change_capture, shapes))
         statements, counters = change_capture.statements()
-        changes = tuple((change[0], change[1], change[2], change[3]) for change in change_capture.changes if change[0] != STATEMENT)
+        changes = tuple(
+            (change[0], change[1], change[2], change[3]) for change in change_capture.changes if change[0] != STATEMENT
+        )
         keys = tuple(self.row_locks.keys_of(owner))
         record = PreparedRecord(
             rows, tuple(statements), changes, keys, keeps_lock, user, shards, parts.changes if parts is not None else 0, tables

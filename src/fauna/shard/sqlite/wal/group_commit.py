@@ -169,9 +169,12 @@ class GroupCommit:
         """Raise when a sync has failed."""
         problem: int = self.syncs.problem
         if problem:
-            reason = self._reason or f"{problem} \"{os.strerror(problem)}\""
-            raise error("ERROR_DURING_COMMIT", f"{reason}; the write-ahead log could not be synced, the last changes may be "
-                        "lost. Writes are refused until the server is started again")
+            reason = self._reason or f'{problem} "{os.strerror(problem)}"'
+            raise error(
+                "ERROR_DURING_COMMIT",
+                f"{reason}; the write-ahead log could not be synced, the last changes may be "
+                "lost. Writes are refused until the server is started again",
+            )
 
     @property
     def failed(self) -> bool:
@@ -186,7 +189,7 @@ class GroupCommit:
         try:
             foundation.sync()
         except OSError as failed:
-            self.fail(f"{failed.errno} \"{failed.strerror}\"")
+            self.fail(f'{failed.errno} "{failed.strerror}"')
 
     def close(self) -> None:
         self._stopping = True
