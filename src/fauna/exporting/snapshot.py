@@ -100,7 +100,7 @@ class Snapshot:
         self.link = link
         self.database = database
         self.is_mariadb = is_mariadb(link)
-        self._is_faunadb = "faunadb" in self.strings("SELECT CONCAT(VERSION(), @@version_comment)")[0].lower()
+        self.is_faunadb = "faunadb" in self.strings("SELECT CONCAT(VERSION(), @@version_comment)")[0].lower()
         link.run("SET sql_mode = '', time_zone = '+00:00'")
         with contextlib.suppress(Error):
             link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # it waits for whoever takes the rows
@@ -135,7 +135,7 @@ class Snapshot:
     @contextlib.contextmanager
     def _unconverted(self) -> Iterator[None]:
         """Get results as bytes: the conversion from the server's utf8mb3 damages four-byte characters and binary strings."""
-        if self._is_faunadb:
+        if self.is_faunadb:
             yield
             return
         self.link.run("/*!40101 SET character_set_results = binary */")  # a link undoes a plain SET of a character set
@@ -152,7 +152,7 @@ class Snapshot:
     def table_definition(self, table: str, notes: list[str]) -> str:
         """Return a CREATE TABLE that the server's own kind and MySQL 8 accept; add what may be inexact to `notes`."""
         doubts: list[str] = []
-        shown = exact_table(self.link, table, self.shown("TABLE", table), doubts, exact_texts=self._is_faunadb)
+        shown = exact_table(self.link, table, self.shown("TABLE", table), doubts, exact_texts=self.is_faunadb)
         notes += [f"{table}: {doubt}" for doubt in doubts]
         return portable_table(shown) if self.is_mariadb else shown
 

@@ -12,8 +12,9 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.catalog.literals import quote_for_any_mode
+from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.exporting.snapshot import Column, Snapshot
+from fauna.exporting.sql_text import group_end, masked
 from fauna.link.exceptions import InterfaceError
 
 _DEFAULT: Final = re.compile(r"-?[0-9.]+|'(?:[^']|'')*'|current_timestamp\(?\)?", re.IGNORECASE)
@@ -31,6 +32,7 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
     try:
         file.execute("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA foreign_keys = OFF")
         objects = source.objects()
+        _check_names([name for name, kind in objects.items() if kind not in ("VIEW", "SEQUENCE")])
         for name, kind in objects.items():
             if kind == "SEQUENCE":
                 left_out.append(f"{name}: a sequence")
@@ -41,11 +43,49 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
         for _ in range(len(views)):
             views = {name: sql for name, sql in views.items() if not _takes(file, name, sql)}
         left_out += [f"{name}: a view that SQLite does not understand" for name in views]
+        left_out += _programs(source)
     except apsw.Error as problem:
         raise InterfaceError(0, f"SQLite does not take this: {problem}") from None
     finally:
         file.close()
     return left_out
+
+
+def _check_names(tables: Sequence[str]) -> None:
+    """Refuse table names that differ only in the case of ASCII letters, which SQLite ignores."""
+    seen: dict[bytes, str] = {}
+    for name in tables:
+        other = seen.setdefault(name.encode().lower(), name)
+        if other != name:
+            raise InterfaceError(0, f"SQLite cannot tell the tables {other} and {name} apart: rename one, or export to SQL")
+
+
+def _programs(source: Snapshot) -> list[str]:
+    """List the triggers, routines and events, which are not written."""
+    queries = (
+        "SELECT CONCAT(trigger_name, ': a trigger') FROM information_schema.triggers WHERE trigger_schema = DATABASE()",
+        "SELECT CONCAT(routine_name, ': a stored routine') FROM information_schema.routines WHERE routine_schema = DATABASE()",
+        "SELECT CONCAT(event_name, ': an event') FROM information_schema.events WHERE event_schema = DATABASE()",
+    )
+    return [each for sql in queries for each in source.strings(sql)]
+
+
+def _lost_clauses(source: Snapshot, table: str, columns: Sequence[Column]) -> list[str]:
+    """List the CHECK constraints, generation expressions, ON UPDATE clauses and defaults that are not written."""
+    lost = [f"{table}.{each.name}: its generation expression; the present values are kept" for each in columns if each.generated]
+    sql = (
+        f"SELECT column_name, extra, column_default FROM information_schema.columns WHERE {_of(table)} ORDER BY ordinal_position"
+    )
+    for name, extra, default in source.link.run(sql).rows:
+        if "on update" in str(extra).lower():
+            lost.append(f"{table}.{name}: its ON UPDATE clause")
+        if default not in (None, "NULL") and not _DEFAULT.fullmatch(str(default)):
+            lost.append(f"{table}.{name}: its default {default}")
+    definition = source.shown("TABLE", table)
+    mask = masked(definition)
+    checks = [definition[found.end() : group_end(mask, found.end())] for found in re.finditer(r"\bCHECK (?=\()", mask)]
+    of_json = {f"(json_valid({quote_name(each.name)}))" for each in columns}  # MariaDB's spelling of the type JSON
+    return lost + [f"{table}: CHECK {check[:60]}" for check in checks if check not in of_json]
 
 
 def _id(name: str) -> str:
@@ -57,7 +97,7 @@ def _names(names: Iterable[str]) -> str:
 
 
 def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[str, int], None]) -> list[str]:
-    """Write a table, and return the column types that it loses."""
+    """Write a table, and return the parts of its definition that are lost."""
     columns = source.columns(table, computed=True)
     long = _long_numbers(source, table, columns)
     keys = _keys(source, table)
@@ -78,11 +118,12 @@ def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[st
     if counted and following and following[0].isdigit():
         file.execute("DELETE FROM sqlite_sequence WHERE name = ?", (table,))
         file.execute("INSERT INTO sqlite_sequence VALUES (?, ?)", (table, min(int(following[0]) - 1, _INTEGER_MAX)))
-    return [
+    texts = [
         f"{table}.{column.name}: the type {column.column_type}, whose values SQLite would round; they are TEXT, with all digits"
         for column in columns
         if column.name in long
     ]
+    return texts + _lost_clauses(source, table, columns)
 
 
 def _long_numbers(source: Snapshot, table: str, columns: Sequence[Column]) -> set[str]:

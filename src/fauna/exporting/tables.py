@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import itertools
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -18,12 +19,13 @@ from fauna.link.exceptions import InterfaceError
 SCHEMA: Final = "schema.sql"
 STEP_ROWS: Final = 10_000
 _FLOAT: Final = 4
+_BIT: Final = 16
 _SCALE_MAX: Final = 30  # a greater one means that none is declared
 Told = Callable[[str, int], None]
 # MySQL's type numbers, for answers: their columns have no types by name.
 _TYPES: Final = {
     0: "decimal", 1: "tinyint", 2: "smallint", 3: "int", 4: "double", 5: "double", 8: "bigint", 9: "mediumint", 13: "year",
-    7: "timestamp", 10: "date", 11: "time", 12: "datetime", 16: "varbinary", 245: "json", 246: "decimal", 255: "geometry",
+    7: "timestamp", 10: "date", 11: "time", 12: "datetime", 16: "bit", 245: "json", 246: "decimal", 255: "geometry",
 }  # fmt: skip
 
 
@@ -54,10 +56,46 @@ def write_answer(source: Snapshot, sql: str, path: Path | None, form: Form, told
         for each in answer.shape.columns
         if each.type_code == _FLOAT and not 0 < (each.scale or 0) <= _SCALE_MAX
     ]
+    renamed = _make_names_unique(columns) if form.name in ("json", "jsonl") else []
+    bits = {place: each.precision or 1 for place, each in enumerate(answer.shape.columns) if each.type_code == _BIT}
+    doubtful: set[int] = set()
+    rows = (_with_numbers_for_bits(row, bits, doubtful) for row in answer.rows) if bits else iter(answer.rows)
     try:
-        return rounded + _write(form, path, columns, iter(answer.rows), "query", told)
+        left_out = rounded + renamed + _write(form, path, columns, rows, "query", told)
     finally:
         answer.close()
+    doubt = "the values of this BIT may be wrong if it is an expression, which this server sends as digits; … + 0 is exact"
+    return left_out + [f"{columns[place].name}: {doubt}" for place in sorted(doubtful) if not source.is_faunadb]
+
+
+def _make_names_unique(columns: list[Column]) -> list[str]:
+    """Rename the columns that repeat a name, because a JSON object keeps one value per name; return a note for each."""
+    notes = []
+    names = [column.name for column in columns]
+    for place, column in enumerate(columns):
+        if column.name in names[:place]:
+            names[place] = next(name for number in itertools.count(2) if (name := f"{column.name}_{number}") not in names)
+            columns[place] = replace(column, name=names[place])
+            notes.append(f"the repeated name {column.name} of column {place + 1}; its values are written as {names[place]}")
+    return notes
+
+
+def _with_numbers_for_bits(row: Sequence[Any], bits: dict[int, int], doubtful: set[int]) -> list[Any]:
+    """Convert the BIT values of a row, whose widths are `bits` by position, to decimal digits.
+
+    MariaDB sends a BIT column as bytes, but most BIT expressions as digits.  A value that can be either is read as bytes,
+    and its position is added to `doubtful`."""
+    values = list(row)
+    for place, width in bits.items():
+        if (value := values[place]) is None:
+            continue
+        if value.isdigit() and len(value) != (width + 7) // 8:
+            values[place] = value.decode()
+            continue
+        if value.isdigit():
+            doubtful.add(place)
+        values[place] = str(int.from_bytes(value))
+    return values
 
 
 def write_table(source: Snapshot, table: str, path: Path | None, form: Form, told: Told) -> list[str]:

@@ -28,6 +28,17 @@ class Document(Text):
     __slots__ = ()
 
 
+class Code(Text):
+    """A number that a workbook shows with leading zeros, as it is shown.  A numeric column takes `number` instead."""
+
+    number: str
+
+    def __new__(cls, shown: str, number: str) -> Code:
+        code = super().__new__(cls, shown)
+        code.number = number
+        return code
+
+
 class Number(str):
     """A cell that the source declares to be a number, written with a decimal point and without grouping."""
 

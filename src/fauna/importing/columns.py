@@ -10,10 +10,11 @@ import json
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Final
 
 from fauna.importing import dates, numbers
-from fauna.importing.cells import Document, JsonString, Number, Seen, Text
+from fauna.importing.cells import Code, Document, JsonString, Number, Seen, Text
 
 RECENT_MAX: Final = 4096
 TEXT_CHARS: Final = 40  # a longer value that begins with no digit is a text
@@ -46,7 +47,8 @@ class Conventions:
     order          of a date's numbers: a key of `dates.ORDERS`
     marks, orders  the same for single columns, by their names in lower case
     first_year     years of two digits fall in the hundred years from this one on
-    point          the file's format has decimal points, so that "1.234" in a string needs no question"""
+    point          the file's format has decimal points, so that "1.234" in a string needs no question
+    day_zero       the date from which the file's numbers count days"""
 
     mark: str | None = None
     order: str | None = None
@@ -54,12 +56,23 @@ class Conventions:
     orders: Mapping[str, str] = field(default_factory=dict)
     first_year: int = dates.FIRST_YEAR
     point: bool = False
+    day_zero: datetime = dates.SERIAL_ZERO
 
     def mark_for(self, column: Column) -> str | None:
         return self.marks.get(column.name.lower(), self.mark)
 
     def order_for(self, column: Column) -> str | None:
         return self.orders.get(column.name.lower(), self.order)
+
+
+@dataclass(slots=True)
+class Notation:
+    """The dates of a column that have the same mark between their numbers.
+
+    orders  those in which all of them can be read"""
+
+    orders: frozenset[str] = frozenset(dates.ORDERS)
+    seen: Seen = field(default_factory=Seen)
 
 
 @dataclass(slots=True)
@@ -103,6 +116,7 @@ class Column:
     orders: dict[str, Seen] = field(default_factory=dict)  # of dates that can be read in one order only
     open_dates: Seen = field(default_factory=Seen)  # in several
     open_orders: frozenset[str] = frozenset(dates.ORDERS)
+    notations: dict[str, Notation] = field(default_factory=dict)  # by mark
     short_years: Seen = field(default_factory=Seen)
     doubtful: Seen = field(default_factory=Seen)  # 10-11-12 and 10.11.12, which may be part numbers and versions
     versions: Seen = field(default_factory=Seen)  # 1.2.10
@@ -140,6 +154,10 @@ class Column:
             self.bare, self.like_code, self.signed = True, False, True
             self._measure(line, value, numbers.number(value, "."))
             return self.kinds["number"]
+        if isinstance(value, Code):
+            self.code.add(line, value)
+            self._measure(line, value, numbers.number(value.number, "."))
+            return self.kinds["text"]
         if is_encoded(value):
             self.encoded.add(line, value)
         seen = self._kind_of(line, value)
@@ -239,6 +257,10 @@ class Column:
                 self.doubtful.add(line, value)
             if re.fullmatch(r"[0-9]\.[0-9.]+|[0-9]+\.[0-9]\.[0-9]+", value):
                 self.versions.add(line, value)
+        if moment.mark:
+            notation = self.notations.setdefault(moment.mark, Notation())
+            notation.orders &= frozenset(moment.orders)
+            notation.seen.add(line, value)
         if len(moment.orders) > 1:
             self.open_dates.add(line, value)
             self.open_orders &= frozenset(moment.orders)

@@ -26,12 +26,12 @@ _DURATION: Final = re.compile(
     r"(?:(?P<minus>-)(?=.*:.*:))?(?P<hour>[0-9]{1,3}):(?P<minute>[0-5][0-9])"
     r"(?::(?P<second>[0-5][0-9])(?:[.,](?P<fraction>[0-9]+))?)?"
 )
-_HOURS_MAX: Final = 838  # of a TIME column
+HOURS_MAX: Final = 838  # of a TIME column
 FIRST_YEAR: Final = 1970
 """Years of two digits fall in the hundred years from this one on, as in MySQL."""
 _MONTHS: Final = {name: number for number, name in enumerate("jan feb mar apr may jun jul aug sep oct nov dec".split(), 1)}
 _FULL_MONTHS: Final = "january february march april may june july august september october november december".split()
-_SERIAL_ZERO: Final = datetime(1899, 12, 30)
+SERIAL_ZERO: Final = datetime(1899, 12, 30)
 SERIALS: Final = range(14_611, 73_051)
 """Days of 1940 to 2099 as spreadsheets number them."""
 
@@ -40,16 +40,18 @@ class Moment:
     """What a text says of a date, before it is known which number is the day.
 
     orders    in which its numbers can be read
+    mark      between its numbers, if their order is not fixed; else ""
     has_time  it has a time of the day
     zoned     it says how far from UTC it is
     digits    of the second's fraction
     short_year  its year has two digits
     """
 
-    __slots__ = ("_match", "digits", "has_time", "orders", "short_year", "zoned")
+    __slots__ = ("_match", "digits", "has_time", "mark", "orders", "short_year", "zoned")
 
     def __init__(self, match: re.Match[str]) -> None:
         self._match = match
+        self.mark: str = match["mark"] or ""
         self.has_time = match["hour"] is not None
         self.zoned = match["zone"] is not None
         self.digits = len((match["fraction"] or "").rstrip("0"))
@@ -152,7 +154,7 @@ def moment(value: str) -> Moment | None:
 def clock(value: str) -> str | None:
     """Return a time of day or a duration as SQL has it."""
     span = _DURATION.fullmatch(value)
-    if span is not None and int(span["hour"]) <= _HOURS_MAX:
+    if span is not None and int(span["hour"]) <= HOURS_MAX:
         fraction = (span["fraction"] or "").rstrip("0")
         return f"{span['minus'] or ''}{span['hour']:0>2}:{span['minute']}:{span['second'] or '00'}" + (
             fraction and f".{fraction}"
@@ -169,8 +171,8 @@ def is_serial(value: str) -> bool:
     return re.fullmatch(r"[0-9]{5}(?:\.[0-9]+)?", value) is not None and int(value[:5]) in SERIALS
 
 
-def of_serial(value: str) -> str:
+def of_serial(value: str, day_zero: datetime) -> str:
     """The date, or date and time, that a spreadsheet stores as this number."""
     passed = timedelta(days=float(value))
-    found = _SERIAL_ZERO + timedelta(seconds=round(passed.total_seconds()))
+    found = day_zero + timedelta(seconds=round(passed.total_seconds()))
     return found.isoformat(" ") if "." in value else found.date().isoformat()

@@ -23,8 +23,8 @@ CELL_CHARS_MAX: Final = 1 << 26
 DELIMITERS: Final = {",": "comma", ";": "semicolon", "\t": "tab", "|": "vertical bar"}
 SAMPLE_LINES: Final = 400
 BACKSLASHES: Final = ("plain", "escape", "keep")
-"""What a backslash in quotes is: an ordinary character; an escape, as in MySQL's files; or, as in PHP's, an ordinary character
-after which a quote is not doubled."""
+"""What a backslash is: an ordinary character; an escape, as in MySQL's files; or, as in PHP's, an ordinary character after
+which a quote is not doubled."""
 _CONTENT: Final = {
     "plain": re.compile(r'(?:[^"]++|"")*+'),
     "escape": re.compile(r'(?:[^"\\]++|\\[\s\S]|"")*+'),
@@ -32,12 +32,14 @@ _CONTENT: Final = {
 }
 _QUOTED: Final = re.compile(r'"(?:[^"]++|"")*+"')
 _ESCAPE: Final = re.compile(r'\\([\s\S])|""')
+_BARE_ESCAPE: Final = re.compile(r"\\([\s\S])")
 _KEPT: Final = re.compile(r'(\\++"?)|""')
 _ESCAPED: Final = {"n": "\n", "t": "\t", "r": "\r", "0": "\0", "Z": "\x1a", "b": "\b"}
 _SEPARATOR_LINE: Final = re.compile(r"sep=(.)\s*$", re.IGNORECASE)
 EMPTY_ROWS: Final = "empty rows are left out"
 _TRIMMED: Final = "spaces around cells without quotes are removed"
 _UNESCAPED: Final = "backslashes in quotes are read as escapes; --backslashes keep leaves them in the text"
+_BARE_KEPT: Final = "backslashes outside quotes stay in the text; --backslashes escape reads them as escapes"
 _CONTROLS: Final = r"\n, \t and the like are read as control characters; --backslashes keep leaves them in the text"
 _SPANS_LINES: Final = "a cell in quotes spans several lines; --no-quotes reads quotes as ordinary characters"
 
@@ -70,8 +72,8 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
             for empty in range(blank, number):
                 notices.add(EMPTY_ROWS, empty, "")
             blank = 0
-        if '"' in line and form.quotes:
-            yield number, _simple(line, form) or _with_quotes(line, number, numbered, form, name, notices)
+        if '"' in line and form.quotes or form.backslashes == "escape" and "\\" in line:
+            yield number, _simple(line, form) or _cell_by_cell(line, number, numbered, form, name, notices)
         else:
             cells = [_plain(cell, number, notices) for cell in line.rstrip("\r\n").split(form.delimiter)]
             if cells.count(None) < len(cells) or NULL in line:
@@ -101,7 +103,7 @@ def _plain(cell: str, number: int, notices: Notices) -> str | None:
     return text or None
 
 
-def _with_quotes(
+def _cell_by_cell(
     line: str, number: int, more: Iterator[tuple[int, str]], form: Format, name: str, notices: Notices
 ) -> Cells | Malformed:
     cells: Cells = []
@@ -110,7 +112,7 @@ def _with_quotes(
         start = at
         while line[start : start + 1] == " ":
             start += 1
-        if line[start : start + 1] == '"':
+        if form.quotes and line[start : start + 1] == '"':
             cell, line, at = _quoted(line, start + 1, number, more, form, name)
             cell = _decoded(cell, number, form, name, notices)
             cells.append(cell)
@@ -120,12 +122,44 @@ def _with_quotes(
             between = line[at : end if end >= 0 else len(line)]
             if between.strip():
                 return Malformed(f"there is {between.strip()[:20]!r} behind a closing quote (--no-quotes ignores quotes)")
+        elif form.backslashes == "escape" and not form.guessed:
+            cell, line, end = _unquoted(line, at, number, more, form, name)
+            cells.append(_unescaped(cell, number, notices))
         else:
             end = line.find(delimiter, at)
-            cells.append(_plain(line[at:end] if end >= 0 else line[at:].rstrip("\r\n"), number, notices))
+            cells.append(bare := _plain(line[at:end] if end >= 0 else line[at:].rstrip("\r\n"), number, notices))
+            if form.guessed and bare and "\\" in bare:
+                notices.add(_BARE_KEPT, number, bare)
         if end < 0:
             return cells
-        at = end + 1
+        at = end + len(delimiter)
+
+
+def _unquoted(line: str, at: int, number: int, more: Iterator[tuple[int, str]], form: Format, name: str) -> tuple[str, str, int]:
+    """Read an unquoted cell in which a backslash escapes delimiters and line breaks.
+
+    Return the undecoded cell, the line that it ends on, and the position of the delimiter there, or -1."""
+    content = re.compile(rf"(?:\\[\s\S]?|(?!{re.escape(form.delimiter)})[^\r\n])*+")
+    parts: list[str] = []
+    size = 0
+    while True:
+        match = content.match(line, at)
+        assert match is not None
+        parts.append(match[0])
+        size += len(match[0])
+        if size > CELL_CHARS_MAX:
+            raise InterfaceError(0, f"{name}, line {number}: a cell is longer than {CELL_CHARS_MAX:,} characters")
+        if match.end() < len(line) or not line.endswith(("\r", "\n")):
+            return "".join(parts), line, match.end() if line.startswith(form.delimiter, match.end()) else -1
+        (_, line), at = next(more, (0, "")), 0
+
+
+def _unescaped(cell: str, number: int, notices: Notices) -> str | None:
+    """Decode an unquoted cell.  Spaces around it are removed unless they are escaped."""
+    text = cell.rstrip()
+    ends_escaped = (len(text) - len(text.rstrip("\\"))) % 2
+    found = cell.lstrip() if ends_escaped else _plain(cell, number, notices)
+    return found and _BARE_ESCAPE.sub(lambda escape: _ESCAPED.get(escape[1], escape[1]), found)
 
 
 def _may_be_rows(cell: str, delimiter: str) -> bool:

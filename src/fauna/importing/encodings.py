@@ -46,6 +46,9 @@ _ALPHABETS: Final = (
 )  # fmt: skip
 _LATIN: Final = ("cp1252", "cp1250", "cp1254", "cp1257")
 _ENOUGH_WORDS: Final = 12
+_LATIN_9: Final = "iso8859_15"
+_CURRENCY_SIGN: Final = b"\xa4"  # the euro sign in Latin-9; Windows-1252 has ¤ there, which few texts use
+_WINDOWS_ONLY: Final = re.compile(rb"[\x80-\x9f]")
 
 
 def readings(sample: bytes) -> tuple[list[str], bool]:
@@ -58,8 +61,10 @@ def readings(sample: bytes) -> tuple[list[str], bool]:
     if best not in _LATIN:
         signs = any(char > "\x7f" and not char.isalpha() for char in sample.decode(best))
         like_words = not signs and all(word.islower() or word.istitle() for word in words)
-        rivals = _wide_readings(sample) if few and not like_words else []
+        rivals = _wide_readings(sample) + _narrow_rivals(sample, words) if few and not like_words else []
         return [*rivals, best], not rivals
+    if best == "cp1252" and _CURRENCY_SIGN in sample and not _WINDOWS_ONLY.search(sample):
+        return [_LATIN_9, best], False
     texts = {
         text: codec for codec in reversed(_LATIN) if (text := _decoded(sample, codec)) and _is_one_language(text, _ALPHABETS)
     }
@@ -71,6 +76,22 @@ def readings(sample: bytes) -> tuple[list[str], bool]:
     if len(fitting) == 1 and not few:
         return fitting, True
     return fitting + [best] * (sample.decode(best) not in texts), False
+
+
+def _narrow_rivals(sample: bytes, words: set[str]) -> list[str]:
+    """Return the single-byte sets that read better than the one that gives `words`, which do not look like words."""
+    if any(re.search("[A-Za-z]", word) for word in words):
+        return [codec for codec in ("cp1252", _LATIN_9) if _looks_right(sample, codec)]
+    return [codec for codec in _NARROW if codec not in _LATIN and _reads_as_names(sample, codec)]
+
+
+def _reads_as_names(sample: bytes, codec: str) -> bool:
+    """Tell whether all words are in lower case or capitalised, and some capitalised, which a wrong set rarely gives."""
+    text = _decoded(sample, codec)
+    if text is None or any(char > "\x7f" and not char.isalpha() for char in text) or not _looks_right(sample, codec):
+        return False
+    words = [word for word in _WORD.findall(text) if not word.isascii()]
+    return all(word.islower() or word.istitle() for word in words) and any(word.istitle() and word[2:] for word in words)
 
 
 def _is_one_language(text: str, alphabets: tuple[str, ...]) -> bool:

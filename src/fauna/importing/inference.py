@@ -7,7 +7,7 @@ option that decides.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from typing import Final
 
 from fauna.importing import dates, numbers
@@ -131,13 +131,14 @@ def check_units(column: Column, way_out: str) -> None:
         raise Ask(f"{column.name}: some numbers have a unit, and some have none ({column.styled}): {way_out}")
 
 
-def check_serials(column: Column) -> None:
+def check_serials(column: Column, given: Conventions) -> None:
     """Raise Ask if a column that is named like a date has the numbers by which spreadsheets count days."""
     seen = column.kinds["number"]
     if _NAMED_AS_DATE.search(column.name) and column.whole == 5 and dates.is_serial(seen.value):
         raise Ask(
             f"{column.name} has numbers such as {seen.value} (line {seen.line}), as spreadsheets store dates; this would be "
-            f"{dates.of_serial(seen.value)}: --type '{column.name}=date' reads them so, --type '{column.name}=number' leaves them"
+            f"{dates.of_serial(seen.value, given.day_zero)}: --type '{column.name}=date' reads them so, "
+            f"--type '{column.name}=number' leaves them"
         )
 
 
@@ -158,7 +159,7 @@ def check_second_digits(column: Column, sql_type: str) -> None:
 def check_doubtful(column: Column, given: Conventions) -> None:
     """Raise Ask for values such as 10-11-12, unless the user or the column's name says that they are dates."""
     if column.doubtful.count and given.order_for(column) is None and not _NAMED_AS_DATE.search(column.name):
-        raise _which_order(column, column.doubtful.line, column.doubtful.value)
+        raise _which_order(column, column.doubtful.line, column.doubtful.value, column.orders or column.open_orders)
 
 
 def with_digits(sql_type: str, column: Column) -> str:
@@ -173,17 +174,20 @@ def order_of(column: Column, given: Conventions) -> str:
     if len(column.orders) > 1:
         shown = "; ".join(f"{dates.ORDERS[order]}: {seen}" for order, seen in column.orders.items())
         raise Ask(f"{column.name} has dates of several orders ({shown}): mend them, or {as_text(column)}")
+    for notation in column.notations.values():  # 05.03.2024 is no evidence about 1/2/2024
+        if len(notation.orders) > 1:
+            raise _which_order(column, notation.seen.line, notation.seen.value, notation.orders)
     if column.orders or not column.open_dates.count:
         return next(iter(column.orders), "dmy")
     if len(column.open_orders) == 1:
         return next(iter(column.open_orders))
-    raise _which_order(column, column.open_dates.line, column.open_dates.value)
+    raise _which_order(column, column.open_dates.line, column.open_dates.value, column.open_orders)
 
 
-def _which_order(column: Column, line: int, value: str) -> Ask:
+def _which_order(column: Column, line: int, value: str, possible: Container[str]) -> Ask:
     found = dates.moment(value)
     assert found is not None
-    orders = [order for order in found.orders if order in (column.orders or column.open_orders)] or list(found.orders)
+    orders = [order for order in found.orders if order in possible] or list(found.orders)
     readings = " or ".join(found.literal(order) for order in orders)
     options = " or ".join(f"--dates {order}" for order in orders)
     return Ask(f"{column.name}, line {line}: {value} can be {readings}: {options} tells the order; {as_text(column)}")

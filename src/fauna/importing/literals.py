@@ -9,13 +9,14 @@ import json
 import re
 import struct
 from collections.abc import Callable
+from datetime import datetime
 from decimal import Decimal
 from functools import partial
 from typing import Final
 
 from fauna.catalog.literals import quote_plain
 from fauna.importing import dates, numbers
-from fauna.importing.cells import JsonString, Number, Text
+from fauna.importing.cells import Code, JsonString, Number, Text
 from fauna.importing.columns import FORMULA_TEXT, MISSING, TRUTH, is_encoded
 
 Literal = Callable[[str], str]
@@ -67,9 +68,9 @@ def for_numbers(sql_type: str, mark: str) -> Literal:
     return partial(_number, mark, _year if word == "year" else partial(_fixed, scale or 0))
 
 
-def for_dates(sql_type: str, order: str, first_year: int) -> Literal:
+def for_dates(sql_type: str, order: str, first_year: int, day_zero: datetime) -> Literal:
     word, digits, _ = _parts(sql_type)
-    return partial(_date, order, first_year, None if word == "date" else digits)
+    return partial(_date, order, first_year, day_zero, None if word == "date" else digits)
 
 
 def for_times(sql_type: str) -> Literal:
@@ -97,6 +98,8 @@ def _is_missing(value: str) -> bool:
 
 
 def _number(mark: str, fit: Literal, value: str) -> str:
+    if isinstance(value, Code):
+        return fit(f"{Decimal(value.number):f}")
     if mark == "." and numbers.PLAIN.fullmatch(value):
         return fit(value)
     if (mark == "." or isinstance(value, Number) or value.isdigit()) and _SERVERS_NUMBER.fullmatch(value):
@@ -135,7 +138,7 @@ def _float(literal: str) -> str:
     return numbers.double_literal(stored)
 
 
-def _date(order: str, first_year: int, digits: int | None, value: str) -> str:
+def _date(order: str, first_year: int, day_zero: datetime, digits: int | None, value: str) -> str:
     """digits: of a second's fraction; None for a column without a time of day"""
     found = dates.moment(value)
     if found is not None:
@@ -143,7 +146,7 @@ def _date(order: str, first_year: int, digits: int | None, value: str) -> str:
     elif _SERVERS_DATE.fullmatch(value) and "-00" in value:
         text = value
     elif dates.is_serial(value):
-        text = dates.of_serial(value)
+        text = dates.of_serial(value, day_zero)
     elif _is_missing(value):
         return "NULL"
     else:

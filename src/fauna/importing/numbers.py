@@ -46,13 +46,15 @@ _NARROW: Final = {code: code - 0xFEE0 for code in range(0xFF01, 0xFF5F)} | str.m
 def stripped(value: str) -> tuple[str, str]:
     """A number without what people write around it, and its unit; ("", "") for none.
 
-    `(12.50)`, `12.5-`, `−3`, `+1.5`, `１２`, `$5`, `12 kg`"""
+    `(12.50)`, `12.5-`, `−3`, `+1.5`, `１２`, `$5`, `($8.00)`, `12 kg`"""
     if not value.isascii():
         value = value.translate(_NARROW)
     match = _UNIT.fullmatch(value)
     minus = ""
     if match is None and value[:1] == "-":  # -$5
         match, minus = _UNIT.fullmatch(value[1:]), "-"
+    elif match is None and value[:1] == "(" and value[-1] == ")":  # ($5), (5 %)
+        match, minus = _UNIT.fullmatch(value[1:-1]), "-"
     if match is None or match["word"] and not _is_unit(match["word"]):
         return "", ""
     number = match["number"].strip()

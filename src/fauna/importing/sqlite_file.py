@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import apsw
 
@@ -18,6 +18,8 @@ from fauna.importing.sqlite_schema import Column, Schema, run_in_dialect
 from fauna.importing.target import RefusedRow, Row, insert, set_modes
 from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
+
+_DUPLICATE: Final = 1062
 
 
 def import_sqlite(link: Link, path: Path, name: str, into: str, *, add: bool, progress: Callable[[float, str], None]) -> Report:
@@ -83,7 +85,8 @@ def _write(link: Link, file: SqliteFile, table: sqlite_schema.Table, progress: C
         for count in insert(link, head, _literals(file, table.name, columns)):
             progress(count)
     except RefusedRow as row:
-        raise InterfaceError(0, f"{table.name}, row {row.place}: {row.problem.message}; nothing is imported") from None
+        cause = " (key values that differ in SQLite are equal in the column's type here)" * (row.problem.errno == _DUPLICATE)
+        raise InterfaceError(0, f"{table.name}, row {row.place}: {row.problem.message}{cause}; nothing is imported") from None
     return count
 
 

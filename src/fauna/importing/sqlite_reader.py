@@ -8,7 +8,7 @@ import unicodedata
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 import apsw
 
@@ -45,6 +45,14 @@ def _folded(value: Any) -> Any:
     return "".join([char for char in unicodedata.normalize("NFKD", value).casefold() if char.isprintable() or char.isspace()])
 
 
+def _temporal(value: Any) -> Any:
+    """Return one spelling for all texts that are the same date or time."""
+    if not isinstance(value, str):
+        return value
+    found = dates.moment(value)
+    return (found.literal("") if found else dates.clock(value) or value).rstrip().removesuffix(" 00:00:00")
+
+
 class SqliteFile:
     """objects: the type, name, table and SQL text of everything in the schema"""
 
@@ -52,6 +60,7 @@ class SqliteFile:
         try:
             self._connection = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY)
             self._connection.create_scalar_function("fauna_folded", lambda *values: _folded(values[0]), 1)
+            self._connection.create_scalar_function("fauna_temporal", lambda *values: _temporal(values[0]), 1)
             self.run("BEGIN")
             self.objects = self.run("SELECT type, name, tbl_name, sql FROM sqlite_schema ORDER BY rowid")
         except apsw.Error as problem:
@@ -100,9 +109,9 @@ class SqliteFile:
             found.append(Index(name, bool(unique), origin == "pk", bool(partial), columns, collations))
         return found
 
-    def collides(self, table: str, columns: Sequence[str], folded: set[str]) -> bool:
-        """Check whether two rows are equal in `columns` once the `folded` ones ignore the case of all letters."""
-        groups = ", ".join(f"fauna_folded({quoted(name)})" if name in folded else quoted(name) for name in columns)
+    def collides(self, table: str, columns: Sequence[str], changed: set[str], how: Literal["folded", "temporal"]) -> bool:
+        """Check whether two rows are equal in `columns` once the `changed` ones ignore case, or are read as dates and times."""
+        groups = ", ".join(f"fauna_{how}({quoted(name)})" if name in changed else quoted(name) for name in columns)
         present = " AND ".join(f"{quoted(name)} IS NOT NULL" for name in columns)
         return bool(self.run(f"SELECT 1 FROM {quoted(table)} WHERE {present} GROUP BY {groups} HAVING COUNT(*) > 1 LIMIT 1"))
 

@@ -90,6 +90,7 @@ class Schema:
     def create(self, name: str) -> Table:
         """Create the table with its generated columns and indexes."""
         table = self._read(name)
+        self._keep_colliding_dates_as_text(table)
         self._choose_key(table)
         self._fit_row(table)
         case_sensitive = self._case_sensitive_columns(table)
@@ -119,6 +120,20 @@ class Schema:
                 Column(column, declared, sql_type, facts, bool(required), default, place, key_place, collation, hidden > 1)
             )
         return Table(name, columns, indexes)
+
+    def _keep_colliding_dates_as_text(self, table: Table) -> None:
+        """Find the date and time columns whose unique values include two spellings of one value, and make them text."""
+        for index in table.indexes:
+            columns = [column for name in index.columns if (column := table.column(name))]
+            temporal = [column for column in columns if family(column.sql_type) in ("date", "time")]
+            if not temporal or not index.unique or index.partial or len(columns) < len(index.columns):
+                continue
+            if self._file.collides(table.name, [each.name for each in columns], {each.name for each in temporal}, "temporal"):
+                for column in temporal:
+                    why = f"some of its unique values would be equal as {column.sql_type}"
+                    column.sql_type = type_of("text", column.facts, in_key=True)
+                    note = f"{column.sql_type} instead of {column.declared}, because {why}"
+                    self._report.notes.append(f"{table.name}.{column.name}: {note}")
 
     def _choose_key(self, table: Table) -> None:
         """Shorten the key's text columns until it fits; a key that cannot be a primary one becomes a unique index."""
@@ -156,7 +171,7 @@ class Schema:
                 continue
             pairs = zip(columns, index.collations, strict=True)
             folded = {column.name for column, collation in pairs if "NOCASE" in (collation, column.collation)}
-            if folded and self._file.collides(table.name, [column.name for column in columns], folded):
+            if folded and self._file.collides(table.name, [column.name for column in columns], folded, "folded"):
                 found |= folded
         for column in table.columns:
             if column.name in found:
@@ -226,6 +241,7 @@ class Schema:
             expression
             and not _may_round(table, column, expression)
             and sqlite_expressions.means_the_same(expression, families, family(column.sql_type))
+            and (column.is_text or not self._may_overflow(table, expression))
         ):
             why = run_in_dialect(
                 self._link, f"ALTER TABLE {quoted(table.name)} MODIFY {_name_and_type(column)} AS {expression} STORED"
@@ -234,6 +250,21 @@ class Schema:
         if why:
             effect = "the column has its present values, and is no longer computed"
             self._report.left_out.append(f"{table.name}.{column.name}: AS {expression[:60]}: {why}; {effect}")
+        elif column.sql_type == "DOUBLE" and _has_decimal_arithmetic(table, expression):
+            effect = "it is computed in decimal arithmetic here, so the last digits may differ from SQLite's"
+            self._report.notes.append(f"{table.name}.{column.name}: {effect}")
+
+    def _may_overflow(self, table: Table, expression: str) -> bool:
+        """Check whether integer arithmetic may leave its range on the present rows, where SQLite goes on with a REAL."""
+        columns = [column for name in sqlite_expressions.operands(expression) if (column := table.column(name))]
+        negative = "-" in expression or any(column.facts.least < 0 for column in columns)
+        if negative and any("UNSIGNED" in column.sql_type for column in columns):
+            return True
+        magnitudes = {
+            column.name.lower(): max(-column.facts.least, column.facts.greatest) if "INT" in column.sql_type else 1
+            for column in columns
+        }
+        return bool(self._file.run(f"SELECT {sqlite_expressions.upper_bound(expression, magnitudes)}")[0][0] >= 1 << 63)
 
     def _add_index(self, table: Table, index: Index, case_sensitive: set[str]) -> None:
         columns = [column for name in index.columns if (column := table.column(name))]
@@ -293,6 +324,14 @@ def _may_round(table: Table, column: Column, expression: str) -> bool:
     operands = [each for each in table.columns if re.search(rf"\b{re.escape(each.name)}\b", expression, re.IGNORECASE)]
     exact = family(column.sql_type) == "number" and column.sql_type != "DOUBLE"
     return exact and ("." in expression or any("INT" not in each.sql_type for each in operands))
+
+
+def _has_decimal_arithmetic(table: Table, expression: str) -> bool:
+    """Check whether the target computes fractions exactly where SQLite uses floating point."""
+    operands = sqlite_expressions.operands(expression)
+    types = [column.sql_type for name in operands if (column := table.column(name))]
+    fractions = any(re.fullmatch(r"[0-9]+\.[0-9]+", each) for each in operands)
+    return any(each.startswith("DECIMAL") or fractions and "INT" in each for each in types)
 
 
 def _name_and_type(column: Column) -> str:

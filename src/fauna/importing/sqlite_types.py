@@ -75,7 +75,12 @@ def type_note(declared: str, sql_type: str, facts: Facts) -> str | None:
     if meant in ("number", "date", "time") and stored != meant:
         detail = ", not all in the form of ISO 8601 with at most 6 decimals" if meant != "number" and facts.texts else ""
         return f"{sql_type} instead of {declared}, because it holds {held} values{detail}"
-    return f"{facts.zoned:,} times are converted from their zones to UTC" if stored == "date" and facts.zoned else None
+    notes = [f"{facts.zoned:,} times are converted from their zones to UTC"] if stored == "date" and facts.zoned else []
+    if _word(declared) == "date" and sql_type.startswith("DATETIME"):
+        notes.append(f"{sql_type} instead of {declared}, because some values have a time of day")
+    elif _word(declared) in ("decimal", "numeric") and sql_type == "DOUBLE":
+        notes.append(f"DOUBLE instead of {declared}, because some values have too many digits or binary rounding errors")
+    return "; ".join(notes) or None
 
 
 def type_of(declared: str, facts: Facts, *, in_key: bool) -> str:

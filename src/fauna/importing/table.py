@@ -139,7 +139,7 @@ def _planned(
     source: TableSource, columns: list[Column], known: list[typed.Known], options: TableOptions
 ) -> tuple[list[Decided], list[str], list[str]]:
     """Return the plan for each column, notes on columns that only one side has, and the clauses of a new table's key."""
-    given = replace(options.conventions, point=source.declares)
+    given = replace(options.conventions, point=source.declares, day_zero=source.day_zero)
     try:
         _must_be_there(columns, [*(name.lower() for name in options.types), *given.marks, *given.orders])
         if known and options.key:
@@ -299,6 +299,7 @@ class _Rows:
 
     def __iter__(self) -> Iterator[Row]:
         plans = [(place, each.literal, each.nothing) for place, each in self.columns]
+        filled = [(at, each) for at, (_, each) in enumerate(self.columns) if each.for_null]
         for line, cells in self.source.rows(self.bad, Notices()):
             try:
                 values = [nothing if (cell := cells[place]) is None else literal(cell) for place, literal, nothing in plans]
@@ -307,7 +308,16 @@ class _Rows:
                 if converted is None:
                     continue
                 values = converted
-            yield line, ",".join(values)
+            if not filled or all(values[at] != "NULL" or self._takes_null(line, column) for at, column in filled):
+                yield line, ",".join(values)
+
+    def _takes_null(self, line: int, column: Decided) -> bool:
+        """Refuse or report a NULL that the server would replace with a value of its own."""
+        if column.for_null == typed.NOW:
+            self._refuse(line, column, None, f"NOT NULL would store {column.for_null} instead", "")
+            return False
+        self._notices.add(f"{column.name}: empty cells get {column.for_null}", line, "")
+        return True
 
     def _one_by_one(self, line: int, cells: Cells) -> list[str] | None:
         """Convert a row with a value that does not fit; return None if the row is left out."""

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from datetime import datetime
 from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import Final
 
-from fauna.importing import delimited, json_rows, layout, workbook
+from fauna.importing import dates, delimited, json_rows, layout, workbook
 from fauna.importing.cells import Cells, Malformed, Notices
 from fauna.importing.delimited import DELIMITERS
 from fauna.importing.text_file import TextFile, text_file
@@ -50,6 +51,7 @@ class TableSource:
     cut_short   rows end at their last cell that has something
     left_out    parts of the file that are not imported
     notes       doubts about how it was recognised
+    day_zero    the date from which its numbers count days
     """
 
     name: str
@@ -62,6 +64,7 @@ class TableSource:
     cut_short: bool = False
     left_out: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
+    day_zero: datetime = dates.SERIAL_ZERO
 
     def rows(self, bad: Told, notices: Notices) -> Iterator[tuple[int, Cells]]:
         """The table's rows, as wide as it is.  bad: is told of those that are not."""
@@ -105,7 +108,8 @@ def _sheet(sheet: workbook.Sheet, name: str, options: SourceOptions) -> TableSou
 
     width = max((layout.filled(cells) for _, cells in islice(sheet.rows(Notices()), SAMPLE_ROWS)), default=0)
     others = (f"the sheet {other}; --sheet NAME imports it" for other in sheet.others)
-    return replace(_laid_out(name, padded, {"sheet": sheet.name}, options), declares=True, cut_short=True, left_out=(*others,))
+    source = _laid_out(name, padded, {"sheet": sheet.name}, options)
+    return replace(source, declares=True, cut_short=True, left_out=(*others, *sheet.attachments), day_zero=sheet.day_zero)
 
 
 def _padded(cells: Cells | Malformed, width: int) -> Cells | Malformed:

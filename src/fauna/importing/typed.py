@@ -19,6 +19,8 @@ WORDS: Final = ("text", "number", "date", "time", "boolean")
 """What a column can be said to be, beside MySQL's types."""
 SKIP: Final = "skip"
 """Said of a column that is left out."""
+NOW: Final = "the current time"
+NEXT_NUMBER: Final = "the next AUTO_INCREMENT value"
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +42,8 @@ class Decided:
     nothing   the literal for an empty cell
     written   False if the column is left out, or the table computes it
     slips     cells that keep the column from having its inferred type, each with the reason
-    rounds    the user chose the type, so that values which it rounds are reported instead of refused"""
+    rounds    the user chose the type, so that values which it rounds are reported instead of refused
+    for_null  what the server stores instead of NULL without an error: `NOW` or `NEXT_NUMBER`, if anything"""
 
     name: str
     sql_type: str
@@ -50,6 +53,7 @@ class Decided:
     written: bool = True
     slips: tuple[tuple[Seen, str], ...] = ()
     rounds: bool = False
+    for_null: str = ""
 
 
 def inferred(column: Column, given: Conventions, *, formulas: bool) -> Decided:
@@ -57,7 +61,7 @@ def inferred(column: Column, given: Conventions, *, formulas: bool) -> Decided:
     kind, notes = inference.kind_of(column, given)
     if kind == "number":
         inference.check_units(column, inference.as_text(column))
-        inference.check_serials(column)
+        inference.check_serials(column, given)
     elif kind == "date":
         inference.check_doubtful(column, given)
         inference.check_zones(column, inference.as_text(column))
@@ -110,7 +114,10 @@ def into(column: Column, known: Known, given: Conventions, *, formulas: bool, to
     elif kind == "date" and not told:
         inference.check_zones(column, f"mend them; --type '{column.name}=date' takes those without a zone as UTC")
     nothing = "''" if known.required and kind in ("text", "binary") else "NULL"
-    return replace(_of_type(column, known.sql_type, given, formulas, told=told), name=known.name, nothing=nothing)
+    stamped = known.required and known.sql_type.lower().startswith("timestamp")
+    for_null = NOW if stamped else NEXT_NUMBER if known.counted else ""
+    found = _of_type(column, known.sql_type, given, formulas, told=told)
+    return replace(found, name=known.name, nothing=nothing, for_null=for_null)
 
 
 def without(column: Column) -> Decided:
@@ -136,7 +143,8 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
         literal, notes = literals.for_numbers(sql_type, mark), list(_number_notes(column, mark))
     elif kind == "date":
         order = inference.order_of(column, given)
-        literal, notes = literals.for_dates(sql_type, order, given.first_year), list(_date_notes(column, given.first_year))
+        literal = literals.for_dates(sql_type, order, given.first_year, given.day_zero)
+        notes = list(_date_notes(column, order, given))
     elif kind == "time":
         literal = literals.for_times(sql_type)
         notes = [f"read as hours and minutes ({column.no_seconds})"] if column.no_seconds.count else []
@@ -163,14 +171,17 @@ def _number_notes(column: Column, mark: str) -> Iterator[str]:
         yield f"numbers without their leading zeros ({column.code})"
 
 
-def _date_notes(column: Column, first_year: int) -> Iterator[str]:
+def _date_notes(column: Column, order: str, given: Conventions) -> Iterator[str]:
+    if len(column.notations) > 1:
+        examples = "; ".join(str(notation.seen) for notation in column.notations.values())
+        yield f"dates of several notations are all read as {dates.ORDERS[order]} ({examples})"
     if column.zoned.count:
         yield f"times in UTC, converted from their zones ({column.zoned})"
     if column.short_years.count:
-        years = f"{first_year} to {first_year + 99}"
+        years = f"{given.first_year} to {given.first_year + 99}"
         yield f"years of two digits are read as {years} ({column.short_years}); --first-year YEAR moves this range"
     if column.serial:
-        yield f"numbers are read as a spreadsheet's days ({column.serial} is {dates.of_serial(column.serial)})"
+        yield f"numbers are read as a spreadsheet's days ({column.serial} is {dates.of_serial(column.serial, given.day_zero)})"
 
 
 def _text_notes(column: Column, formulas: bool) -> Iterator[str]:

@@ -10,13 +10,15 @@ import zlib
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime, time, timedelta
-from functools import lru_cache
+from decimal import Decimal
 from itertools import zip_longest
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import Any, Final
 
-from fauna.importing.cells import Cells, Malformed, Notices, Number, Text
+from fauna.importing import dates, number_formats
+from fauna.importing.cells import Cells, Code, Malformed, Notices, Number, Text
 from fauna.importing.delimited import EMPTY_ROWS
+from fauna.importing.number_formats import Unit
 from fauna.link.exceptions import InterfaceError
 
 UNPACKED_BYTES_MAX: Final = 4 << 30
@@ -24,9 +26,8 @@ _BOOK: Final = "xl/workbook.xml"
 _CONTENT_TYPES: Final = "[Content_Types].xml"
 _CONTENT_TYPES_BYTES: Final = 1 << 20
 _NOISE_DIGITS: Final = 12
-_PADDED: Final = re.compile(r"0[0\\ -]*0")  # a format for codes, such as 00000 or 000\-0000
-# The parts of a number format: a currency, other brackets, padding, a quoted text, a currency sign.
-_FORMAT_PART: Final = re.compile(r'\[\$([^\]-]*)[^\]]*\]|\[[^\]]*\]|[_*].|"([^"]*)"|([$¢£¥\u20a0-\u20cf])')
+_RELATIONSHIPS_BYTES: Final = 1 << 26
+_ATTACHMENTS: Final = {b'/hyperlink"': "the targets of hyperlinks", b'/comments"': "the comments on cells"}
 _DAY_MILLISECONDS: Final = 86_400_000
 _NOISE_MILLISECONDS: Final = 0.02  # a day's number of 15 digits is exact to about 0.01 ms
 _ESCAPE: Final = re.compile(r"_x([0-9A-Fa-f]{4})_")
@@ -48,7 +49,9 @@ def is_workbook(path: Path) -> bool:
 class Sheet:
     """The sheet of that name; without one the first visible sheet that has a table: two rows and two columns.
 
-    others  the other sheets that have values"""
+    others       the other sheets that have values
+    attachments  what the sheet holds beside the values of its cells
+    day_zero     the date from which the workbook counts days"""
 
     def __init__(self, path: Path, name: str, sheet: str | None) -> None:
         self._path = path
@@ -67,6 +70,8 @@ class Sheet:
                 raise InterfaceError(0, f"{name}: there are no rows in its visible sheets{hidden}")
             self.name: str = sheet or next((each for each in visible if _has_rows(each, 2, 2)), visible[0]).title
             self.others = [f"{each.title!r}{'' if each in visible else ' (hidden)'}" for each in used if each.title != self.name]
+            self.attachments = _attachments(path, PurePosixPath(book[self.name]._worksheet_path))
+            self.day_zero: datetime = book.epoch
 
     @contextmanager
     def _opened(self, *, formulas: bool = False) -> Iterator[Any]:
@@ -78,6 +83,10 @@ class Sheet:
                 book = load_workbook(file, read_only=True, data_only=not formulas)
                 if formulas:
                     book._date_formats = set()  # dates stay numbers, which openpyxl does not round
+                else:
+                    styles = enumerate(book._cell_styles)
+                    local = {place for place, style in styles if style.numFmtId in number_formats.LOCAL_DATE_IDS}
+                    book._date_formats = {*book._date_formats, *local}
                 for sheet in book.worksheets:
                     sheet.reset_dimensions()  # some programs declare a smaller range than they write
                 yield book
@@ -88,7 +97,7 @@ class Sheet:
         with self._opened() as book, self._opened(formulas=True) as formulas:
             pairs = zip(book[self.name].iter_rows(), formulas[self.name].iter_rows(values_only=True), strict=True)
             last = 0
-            units: dict[int, str] = {}
+            units: dict[int, Unit] = {}
             for number, (row, written) in enumerate(pairs, 1):
                 if any(_is_uncalculated(cell, text) for cell, text in zip_longest(row, written)):
                     yield number, Malformed("a formula that was never calculated; open the file in a spreadsheet, and save it")
@@ -97,25 +106,32 @@ class Sheet:
                         notices.add(EMPTY_ROWS, empty, "")
                     _notice_units(row, units, number, notices)
                     _notice_rounded_times(row, written, number, notices)
-                    yield number, [_cell(cell, number, notices) for cell in row]
+                    yield number, [_cell(cell, self.day_zero, number, notices) for cell in row]
                 else:
                     continue
                 last = number
 
 
-@lru_cache(maxsize=256)
-def _unit(number_format: str) -> str:
-    """Return the currency or text that a format shows beside a positive number."""
-    return "".join("".join(part) for part in _FORMAT_PART.findall(number_format.partition(";")[0])).strip()
+def _attachments(path: Path, sheet: PurePosixPath) -> list[str]:
+    name = f"{sheet.parent}/_rels/{sheet.name}.rels"
+    with zipfile.ZipFile(path) as archive:
+        if name not in archive.namelist():
+            return []
+        with archive.open(name) as file:
+            relationships = file.read(_RELATIONSHIPS_BYTES)
+    return [what for kind, what in _ATTACHMENTS.items() if b"/relationships" + kind in relationships]
 
 
-def _notice_units(row: Any, units: dict[int, str], line: int, notices: Notices) -> None:
-    """units: the first unit of each column, which is added to"""
+def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices) -> None:
+    """units: the unit of each column so far, which is added to"""
     for cell in row:
-        unit = _unit(cell.number_format or "") if isinstance(cell.value, int | float) else ""
-        if unit and units.setdefault(cell.column, unit) != unit:
+        if not isinstance(cell.value, int | float) or not (unit := number_formats.unit_of(cell.number_format or "")).symbol:
+            continue
+        if unit.differs(units.setdefault(cell.column, unit)):
             what = f"column {cell.column_letter} shows several currencies or units; its numbers are stored without them"
             notices.add(what, line, f"{unit} after {units[cell.column]}")
+        elif unit.locale:
+            units[cell.column] = unit
 
 
 def _notice_rounded_times(row: Any, written: Any, line: int, notices: Notices) -> None:
@@ -136,7 +152,7 @@ def _has_rows(sheet: Any, rows: int, cells: int) -> bool:
     return all(next(full, None) is not None for _ in range(rows))
 
 
-def _cell(cell: Any, line: int, notices: Notices) -> str | None:
+def _cell(cell: Any, day_zero: datetime, line: int, notices: Notices) -> str | None:
     value = cell.value
     if value is None or value == "":
         if cell.data_type != "n":
@@ -148,12 +164,21 @@ def _cell(cell: Any, line: int, notices: Notices) -> str | None:
         return "true" if value else "false"
     if isinstance(value, int | float):
         return _number(value, cell.number_format or "", line, notices)
+    if isinstance(value, datetime) and not number_formats.shows_day(cell.number_format or ""):
+        value = _duration(value, day_zero) or value
     if isinstance(value, datetime):
         return value.date().isoformat() if value.time() == time() else value.isoformat(" ")
     if isinstance(value, timedelta):
         hours, rest = divmod(abs(value), timedelta(hours=1))
         return f"{'-' if value < timedelta() else ''}{hours:02}:{str(rest)[2:]}"
     return str(value)
+
+
+def _duration(value: datetime, day_zero: datetime) -> timedelta | None:
+    """Return the duration that openpyxl took for one of the first days of the calendar; None if TIME cannot hold it."""
+    # The 1900 calendar has a 29 February 1900, so its earlier days count from one day later.
+    passed = value - day_zero - timedelta(days=day_zero == dates.SERIAL_ZERO)
+    return passed if timedelta() < passed < timedelta(hours=dates.HOURS_MAX + 1) else None
 
 
 def _unescaped(found: re.Match[str]) -> str:
@@ -165,12 +190,12 @@ def _unescaped(found: re.Match[str]) -> str:
 def _number(value: float, number_format: str, line: int, notices: Notices) -> str:
     if not math.isfinite(value):
         return repr(value)
-    if _PADDED.fullmatch(number_format) and value >= 0 and value == int(value):
-        digits, places = str(int(value)), number_format.count("0")
-        if len(digits) <= places:
-            padded = iter(digits.zfill(places))
-            shown = re.sub("0", lambda _: next(padded), number_format.replace("\\", ""))
-            return Text(shown) if shown != digits else Number(digits)
+    number = _exact_number(value, line, notices)
+    shown = number_formats.code_text(Decimal(number), number_format)
+    return number if shown is None else Code(shown, number)
+
+
+def _exact_number(value: float, line: int, notices: Notices) -> Number:
     if isinstance(value, int):
         return Number(value)
     shown = f"{value:.15g}"

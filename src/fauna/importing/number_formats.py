@@ -1,0 +1,137 @@
+"""Number formats of workbook cells: the leading zeros, units and kinds of dates that they show."""
+
+from __future__ import annotations
+
+import operator
+import re
+from decimal import Decimal
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+LOCAL_DATE_IDS: Final = frozenset({*range(27, 37), *range(50, 59), *range(71, 82)})
+"""The built-in date and time formats of Chinese, Japanese, Korean and Thai Excel, which a workbook does not spell out."""
+_TOKEN: Final = re.compile(r'"[^"]*"|\[[^\]]*\]|[\\_*].|General|.', re.IGNORECASE | re.DOTALL)
+_CONDITION: Final = re.compile(r"\[(<=|>=|<>|<|>|=)\s*(-?[0-9]+(?:\.[0-9]+)?)\]")
+_COMPARISONS: Final = {
+    "<": operator.lt, "<=": operator.le, "=": operator.eq, "<>": operator.ne, ">": operator.gt, ">=": operator.ge,
+}  # fmt: skip
+_PLACEHOLDERS: Final = ("0", "#", "?")
+_OF_QUANTITIES: Final = frozenset("%,Ee?@")  # percentages, grouping, exponents, fractions; @ is the text format
+_CURRENCY_SIGN: Final = re.compile(r"[$¢£¥\u20a0-\u20cf]")
+_CURRENCY: Final = re.compile(r"\[\$([^\]-]+)(?:-([^\]]*))?\]")
+_ONE_CURRENCY: Final = re.compile(r"€|[A-Z]{3}")
+_LOCALE_DIGITS: Final = 4  # the digits before these choose a calendar and numerals
+
+
+class Unit(NamedTuple):
+    """The currency or text beside a number. `locale` tells apart currencies that share a symbol, and is "" if unknown."""
+
+    symbol: str
+    locale: str
+
+    def differs(self, other: Unit) -> bool:
+        return self.symbol != other.symbol or bool(self.locale and other.locale and self.locale != other.locale)
+
+    def __str__(self) -> str:
+        return f"{self.symbol}-{self.locale}" if self.locale else self.symbol
+
+
+@lru_cache(maxsize=256)
+def _sections(number_format: str) -> tuple[tuple[str, ...], ...]:
+    """Split a format at its semicolons, and each section into tokens."""
+    sections: list[list[str]] = [[]]
+    for token in _TOKEN.findall(number_format):
+        if token == ";":
+            sections.append([])
+        else:
+            sections[-1].append("0" if token.lower() == "general" else token)
+    return tuple(map(tuple, sections))
+
+
+@lru_cache(maxsize=256)
+def unit_of(number_format: str) -> Unit:
+    """Return the unit that a format shows beside a positive number."""
+    symbol = locale = ""
+    for token in _sections(number_format)[0]:
+        if currency := _CURRENCY.fullmatch(token):
+            symbol += currency[1]
+            locale = "" if _ONE_CURRENCY.fullmatch(currency[1]) else currency[2] or ""
+        elif token[0] == '"' or token[0] not in "[_*" and _CURRENCY_SIGN.search(token):
+            symbol += _literal(token)
+    if re.fullmatch(r"[0-9A-Fa-f]+", locale):
+        locale = locale[-_LOCALE_DIGITS:].lstrip("0").upper()
+    return Unit(symbol.strip(), locale)
+
+
+@lru_cache(maxsize=256)
+def shows_day(number_format: str) -> bool:
+    """Tell whether a date or time format shows the day or year, as opposed to a time alone."""
+    tokens = {token.lower() for token in _sections(number_format)[0]}
+    return bool(tokens & {"d", "y"}) or "m" in tokens and not tokens & {"h", "s"}
+
+
+def code_text(value: Decimal, number_format: str) -> str | None:
+    """Return a number as its format shows it, if that format is one for codes with leading zeros; else None.
+
+    Decimals that the format hides are kept."""
+    if value < 0 or not _may_pad(number_format):
+        return None
+    tokens = _section_for(value, _sections(number_format))
+    if not _pads(tokens):
+        return None
+    whole, _, fraction = f"{value:f}".partition(".")
+    point = tokens.index(".") if "." in tokens else len(tokens)
+    if fraction or point < len(tokens):  # a quantity, whose unit is not part of the value
+        digits = whole.zfill(tokens[:point].count("0"))
+        decimals = fraction.ljust(tokens[point:].count("0"), "0")
+        return f"{digits}.{decimals}".rstrip(".") if digits != whole else None
+    shown = _filled(tokens, whole.lstrip("0")).strip()
+    return shown if shown != whole else None
+
+
+@lru_cache(maxsize=256)
+def _may_pad(number_format: str) -> bool:
+    return any(_pads(tokens) for tokens in _sections(number_format))
+
+
+@lru_cache(maxsize=256)
+def _pads(tokens: tuple[str, ...]) -> bool:
+    """Tell whether a section can put a zero before a number, and is not one for amounts of money or other quantities."""
+    if _OF_QUANTITIES.intersection(tokens) or any(
+        _CURRENCY.fullmatch(token) or _CURRENCY_SIGN.search(_literal(token)) for token in tokens
+    ):
+        return False
+    whole = tokens[: tokens.index(".")] if "." in tokens else tokens
+    places = [place for place, token in enumerate(whole) if token in _PLACEHOLDERS]
+    return bool(places) and any("0" in _literal(token) for token in whole[: places[-1]])
+
+
+def _section_for(value: Decimal, sections: tuple[tuple[str, ...], ...]) -> tuple[str, ...]:
+    """Choose the section that formats a number that is not negative."""
+    conditions = [next(filter(None, map(_CONDITION.fullmatch, tokens)), None) for tokens in sections]
+    if not any(conditions):
+        return sections[2] if value == 0 and len(sections) > 2 else sections[0]
+    for tokens, condition in zip(sections, conditions, strict=True):
+        if condition is None or _COMPARISONS[condition[1]](value, Decimal(condition[2])):
+            return tokens
+    return ()
+
+
+def _filled(tokens: tuple[str, ...], digits: str) -> str:
+    """Fill the placeholders from the right; the first one takes all remaining digits."""
+    first = next(place for place, token in enumerate(tokens) if token in _PLACEHOLDERS)
+    parts = []
+    for place, token in reversed(list(enumerate(tokens))):
+        if token in _PLACEHOLDERS:
+            taken, digits = (digits, "") if place == first else (digits[-1:], digits[:-1])
+            parts.append(taken or ("0" if token == "0" else ""))
+        else:
+            parts.append(_literal(token))
+    return "".join(reversed(parts))
+
+
+def _literal(token: str) -> str:
+    """Return the text that a token shows; colours, conditions and padding show none."""
+    if token[0] == '"':
+        return token[1:-1]
+    return "" if token[0] in "[_*" else token[-1]

@@ -1,0 +1,45 @@
+"""Exports of queries keep BIT values and repeated names; an export to SQLite reports the definitions that it drops."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from fauna import database
+from fauna.cli import main
+
+
+def test_query_results(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    def export(sql: str, form: str) -> tuple[str, str]:
+        assert main(["export", "--path", str(tmp_path), "-D", "r", "--query", sql, "--format", form]) == 0
+        out, err = capfd.readouterr()
+        return out, err
+
+    with database.connect(path=tmp_path, database="r") as db:
+        db.execute("CREATE TABLE t (a BIT(1), b BIT(8), c BIT(64))")
+        db.execute("INSERT INTO t VALUES (1, 53, 18446744073709551615), (0, 49, NULL)")
+        assert export("SELECT * FROM t", "csv") == ("a,b,c\r\n1,53,18446744073709551615\r\n0,49,\r\n", "")
+        assert export("SELECT MAX(b) b FROM t", "jsonl") == ('{"b": 53}\n', "")
+        out, err = export("SELECT 1 id, 2 id, 3 id_2", "jsonl")
+        assert out == '{"id": 1, "id_3": 2, "id_2": 3}\n' and "written as id_3" in err
+
+
+def test_definitions_that_sqlite_does_not_get(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    export = ["export", "--path", str(tmp_path / "data"), "-D", "r", "--replace", "-o", str(tmp_path / "r.sqlite")]
+    with database.connect(path=tmp_path / "data", database="r") as db:
+        db.execute(
+            "CREATE TABLE a (n INT CHECK (n > 0), g INT AS (n + 1), d INT DEFAULT (n * 2), j JSON, "
+            "at TIMESTAMP NULL ON UPDATE CURRENT_TIMESTAMP)"
+        )
+        db.execute("CREATE TRIGGER tr BEFORE INSERT ON a FOR EACH ROW SET NEW.n = 1")
+        assert main(export) == 0
+        assert [line.removeprefix("left out: ") for line in capfd.readouterr().err.splitlines()] == [
+            "a.g: its generation expression; the present values are kept",
+            "a.d: its default (`n` * 2)",
+            "a.at: its ON UPDATE clause",
+            "a: CHECK (`n` > 0)",
+            "tr: a trigger",
+        ]
+        db.execute("CREATE TABLE A (n INT)")
+        assert main(export) == 1 and "cannot tell the tables" in capfd.readouterr().err

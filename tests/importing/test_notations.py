@@ -1,0 +1,196 @@
+"""Workbook formats, date notations, escapes, encodings and SQLite definitions that an import must keep or report."""
+
+from __future__ import annotations
+
+import sqlite3
+import zipfile
+from contextlib import closing
+from decimal import Decimal
+from pathlib import Path
+from typing import Any
+
+import pytest
+from openpyxl import Workbook
+from openpyxl.comments import Comment
+from openpyxl.utils.datetime import CALENDAR_MAC_1904
+
+from fauna.importing import numbers
+from fauna.importing.number_formats import code_text, unit_of
+from tests.importing.importer import Importer
+
+
+def workbook(importer: Importer, *cells: tuple[Any, str], book: Workbook | None = None) -> Path:
+    """Write the columns `id` and `v`; each cell of `v` is a value and its number format."""
+    book = book or Workbook()
+    book.active["A1"], book.active["B1"] = "id", "v"
+    for line, (value, number_format) in enumerate(cells, 2):
+        book.active.cell(line, 1, line)
+        book.active.cell(line, 2, value).number_format = number_format
+    book.save(importer.file("t.xlsx"))
+    return importer.directory / "t.xlsx"
+
+
+def sqlite_file(importer: Importer, script: str) -> Path:
+    path = importer.file("t.sqlite")
+    with closing(sqlite3.connect(path)) as file:
+        file.executescript(script)
+    return path
+
+
+def values(importer: Importer) -> list[Any]:
+    return [value for (value,) in importer.texts("SELECT v FROM x.t")]
+
+
+@pytest.mark.parametrize(
+    ("number_format", "value", "shown"),
+    [
+        ("0####", "1234", "01234"),
+        ("0####", "12345", None),
+        ('0#" "##" "##" "##" "##', "612345678", "06 12 34 56 78"),
+        (r"[<=99999]00000;00000\-0000", "1234", "01234"),
+        (r"[<=99999]00000;00000\-0000", "12345678", "01234-5678"),
+        ('000"."000"."000"-"00', "191", "000.000.001-91"),
+        ("00000;@", "123", "00123"),
+        ("00000", "0", "00000"),
+        ('"0"#', "171", "0171"),
+        ("00000_)", "12", "00012"),
+        ("[$-409]00000", "12", "00012"),
+        (r"00\.000\.000\/0000\-00", "191", "00.000.000/0001-91"),
+        (r"\(000\)\ 000\-0000", "301234567", "(030) 123-4567"),
+        ("000.00", "5.5", "005.50"),
+        ("000.00", "5.125", "005.125"),
+        *[(each, "5", None) for each in ("General", "0", "0.00", "#,##0", "00%", "00.0E+00", '"$"00', "# ?/10", '0" m"', "@")],
+        ("00000", "-5", None),
+    ],
+)
+def test_formats_with_leading_zeros(number_format: str, value: str, shown: str | None) -> None:
+    assert code_text(Decimal(value), number_format) == shown
+
+
+def test_a_code_is_text_unless_the_column_is_numeric(importer: Importer) -> None:
+    path = workbook(importer, (1234, "0####"), (123, '000"."000'))
+    importer.clear()
+    assert not importer.run(path).refused and values(importer) == ["01234", "000.123"]
+    importer.clear("CREATE TABLE t (id INT, v DECIMAL(9,3))")
+    assert "leading zeros" in importer.run(path).told and values(importer) == ["1234.000", "123.000"]
+
+
+@pytest.mark.parametrize(
+    ("format_id", "value", "stored"), [(31, 45000, "2023-03-15"), (81, 45000, "2023-03-15"), (32, 0.5, "12:00:00")]
+)
+def test_built_in_east_asian_formats(importer: Importer, format_id: int, value: float, stored: str) -> None:
+    path = workbook(importer, (value, "mm-dd-yy"))
+    with zipfile.ZipFile(path) as archive:
+        parts = {name: archive.read(name) for name in archive.namelist()}
+    with zipfile.ZipFile(path, "w") as archive:
+        for name, content in parts.items():
+            archive.writestr(name, content.replace(b'numFmtId="14"', b'numFmtId="%d"' % format_id))
+    importer.clear()
+    assert not importer.run(path).refused and values(importer) == [stored]
+
+
+def test_currencies_that_share_a_symbol(importer: Importer) -> None:
+    importer.clear()
+    path = workbook(importer, (1, '"¥"0'), (2, "[$¥-411]#,##0"), (3, "[$¥-804]#,##0"))
+    assert "several currencies or units; its numbers are stored without them (line 4" in importer.run(path).told
+    assert unit_of("[$$-409]0").differs(unit_of("[$$-1009]0"))
+    assert not unit_of("[$€-407]0").differs(unit_of("[$€-40C]0"))
+    assert not unit_of("[$$-409]0").differs(unit_of("[$$-1010409]0"))
+
+
+def test_a_time_of_24_hours(importer: Importer) -> None:
+    importer.clear()
+    assert importer.run(workbook(importer, (0.5, "h:mm"), (1, "h:mm"), (1.25, "h:mm"))).types[1] == "TIME"
+    assert values(importer) == ["12:00:00", "24:00:00", "30:00:00"]
+
+
+def test_day_numbers_of_the_1904_calendar(importer: Importer) -> None:
+    book = Workbook()
+    book.epoch = CALENDAR_MAC_1904
+    importer.clear("CREATE TABLE t (id INT, v DATE)")
+    assert "45000 is 2027-03-16" in importer.run(workbook(importer, (45000, "General"), book=book)).told
+    assert values(importer) == ["2027-03-16"]
+
+
+def test_hyperlinks_and_comments_are_reported(importer: Importer) -> None:
+    book = Workbook()
+    book.active["B2"].hyperlink, book.active["B2"].comment = "https://example.com/", Comment("note", "author")
+    importer.clear()
+    told = importer.run(workbook(importer, ("site", "General"), book=book)).told
+    assert "targets of hyperlinks" in told and "comments" in told
+
+
+@pytest.mark.parametrize("other", ["05.03.2024 13:30", "25-03-2024 13:30"])
+def test_one_notation_does_not_decide_the_order_of_another(importer: Importer, other: str) -> None:
+    importer.clear()
+    path = importer.file("t.csv", f"id,v\n1,1/2/2024 1:30 PM\n2,{other}\n")
+    assert "1/2/2024 1:30 PM can be 2024-02-01 13:30:00 or 2024-01-02 13:30:00" in importer.run(path).told
+    assert "all read as day, month, year" in importer.run(path, "--dates", "dmy").told
+
+
+def test_escapes_outside_quotes(importer: Importer) -> None:
+    lines = ["id\tv", "1\tC:\\\\x", "2\tl1\\nl2", "3\ta\\\tb\\\nc\\\n", "4\t\\N", "5\t\\\\N", '6\t"q\\"r"', "7\tend\\\\"]
+    importer.clear()
+    assert not importer.run(importer.file("t.tsv", "\n".join(lines) + "\n"), "--backslashes", "escape").refused
+    assert values(importer) == ["C:\\x", "l1\nl2", "a\tb\nc\n", None, "\\N", 'q"r', "end\\"]
+    importer.clear()
+    assert "outside quotes stay" in importer.run(importer.file("t.csv", 'id,v\n1,"a\\"b"\n2,C:\\x\n')).told
+
+
+@pytest.mark.parametrize("cell", ["", "n/a"])
+def test_null_does_not_become_the_current_time(importer: Importer, cell: str) -> None:
+    importer.clear("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, v TIMESTAMP NOT NULL)")
+    path = importer.file("t.csv", f"id,v\n1,{cell}\n,2024-01-31 10:00:00\n")
+    outcome = importer.run(path)
+    assert outcome.refused and "would store the current time" in outcome.told
+    assert "empty cells get the next AUTO_INCREMENT value" in importer.run(path, "--skip-bad").told
+    assert values(importer) == ["2024-01-31 10:00:00"]
+
+
+def test_negative_amounts_in_parentheses(importer: Importer) -> None:
+    importer.clear()
+    assert not importer.run(importer.file("t.csv", 'id,v\n1,"$1,234.50"\n2,($8.00)\n')).refused
+    assert values(importer) == ["1234.50", "-8.00"]
+    assert numbers.stripped("(8,50 €)") == ("-8,50", "€") and numbers.stripped("($-8)") == ("", "")
+
+
+@pytest.mark.parametrize(
+    ("text", "codec"),
+    [("Москва\n1,Казань\n2,Пермь", "koi8_r"), ("5 €\n1,cœur\n2,été", "iso8859_15"), ("5 €\n1,café\n2,crème", "iso8859_15")],
+)
+def test_an_uncertain_encoding_is_asked_for(importer: Importer, text: str, codec: str) -> None:
+    importer.clear()
+    outcome = importer.run(importer.file("t.csv", f"id,v\n0,{text}\n".encode(codec)))
+    assert outcome.refused and f"--encoding {codec}" in outcome.told
+
+
+@pytest.mark.parametrize(
+    ("columns", "row", "stored", "told"),
+    [
+        ("u INT UNSIGNED, v AS (u - 5)", "1", "-4", "no longer computed"),
+        ("r INT, v AS (r * r)", "4000000000", "1.6e19", "no longer computed"),
+        ("r INT, v AS (r * r * r * 0 + 1)", "4000000", "1", "no longer computed"),
+        ("p DECIMAL(10,2), q DECIMAL(10,2), v AS (p - q) STORED", "0.3, 0.1", "0.2", "decimal arithmetic"),
+        ("v DECIMAL(10,2)", "0.3 - 0.1", "0.19999999999999998", "DOUBLE instead of DECIMAL(10,2)"),
+        ("v DATE", "'2024-01-31 10:00'", "2024-01-31 10:00:00", "DATETIME instead of DATE"),
+    ],
+)
+def test_sqlite_columns_that_change(importer: Importer, columns: str, row: str, stored: str, told: str) -> None:
+    importer.clear()
+    assert told in importer.run(sqlite_file(importer, f"CREATE TABLE t ({columns}); INSERT INTO t VALUES ({row})")).told
+    assert values(importer) == [stored]
+
+
+@pytest.mark.parametrize(
+    ("column", "pair"),
+    [
+        ("DATETIME PRIMARY KEY", ["2024-01-01 10:00:00", "2024-01-01T10:00:00"]),
+        ("DATETIME UNIQUE", ["2024-01-01", "2024-01-01 00:00:00.000"]),
+        ("TIME UNIQUE", ["10:00", "10:00:00"]),
+    ],
+)
+def test_sqlite_keys_that_would_become_equal(importer: Importer, column: str, pair: list[str]) -> None:
+    importer.clear()
+    path = sqlite_file(importer, f"CREATE TABLE t (v {column}); INSERT INTO t VALUES ('{pair[0]}'), ('{pair[1]}')")
+    assert "unique values would be equal" in importer.run(path).told
+    assert sorted(values(importer)) == pair
