@@ -68,7 +68,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     text.add_argument("--header-line", metavar="N", type=int, help="the line with the columns' names")
     text.add_argument("--no-quotes", action="store_true", help="quotes are ordinary characters, as in many TSV files")
     text.add_argument("--backslashes", choices=BACKSLASHES,
-                      help="in quotes: plain characters; escapes, as in MySQL's files; or kept, as in PHP's")  # fmt: skip
+                      help="plain characters; escapes, as in MySQL's files; or kept, as in PHP's")  # fmt: skip
     text.add_argument("--decimal", metavar="MARK", type=_choice(".", ","), action="append", default=[],
                       help="the decimal mark, . or , (COLUMN=MARK for one column; may be given again)")  # fmt: skip
     text.add_argument("--dates", metavar="ORDER", type=_choice(*ORDERS), action="append", default=[],
