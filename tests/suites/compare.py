@@ -56,12 +56,17 @@ def reasons(suite: str) -> dict[str, str]:
 
 
 def markdown(comparisons: list[Comparison]) -> str:
-    lines = ["# Compliance suites", "", "Written by `python -m tests.suites --write-docs`: both servers in the same run.", ""]
+    lines = [
+        "# Compliance suites",
+        "",
+        "`python -m tests.suites --write-docs` runs each suite on MariaDB and on FaunaDB, and writes this page.",
+        "",
+    ]
     for one in comparisons:
         lines += [
             f"## {one.suite}",
             "",
-            f"{one.passed_on_both} of the {one.passed_on_mariadb} tests that pass on MariaDB pass here ({one.share:.1%}).",
+            f"{one.passed_on_both} of the {one.passed_on_mariadb} tests that pass on MariaDB pass on FaunaDB ({one.share:.1%}).",
             "",
         ]
         if one.missing:
