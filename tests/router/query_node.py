@@ -8,10 +8,12 @@ from pathlib import Path
 from fauna.cluster.tls import client_context
 from fauna.server.query_node import serve
 from fauna.settings import load
+from tests.harness import statement_log
 from tests.router.group_file import GroupFile
 
 if __name__ == "__main__":
     group, data, port, certificates = sys.argv[1:5]
+    statement_log.install()
     settings = load({"data": data, "port": port, "http_port": "0", "max_connections": "2100"})
     tls = client_context(Path(certificates)) if certificates else None
     raise SystemExit(serve(settings, GroupFile(Path(group)), Path(data).name, tls))

@@ -13,7 +13,8 @@ from typing import Any, Final
 
 from fauna.router.backend.response_parser import ROWS
 from fauna.router.backend.session import Command, ServerSession
-from fauna.router.classify import STATUS, Route, RouteKind
+from fauna.router.classify import Route, RouteKind
+from fauna.router.dispatch import dispatch
 from fauna.router.offload import CommandOffloader
 from fauna.router.prepared import RouterPrepared
 from fauna.router.session import ClientStatements, Forward
@@ -35,6 +36,7 @@ class RouterCommands(CommandPhase):
     def __init__(self, connection: Connection, session: Session, capabilities: int, statements: ClientStatements) -> None:
         super().__init__(connection, session, capabilities)
         self._statements = statements
+        self.reply.on_end = statements.end_statement
         self._shared = SharedStatements(statements)
         self._server: ServerSession = statements.server
         self._answering = self._server
@@ -80,36 +82,24 @@ class RouterCommands(CommandPhase):
     def _route_of(self, payload: bytes) -> tuple[Route, str, bool]:
         """Return the route, the authorised text, and whether that is the client's own."""
         text = self._charsets.decoded(payload[1:])
+        self._statements.begin_statement(text)
         route, plain = self._statements.routed(text, several=self._texts.multi_statements)
         return route, plain, plain is text
 
     def _go(self, payload: bytes, routed: tuple[Route, str, bool]) -> None:
         route, text, as_sent = routed
-        way = route.way
-        if way is RouteKind.BACKEND or way is RouteKind.LISTS:
-            self._statements.count(route)
-            if self._statements.reads_replicas and self._statements.wants_replica(route):
-                self._await(self._statements.at_replica(text), payload)
-            elif route.secured:
-                self._await(self._secured(route, text), payload)
-            elif route.written:
-                self.forward(route, self._query(self._statements.written(text)), text=text)
-            elif as_sent:
-                self.forward(route, payload)
-            else:
-                self.forward(replace(route, written=True), self._query(text), text=text)
-        elif way is RouteKind.HERE:
-            if route.command.commits and self._server.in_transaction:
-                self._await(self._shared.commit(), payload)
-            elif route is STATUS:
-                self._await(self._statements.status.refresh(), payload)
-            else:
-                self._texts.answer(payload)
+        found = dispatch(self._statements, self._shared, route, text)
+        if found is None:
+            self._statements.hand_to_session()
+            self._texts.answer(payload)
+        elif not isinstance(found, Forward):
+            self._await(found, payload)
+        elif found.authorised:
+            self.forward(route, self._query(found.text), text=text)
+        elif as_sent:
+            self.forward(route, payload)
         else:
-            self._await(self._shared.run(text), payload)
-
-    async def _secured(self, route: Route, text: str) -> Forward:
-        return Forward(route, await self._statements.secured(text), authorised=text)
+            self.forward(replace(route, written=True), self._query(text), text=text)
 
     def _query(self, text: str) -> bytes:
         """COM_QUERY with a text of ours."""
@@ -138,6 +128,9 @@ class RouterCommands(CommandPhase):
 
     def _adopt(self, payload: bytes, command: Command) -> None:
         """A relay thread has sent this, and left the rest to the loop."""
+        is_text = payload[0] == protocol.COM_QUERY
+        text = self._charsets.decoded(payload[1:]) if is_text else self._relayed_prepared.text_of(payload)
+        self._statements.begin_statement(text)
         self._incoming.commands += 1
         self.reply.sequence = 1
         self.reply.begin_wait()
@@ -159,7 +152,7 @@ class RouterCommands(CommandPhase):
     def _tell(self, payload: bytes, task: asyncio.Task[bytes | Forward | None]) -> None:
         found = task.result()
         if found is None:
-            self._statements.stay_here()
+            self._statements.hand_to_session()
             if payload[0] == protocol.COM_QUERY:
                 self._texts.answer(payload)
                 return
@@ -259,6 +252,7 @@ class RouterCommands(CommandPhase):
     def _end_session(self) -> None:
         if self._is_defining and self._server.running:
             return  # the server finishes the statement in any case; `_noted` ends the session
+        self._statements.end_statement()
         self._server.end()
         self._statements.leave_replica()
         super()._end_session()

@@ -13,7 +13,7 @@ from typing import Any, Final, TypeVar
 from fauna.parser.lexer import tokenize
 from fauna.result import LocalInfile, Result
 from fauna.router.backend.text_results import result_of
-from fauna.router.classify import STATUS, RouteKind
+from fauna.router.dispatch import dispatch
 from fauna.router.session import ClientStatements, Forward
 from fauna.router.shared_statements import SharedStatements
 from fauna.session.session import Session
@@ -74,26 +74,22 @@ class RouterHttpSession:
     async def _run(self, text: str) -> bytes | None:
         """The server's reply; None: the session here is to answer."""
         statements = self._statements
-        route, text = statements.routed(text, several=False)
-        if route.way is RouteKind.HERE:
-            if route.command.commits and self._server.in_transaction:
-                await self._shared.commit()
-            elif route is STATUS:
-                await statements.status.refresh()
-            return None
-        statements.count(route)
-        found: bytes | Forward | None = Forward(route, text)
-        if route.way is not RouteKind.BACKEND and route.way is not RouteKind.LISTS:
-            found = await self._shared.run(text)
-        elif route.secured:
-            found = Forward(route, await statements.secured(text))
-        elif route.written:
-            found = Forward(route, statements.written(text))
-        if not isinstance(found, Forward):
+        statements.begin_statement(text)
+        try:
+            route, text = statements.routed(text, several=False)
+            step = dispatch(statements, self._shared, route, text)
+            found = step if step is None or isinstance(step, Forward) else await step
+            if isinstance(found, Forward):
+                return await self._forward(found, text)
             if found is None:
-                statements.stay_here()
+                statements.hand_to_session()
             return found
-        reply = await self._server.whole(_COM_QUERY + statements.encoded(found.text), found.route.command)
+        finally:
+            statements.end_statement()
+
+    async def _forward(self, found: Forward, text: str) -> bytes:
+        statements, server = self._statements, found.server or self._server
+        reply = await server.whole(_COM_QUERY + statements.encoded(found.text), found.route.command)
         return await statements.after(found.route, found.authorised or text, reply) if found.route.after else reply
 
     def _from_loop(self, work: Coroutine[Any, Any, Given]) -> Given:

@@ -18,6 +18,7 @@ from fauna.router.classify import Route
 from fauna.router.prepared import RouterPrepared
 from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
 from fauna.router.session import ClientStatements
+from fauna.session.lifecycle import end_batch
 from fauna.session.status.session_counters import ASKED, RELAYED
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.connection import Connection
@@ -135,8 +136,11 @@ class _Offload:
         for place, times in enumerate(counts):
             if times:
                 self._count(place, times)
-        self._statements.session.status_counters[RELAYED] += sum(counts)
-        return sum(counts)
+        session, total = self._statements.session, sum(counts)
+        session.status_counters[RELAYED] += total
+        if total:
+            end_batch(session, total)
+        return total
 
     def _count(self, place: int, times: int) -> None:
         statement, route = self._offloaded[place]

@@ -114,6 +114,7 @@ class RouterPrepared:
             here(payload)
             return
         text, origin = self._texts[number], self._origins[number]
+        self._statements.begin_statement(text)
         with self._statements.as_prepared(origin):
             secured = self._statements.must_be_allowed(text, route)
         if (secured or number in self._secured) and origin.database != self._statements.session.database:

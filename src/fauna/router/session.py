@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
+from time import time
 from typing import Final, NamedTuple
 
 from fauna.errors import FaunaError, SqlError, unsupported
@@ -41,6 +42,7 @@ from fauna.router.rewrite.stored_definitions import StoredDefinitions
 from fauna.router.rewrite.view_barriers import BarrierText, reads_guarded_view
 from fauna.router.route_cache import Routes
 from fauna.router.set_statement import NAMES, assignments, literal
+from fauna.session import lifecycle
 from fauna.session.accounts import routine_grants
 from fauna.session.accounts.names import definer_named
 from fauna.session.charset import UTF8MB4, charset_named
@@ -278,6 +280,23 @@ class ClientStatements:
         if self._reader is not None:
             self._reader.end()
             self._reader = None
+
+    def begin_statement(self, text: str) -> None:
+        """Run the prologue for a statement. `end_statement` or `hand_to_session` must follow."""
+        lifecycle.begin(self.session, text, (), True, time(), True)
+
+    def end_statement(self) -> None:
+        """Run the epilogue for the statement that was begun, if there is one."""
+        session = self.session
+        statement = session.routed
+        if statement is not None:
+            session.routed = None
+            lifecycle.end(session, statement, 1)
+
+    def hand_to_session(self) -> None:
+        """Leave the statement to the local session, which begins and ends it itself."""
+        self.session.routed = None
+        self.stay_here()
 
     def count(self, route: Route, times: int = 1) -> None:
         """For SHOW STATUS: it is sent there."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Callable, Sequence
 from functools import partial
+from time import monotonic
 from typing import TYPE_CHECKING, Any, cast
 
 from fauna.access.privileges import RequiredPrivilege
@@ -25,7 +26,7 @@ from fauna.plan.writing import InsertPlan
 from fauna.result import LocalInfile, Result
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketForms, PacketQuery, Packets
-from fauna.session import run_plans, system_time
+from fauna.session import lifecycle, run_plans, system_time
 from fauna.session.accounts import dumped_system_tables
 from fauna.session.arguments import BulkRow
 from fauna.session.audit import hooks
@@ -114,7 +115,7 @@ class Session(State):
 
     def execute(self, text: str, *, inline: bool) -> Result | LocalInfile:
         """Run one statement.  MustWait and MustMove: nothing was done, call again."""
-        self._begin(text, (), inline)
+        running = self._begin(text, (), inline)
         normalized: Normalized | None = None
         try:
             scope = self.scope
@@ -144,22 +145,19 @@ class Session(State):
                 self.transactions.statement_failed()
                 return self._run_unlifted()
         except (MustWait, MustMove):
-            self._put_off()
+            self._put_off(running)
             raise
         except BaseException as problem:  # noqa: BLE001
             raise failed(self, problem, partial(literals_at, normalized, self.diagnostics.context.row)) from None
         finally:
-            if self.statement.note is not None:
-                hooks.ended(self)
+            self._end(running, 1)
             if not inline:
                 self.statement.text = text[:SHOWN_CHARACTERS_MAX]
-            self.statement.runs = False
-            self.transactions.pause(retried=self.statement.retried)
 
-    def _put_off(self) -> None:
+    def _put_off(self, running: Statement) -> None:
         """The statement is run again, and counts then."""
         self.hashes.goes_on = self.hashes.used
-        self.called_again = self.statement.retried = True
+        self.called_again = self.statement.retried = running.retried = True
         self.statement.note = None
         self.watch.stats = None
 
@@ -167,24 +165,28 @@ class Session(State):
         done = PREPARED if self.transactions.is_xa else DONE
         hooks.left(self, done if committed else ROLLED_BACK)
 
-    def _begin(self, text: str, params: Params, inline: bool) -> None:
+    def _begin(self, text: str, params: Params, inline: bool) -> Statement:
+        """Admit a statement to the general path and start it. A fast path runs only if `guard.may_run` rules all this out."""
         held = self.storage.starts.ticket
         if held is not None and self.transactions.is_about_to_begin:
             raise MustWait(held)
         if self.security.restricted:
             again, self.called_again = self.called_again, False
             must_go_on(self, text, again=again)
-        self.statement = Statement(text, params, inline, self.storage.clock.now_us() / 1_000_000)
         if self.hashes.used and not self.hashes.goes_on:
             self.hashes.forget()
         limit_s = self.variables.values["max_statement_time"]
         watch = self.watch
+        deadline_s = watch.deadline_s if limit_s and watch.stop_waiting is not None else 0.0  # a wait does not extend the limit
+        running = lifecycle.begin(self, text, params, inline, self.storage.clock.now_us() / 1_000_000)
         if limit_s:
-            began_s = watch.deadline_s if watch.stop_waiting is not None else 0.0  # called again after a wait: its time goes on
-            watch.clear(max_statement_time_s=limit_s)
-            watch.deadline_s = began_s or watch.deadline_s
-        else:
-            watch.clear()
+            watch.deadline_s = deadline_s or monotonic() + limit_s
+        return running
+
+    def _end(self, running: Statement, count: int) -> None:
+        """End a statement of the general path. What a query node runs locally for a routed statement is a part of that."""
+        lifecycle.end(self, running, count if self.routed is None else 0)
+        self.transactions.pause(retried=self.statement.retried)
 
     def _run_normalized(self, normalized: Normalized, parsed: Parsed | None = None, plan: Plan | None = None) -> Result:
         """parsed, plan: its syntax tree, and the kept plan that serves it, if they are known already."""
@@ -373,27 +375,23 @@ class Session(State):
     def execute_bulk(self, statement_id: int, rows: Sequence[BulkRow], *, inline: bool) -> Result:
         """The same statement for each of `rows`: all of it is done, or nothing."""
         statement = self.prepared.must_get(statement_id, "mysqld_stmt_execute")
-        self._begin(statement.text, (), inline)
+        running = self._begin(statement.text, (), inline)
         try:
             home = self.current_scope().home
             elsewhere = statement.home is not None and statement.home != home
             with self.prepared.at_home(statement.home) if elsewhere and statement.home else contextlib.nullcontext():
                 return self.guarded(lambda: bulk.run(self, statement, rows))
         except (MustWait, MustMove):
-            self._put_off()
+            self._put_off(running)
             raise
         except BaseException as problem:  # noqa: BLE001
             raise failed(self, problem) from None
         finally:
-            if self.statement.note is not None:
-                hooks.ended(self)
-            self.statement.runs = False
-            self.transactions.pause(retried=self.statement.retried)
+            self._end(running, 1)
 
     def run_prepared(self, statement: PreparedStatement, params: Params, *, inline: bool) -> Result | LocalInfile:
         """Execute with bound parameters."""
-        self._begin(statement.text, params, inline)
-        return self._run_begun(statement, params, inline)
+        return self._run_begun(self._begin(statement.text, params, inline), statement, params, inline, 1)
 
     def run_named(self, statement: PreparedStatement, params: Params) -> Result | LocalInfile:
         """The watch is that of the statement around it: a KILL is not forgotten, and its time goes on."""
@@ -401,9 +399,11 @@ class Session(State):
         if self.security.restricted:
             must_go_on(self, statement.text, again=True)
         self.statement = Statement(statement.text, params, inline, self.storage.clock.now_us() / 1_000_000)
-        return self._run_begun(statement, params, inline)
+        return self._run_begun(self.statement, statement, params, inline, 0)
 
-    def _run_begun(self, statement: PreparedStatement, params: Params, inline: bool) -> Result | LocalInfile:
+    def _run_begun(
+        self, running: Statement, statement: PreparedStatement, params: Params, inline: bool, count: int
+    ) -> Result | LocalInfile:
         try:
             home = self.current_scope().home
             if statement.home is not None and statement.home != home:
@@ -416,15 +416,12 @@ class Session(State):
                 return result if result is not None else self.run_cached(statement, params, self.packet_forms)
             return self.run_statement(statement.statement, params, inline)
         except (MustWait, MustMove):
-            self._put_off()
+            self._put_off(running)
             raise
         except BaseException as problem:  # noqa: BLE001
             raise failed(self, problem, partial(_values_of, params), [sql_type for sql_type, _ in params]) from None
         finally:
-            if self.statement.note is not None:
-                hooks.ended(self)
-            self.statement.runs = False
-            self.transactions.pause(retried=self.statement.retried)
+            self._end(running, count)
 
     def run_inner(self, statement: ast.Statement) -> Result | LocalInfile:
         """A statement that is a part of the running one; its plan is kept as long as the syntax tree of that is."""

@@ -108,6 +108,7 @@ class State:
         self.executor: Executor
         self.statement: Statement = Statement("", (), False, time.time())
         self.statement.runs = False
+        self.routed: Statement | None = None  # on a query node: the running statement, unless this session answers it
         self.diagnostics: Diagnostics = Diagnostics()
         self.scope: PlanScope
         self.scope_is_old = True

@@ -22,7 +22,7 @@ class Statement:
     inline            it runs on the event loop, so it may not wait
     started_s         when it began, by the commits' clock: AS OF NOW(6) has all that was committed before
     runs              it is not over yet
-    retried           it has to wait or to move to another thread, and is then run again
+    retried           it is run again: after a wait, in another thread, or by the general path after a fast path gave up
     has_context       it has a list of warnings of its own
     wide              planned with wide DECIMALs, for it left 64 bits with narrow ones
     calls             stored functions run in the middle of it

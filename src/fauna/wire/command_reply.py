@@ -51,6 +51,7 @@ class CommandReply(LoopDriver):
         self.stream: RowStream | None = None
         self.deprecate_eof = bool(capabilities & CLIENT_DEPRECATE_EOF)
         self.tracks = bool(capabilities & CLIENT_SESSION_TRACK)
+        self.on_end: Callable[[], None] | None = None  # called when a reply is complete, or has failed
         self._charsets = charsets
         self._end_session = end_session
 
@@ -89,6 +90,8 @@ class CommandReply(LoopDriver):
 
     def end(self) -> None:
         self.following = []
+        if self.on_end is not None:
+            self.on_end()
         incoming = self.incoming
         if not incoming.idle:
             incoming.idle = True

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from time import time
 from typing import TYPE_CHECKING, Any
 
 from fauna.catalog.schema import Table
@@ -10,8 +11,9 @@ from fauna.errors import SqlError
 from fauna.execute.auto_increment import AutoIncrement
 from fauna.plan.writing import InsertPlan
 from fauna.result import Result
-from fauna.session.fastpath.guard import begin, may_run
+from fauna.session.fastpath.guard import may_run
 from fauna.session.fastpath.point_write import keyed_write
+from fauna.session.lifecycle import begin, end
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import Counted
@@ -63,20 +65,21 @@ def insert_again(session: State, kept: KeyedWrite, values: Any) -> tuple[int, Ti
     row = kept.stores.take(values, kept.constants)
     if row is None:
         return None
-    statement = begin(session, kept.text)
+    statement = begin(session, kept.text, (), True, time())
+    done: tuple[int, Ticket] | None = None
     try:
-        if not _is_alone(session):
-            return None
-        session.new_context(storing=True)
-        rowid = row[kept.key_at]
-        if kept.counted is not None and not rowid:
-            return _insert_numbered(session, kept, kept.counted, row)
-        if rowid is None or kept.counted is not None and not _numbers(session).is_behind(kept.counted, rowid):
-            return None
-        durable = _insert(session, kept, rowid, row, None)
-        return None if durable is None else (rowid if kept.counted is not None else 0, durable)
+        if _is_alone(session):
+            session.new_context(storing=True)
+            rowid = row[kept.key_at]
+            if kept.counted is not None and not rowid:
+                done = _insert_numbered(session, kept, kept.counted, row)
+            elif rowid is not None and (kept.counted is None or _numbers(session).is_behind(kept.counted, rowid)):
+                durable = _insert(session, kept, rowid, row, None)
+                done = None if durable is None else (rowid if kept.counted is not None else 0, durable)
+        statement.retried = done is None
+        return done
     finally:
-        statement.runs = False
+        end(session, statement, 1)
 
 
 def _insert(session: State, kept: KeyedWrite, rowid: int, row: Sequence[Stored], counter: Counted | None) -> Ticket | None:

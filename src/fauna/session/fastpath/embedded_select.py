@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from time import time
 from typing import TYPE_CHECKING, Any
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.query import QueryPlan
 from fauna.session.failures import failed
-from fauna.session.fastpath.guard import begin, last_plain_query, may_run, selected
+from fauna.session.fastpath.guard import last_plain_query, may_run, selected
+from fauna.session.lifecycle import begin, end
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.statement import Params
 from fauna.sqltypes import Row
@@ -53,8 +55,7 @@ def select_again(session: State, kept: CachedSelect, values: Sequence[Any]) -> l
             return None
     if not may_run(session, kept.scope_key, kept.plan.requirements):
         return None
-    statement = begin(session, kept.text)
-    statement.inline = False
+    statement = begin(session, kept.text, (), False, time())
     context = session.new_context(storing=False)
     shard = session.storage.shards[SINGLE_SHARD]
     try:
@@ -62,9 +63,11 @@ def select_again(session: State, kept: CachedSelect, values: Sequence[Any]) -> l
     except Exception as problem:  # noqa: BLE001 (the usual way meets the same, and says it)
         if session.watch.interrupted:
             raise failed(session, problem) from None
+        statement.retried = True
         return None
+    else:
+        transactions.stood_alone()
+        selected(session, context, len(rows))
+        return rows
     finally:
-        statement.runs = False
-    transactions.stood_alone()
-    selected(session, context, len(rows))
-    return rows
+        end(session, statement, 1)

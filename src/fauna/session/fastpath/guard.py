@@ -1,21 +1,17 @@
-"""What statements that are run from the client's packet have in common: by which plan they may run, how they begin and end."""
+"""The checks that fast paths share: which plans they may run, and whether a cached statement is still valid."""
 
 from __future__ import annotations
 
-from time import time
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.required_privileges import RequiredPrivileges
-from fauna.session.statement import Statement
 
 if TYPE_CHECKING:
     from fauna.plan.context import StatementContext
     from fauna.session.prepared_statement import PreparedStatement
     from fauna.session.state import State
-
-_NO_PARAMS: Final = ()
 
 
 def plain_query(session: State, plan: Plan | None) -> QueryPlan | None:
@@ -46,13 +42,6 @@ def may_run(session: State, scope_key: int, requirements: RequiredPrivileges) ->
     if session.storage.starts.ticket is not None and session.transactions.is_about_to_begin:
         return False
     return not (session.variables.values["max_statement_time"] or session.hashes.used or session.temporaries.missed)
-
-
-def begin(session: State, text: str) -> Statement:
-    """The statement that runs from here on."""
-    statement = session.statement = Statement(text, _NO_PARAMS, True, time())
-    session.watch.clear()
-    return statement
 
 
 def selected(session: State, context: StatementContext, rows: int) -> None:

@@ -14,6 +14,7 @@ from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket
 from fauna.result.packets import PacketQuery
 from fauna.session.fastpath.guard import may_run, plain_query
 from fauna.session.fastpath.select import FastPathSelect, run_by
+from fauna.session.lifecycle import end_batch
 from fauna.sqltypes import ResultColumn
 
 if TYPE_CHECKING:
@@ -62,3 +63,4 @@ def count_offloaded(
     session.status_counters.add_offloaded(answered)
     session.diagnostics.found_rows = rows
     session.statement.started_s = time()
+    end_batch(session, answered.selects)

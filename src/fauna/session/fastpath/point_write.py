@@ -9,6 +9,7 @@ the same and finds out more.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from time import time
 from typing import TYPE_CHECKING, Final
 
 from fauna import native
@@ -21,7 +22,8 @@ from fauna.ir.expressions import Const, ParamSource, Slot
 from fauna.plan.plan import Plan
 from fauna.plan.writing import DeletePlan, InsertPlan, PointWrite, UpdatePlan
 from fauna.session.failures import failed
-from fauna.session.fastpath.guard import begin, may_run
+from fauna.session.fastpath.guard import may_run
+from fauna.session.lifecycle import begin, end
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.shard.keyed_change import CHANGED, LEFT, MISSED, KeyedChange
 from fauna.shard.shard import Transaction
@@ -150,26 +152,30 @@ def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
     rowid = values[kept.key_at] if values is not None else None
     if rowid is None or kept.counted is not None and not session.instance.numbers.auto_increments.is_behind(kept.counted, rowid):
         return None
-    statement = begin(session, kept.text)
+    statement = begin(session, kept.text, (), True, time())
     context = session.new_context(storing=True)
     context.null_fails = context.strict
     try:
         outcome = _change(session, transactions.for_writing(), kept.change, rowid, values)
     except (MustWait, MustMove):
+        statement.retried = True
         return None  # the usual way goes on with it
     except Exception as problem:  # noqa: BLE001
         current = transactions.current
         if current is not None and current.is_open and not _was_waiting(problem):
+            statement.retried = True
             return None  # what is wrong is said with the arguments in sight
         raise failed(session, problem) from None
+    else:
+        if outcome == LEFT:
+            statement.retried = True
+            return None
+        counts = _counts(session, kept, outcome, rowid)
+        session.status_counters.changed(kept.change.op, counts.changed if kept.updates else counts.affected)
+        session.diagnostics.row_count = counts.affected
+        return counts
     finally:
-        statement.runs = False
-    if outcome == LEFT:
-        return None
-    counts = _counts(session, kept, outcome, rowid)
-    session.status_counters.changed(kept.change.op, counts.changed if kept.updates else counts.affected)
-    session.diagnostics.row_count = counts.affected
-    return counts
+        end(session, statement, 1)
 
 
 def _change(session: State, transaction: Transaction, change: KeyedChange, rowid: int, values: Sequence[Stored]) -> int:

@@ -10,13 +10,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
+from time import time
 from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.query import QueryPlan
 from fauna.result.packets import PacketQuery, Packets
 from fauna.session.failures import failed
-from fauna.session.fastpath.guard import begin, last_plain_query, may_run, selected
+from fauna.session.fastpath.guard import last_plain_query, may_run, selected
+from fauna.session.lifecycle import begin, end
 from fauna.shard.engine_errors import NoSuchObject, Overflow
 from fauna.shard.shard import TableAccess
 from fauna.sql.runtime.narrow import NarrowOverflow
@@ -86,7 +88,7 @@ def answer(session: State, read: FastPathSelect, packet: bytes) -> Packets | Non
         transaction = transactions.for_reading()
     if transaction is not None and transaction.spans_shards:
         return None
-    statement = begin(session, read.text)
+    statement = begin(session, read.text, (), True, time())
     context = session.new_context(storing=False)
     try:
         if transaction is None:
@@ -95,13 +97,16 @@ def answer(session: State, read: FastPathSelect, packet: bytes) -> Packets | Non
         else:
             packets = transaction.reader(SINGLE_SHARD).answer(read.query, packet)
     except (MustMove, NoSuchObject, Overflow, NarrowOverflow):  # planned anew it may have an answer
+        statement.retried = True
         return None
     except BaseException as problem:  # noqa: BLE001
         raise failed(session, problem) from None
+    else:
+        if packets is None:
+            statement.retried = True
+            return None
+        selected(session, context, packets.count)
+        packets.warnings = context.warnings_count
+        return packets
     finally:
-        statement.runs = False
-    if packets is None:
-        return None
-    selected(session, context, packets.count)
-    packets.warnings = context.warnings_count
-    return packets
+        end(session, statement, 1)
