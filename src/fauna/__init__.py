@@ -1,12 +1,12 @@
 """FaunaDB: a MySQL-compatible SQL database in one Python package.
 
-    from fauna import database                # the SDK: a server, or embedded in this process
-    from fauna import aio                     # the same for programs with an event loop
-    import fauna; fauna.connect(path="./d")   # the same as a PEP 249 module
-    fauna.verify_proof("proof.json", "checkpoint.json")   # without any server
+    from fauna import database                # the SDK, for a server or an embedded database
+    from fauna import aio                     # the SDK for asyncio
+    import fauna; fauna.connect(path="./d")   # the PEP 249 interface
+    fauna.verify_proof("proof.json", "checkpoint.json")   # needs no server
 
-The public names are those of `__all__`; everything else is inside.  They are imported when first used, so that
-`import fauna.errors` stays light.
+The public names are those in `__all__`; everything else is internal. They are imported on first use, so that `import
+fauna.errors` stays light.
 """
 
 from __future__ import annotations

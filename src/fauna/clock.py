@@ -1,4 +1,4 @@
-"""Time, as a value that is handed in: the system's clock, or one that a test moves by hand."""
+"""Injectable clocks: the system clock, a manual clock for tests, and a hybrid logical clock."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 class Clock(Protocol):
     def monotonic_s(self) -> float:
-        """Seconds that never go back; only differences mean anything."""
+        """Return monotonic seconds; only differences are meaningful."""
         ...
 
     def utc_us(self) -> int:
-        """Microseconds since 1970-01-01 UTC."""
+        """Return microseconds since 1970-01-01 UTC."""
         ...
 
 
@@ -31,7 +31,7 @@ class SystemClock:
 
 
 class ManualClock:
-    """For tests: stands still until `advance` is called."""
+    """A clock for tests that stands still until `advance` is called."""
 
     __slots__ = ("_us",)
 
@@ -49,8 +49,11 @@ class ManualClock:
 
 
 class HybridClock:
-    """A hybrid logical clock (Kulkarni et al., 2014) in one number: microseconds since 1970 UTC, and one more than the last
-    where the system's clock has not moved on since, or has gone back.  Any thread may ask it."""
+    """A hybrid logical clock (Kulkarni et al., 2014) in a single number. It is thread-safe.
+
+    Its value is microseconds since 1970 UTC, or the previous value plus one if the system clock has not advanced or has gone
+    back.
+    """
 
     __slots__ = ("_clock", "_last_us", "_lock")
 
@@ -60,29 +63,29 @@ class HybridClock:
         self._lock = threading.Lock()
 
     def next_us(self) -> int:
-        """A time that nothing else has, later than all times given or observed so far."""
+        """Return a unique time, later than all times returned or observed so far."""
         now_us, lock = self._clock.utc_us(), self._lock
-        lock.acquire()  # `with` takes longer where this is compiled
+        lock.acquire()  # `with` is slower in compiled code
         self._last_us = last_us = max(now_us, self._last_us + 1)
         lock.release()
         return last_us
 
     def observe(self, time_us: int) -> None:
-        """Something has happened at `time_us`: all that is given from now on is later."""
+        """Record an event at `time_us`, so that all times issued from now on are later."""
         with self._lock:
             self._last_us = max(self._last_us, time_us)
 
     def now_us(self) -> int:
-        """Not earlier than anything given so far."""
+        """Return the current time, which is never earlier than any time issued so far."""
         return max(self._clock.utc_us(), self._last_us)
 
     def has_come(self, time_us: int) -> bool:
-        """Whether that time is not in the future."""
+        """Return whether `time_us` is not in the future."""
         return time_us <= self.now_us()
 
 
 def shown(time_us: int) -> str:
-    """A time as SQL shows a DATETIME(6), in UTC."""
+    """Format a time as a DATETIME(6) in UTC."""
     try:
         return (_EPOCH + timedelta(microseconds=time_us)).strftime("%Y-%m-%d %H:%M:%S.%f")
     except OverflowError:

@@ -1,15 +1,14 @@
-"""Every error a client can see, with MySQL's number and SQLSTATE.
+"""The errors that a client can see, with MySQL's numbers and SQLSTATEs.
 
     FaunaError
-    ├── SqlError            the statement failed; the connection goes on
-    │   ├── RetryableError  the same transaction, tried again, may succeed (1205, 1213)
-    │   └── FatalError      the connection ends after it (1040, 1045, 1153, 1158, 1927 …)
+    ├── SqlError            the statement failed; the connection stays open
+    │   ├── RetryableError  the transaction may succeed if it is retried (1205, 1213)
+    │   └── FatalError      the connection is closed afterwards (1040, 1045, 1153, 1158, 1927 …)
     └── StartError          the server or the embedded database cannot open its data directory
         └── InUse           another process has it open
 
-Deterministic errors (a syntax error, a duplicate key) come back the same every time; `retryable` says which
-do not.  Messages are MariaDB's own, because ORMs parse them; the numbers are the manual's
-(MariaDB Knowledge Base, "MariaDB Error Codes").
+Deterministic errors (a syntax error, a duplicate key) recur on every attempt; `retryable` marks those that may not. Messages
+copy MariaDB's, because ORMs parse them. The numbers are those of the MariaDB Knowledge Base, "MariaDB Error Codes".
 """
 
 from __future__ import annotations
@@ -35,14 +34,15 @@ class InUse(StartError):
 
 
 class SqlError(FaunaError):
-    """A statement failed.
+    """The failure of a statement.
 
-    errno     MySQL's error number
-    sqlstate  five characters
-    message   what was wrong, in MariaDB's words
-    retryable the same transaction may succeed when it is tried again
-    tables    (database, name) of those that the message names behind its first bracket: not everybody may know of them
-    in_row    the number of the row of VALUES that could not be parsed or bound; 0 for other errors
+    errno      MySQL's error number
+    sqlstate   five characters
+    message    the error text, in MariaDB's words
+    retryable  the transaction may succeed if it is retried
+    tables     (database, name) of the tables that the message names after its first parenthesis; they must be hidden from
+               accounts that may not see them
+    in_row     the number of the VALUES row that could not be parsed or bound; 0 for other errors
     """
 
     retryable: bool = False
@@ -61,7 +61,7 @@ class RetryableError(SqlError):
 
 
 class FatalError(SqlError):
-    """Sent to the client, after which the server closes the connection."""
+    """An error after which the server closes the connection."""
 
 
 # name -> (errno, SQLSTATE, MariaDB's text).  One row per condition; raise with `error("NAME", …)`.
@@ -128,7 +128,8 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "TOO_MANY_HASHES": (
         1104,
         "42000",
-        "The other conditions leave more than {1} rows whose HASHED column {0} has to be compared, each of which takes as long "
+        "The other conditions leave more than {1} rows whose HASHED column {0} has to be compared, and each "
+        "comparison takes as long "
         "as a login: {2}",
     ),
     "HASH_NEEDS_ROOM": (
@@ -139,28 +140,28 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "PLAIN_PASSWORD": (
         1105,
         "HY000",
-        "Column '{}' keeps passwords as they are written; declared HASHED it would keep a hash, and still compare",
+        "Column '{}' stores passwords in plain text; declare it HASHED to store a hash that can still be compared",
     ),
     "SECRET_IN_PLAIN": (
         1105,
         "HY000",
-        "Column '{}' is not ENCRYPTED, and gets what the ENCRYPTED column '{}' holds, in plain text",
+        "Column '{}' is not ENCRYPTED, but receives the values of the ENCRYPTED column '{}' in plain text",
     ),
     "WAS_PLAIN": (
         1105,
         "HY000",
-        "What column '{}' held until now is still in the history of the table and in backups, as it was written",
+        "The earlier values of column '{}' are still in the history of the table and in backups, as they were written",
     ),
     "HASH_GIVEN": (
         1366,
         "22007",
-        "The text for the HASHED column {} is a hash already; it is taken as it is, as from a dump, under the sql_mode "
+        "The text for the HASHED column {} is a hash already; a hash is accepted unchanged only under the sql_mode "
         "NO_AUTO_VALUE_ON_ZERO, which dumps set",
     ),
     "MASK_GIVEN": (
         1366,
         "22007",
-        "The text for column {} is what is shown in place of a secret to who lacks the DECRYPT right",
+        "The text for column {} is the mask that is shown in place of a secret to accounts without the DECRYPT privilege",
     ),
     "UNKNOWN_PROCEDURE": (1106, "42000", "Unknown procedure '{}'"),
     "WRONG_PARAMCOUNT_TO_PROCEDURE": (1107, "42000", "Incorrect parameter count to procedure '{}'"),
@@ -191,7 +192,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "RECORD_TOO_LARGE": (
         1153,
         "08S01",
-        "A record of the file is longer than {} bytes: are its lines and quotes as the statement says?",
+        "A record of the file is longer than {} bytes: check that its line terminators and quotes match the statement",
     ),
     "NET_PACKETS_OUT_OF_ORDER": (1156, "08S01", "Got packets out of order"),
     "WRONG_COLUMN_NAME": (1166, "42000", "Incorrect column name '{:.100}'"),
@@ -270,12 +271,12 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "ANOTHER_MASTER_KEY": (
         3185,
         "HY000",
-        "Can't find master key: the one that is given here is {}, encrypted columns are written with {}",
+        "Can't find master key: the configured key is {}, but the encrypted columns were written with {}",
     ),
     "ENCRYPTED_VALUE_DAMAGED": (
         1105,
         "HY000",
-        "{} cannot be decrypted: it is not what was encrypted for this place; see what faunadb verify finds",
+        "{} cannot be decrypted: the stored value was altered or belongs elsewhere; run faunadb verify",
     ),
     "NOT_SUPPORTED_YET": (1235, "42000", "This version of FaunaDB doesn't yet support '{}'"),
     "INCORRECT_GLOBAL_LOCAL_VAR": (1238, "HY000", "Variable '{}' is a {} variable"),
@@ -310,7 +311,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "COLLATION_CHARSET_MISMATCH": (1253, "42000", "COLLATION '{}' is not valid for CHARACTER SET '{}'"),
     "SP_FETCH_NO_DATA": (1329, "02000", "No data - zero rows fetched, selected, or processed"),
     "NO_SUCH_ROW": (1032, "HY000", "Table '{}' has never had a row with the key {}"),
-    "NO_ROW_KEY": (1032, "HY000", "Table '{}' has no keys of a row {}: there was none, or it has been shredded"),
+    "NO_ROW_KEY": (1032, "HY000", "Table '{}' has no encryption keys for row {}: the row never existed, or has been shredded"),
     "WRONG_POSITION": (1236, "HY000", "Incorrect position in the change stream: '{}' ({})"),
     "UNKNOWN_STORAGE_ENGINE": (1286, "42000", "Unknown storage engine '{}'"),
     "TRUNCATED_WRONG_VALUE": (1292, "22007", "Truncated incorrect {} value: '{}'"),
@@ -332,7 +333,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "Cannot drop or rename column '{}': needed by row policy '{}'. Change or drop the policy first",
     ),
     "POLICY_RECURSION": (1462, "HY000", "Infinite recursion detected in policy for table '{}'"),
-    "POLICY_HOLDS": (1142, "42000", "{} works on all rows, and row policies of table `{}`.`{}` hold for this account"),
+    "POLICY_HOLDS": (1142, "42000", "{} affects all rows, but this account is subject to row policies on table `{}`.`{}`"),
     "POLICY_INVALID": (1356, "HY000", "Row policy '{}' of table '{}.{}' cannot be applied: {}"),
     "POLICY_REFUSES_ROW": (1369, "44000", "New row violates row-level security policy for table '{}.{}'"),
     "POLICY_REFUSES_CHANGE": (
@@ -496,8 +497,9 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "OUTCOME_UNKNOWN": (
         1180,
         "08007",
-        "Got error 'connection to the primary lost' during COMMIT: the change may have been done, or not; look before it is "
-        "tried again",
+        "Got error 'connection to the primary lost' during COMMIT: the change may or may not have been committed; "
+        "check before "
+        "retrying",
     ),
     "STOPPED_WITH_TRANSACTION": (
         1213,
@@ -509,7 +511,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "40001",
         "The primary was replaced, and the transaction is rolled back; try restarting transaction",
     ),
-    "SESSION_LOST": (1927, "70100", "The primary was replaced, and what this session had there is gone: {}"),
+    "SESSION_LOST": (1927, "70100", "The primary was replaced, and this session's state there was lost: {}"),
     "NO_REPLICA": (
         1290,
         "HY000",
@@ -653,7 +655,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "HY000",
         "Current password can not be retained for user '{}'@'{}' because authentication plugin is being changed.",
     ),
-    "NO_PASSWORD_YET": (1105, "HY000", "{} has no password: nobody can log in to it before ALTER USER ... IDENTIFIED BY"),
+    "NO_PASSWORD_YET": (1105, "HY000", "{} has no password and cannot log in until one is set with ALTER USER ... IDENTIFIED BY"),
     "SP_COND_MISMATCH": (1319, "42000", "Undefined CONDITION: {}"),
     "SP_BAD_SQLSTATE": (1407, "42000", "Bad SQLSTATE: '{}'"),
     "SP_NO_RECURSIVE_CREATE": (1303, "2F003", "Can't create a {} from within another stored routine"),
@@ -725,11 +727,15 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "SIGNAL_WARN": (1642, "01000", "Unhandled user-defined warning condition"),
     "SIGNAL_NOT_FOUND": (1643, "02000", "Unhandled user-defined not found condition"),
     "SIGNAL_EXCEPTION": (1644, "HY000", "Unhandled user-defined exception condition"),
-    "SYSTEM_TABLE": (1105, "HY000", "mysql.{} is the server's own and stays as it is; of its rows accounts are taken"),
-    "SYSTEM_ROWS": (1105, "HY000", "Rows for mysql.{} were passed over: FaunaDB keeps nothing there"),
-    "ROUTINE_NOT_TAKEN": (1105, "HY000", "{} {}.{} was passed over: {}"),
-    "UNNAMED_NOT_TAKEN": (1105, "HY000", "An account without a user name was not taken from mysql.{}: make it by CREATE USER"),
-    "ROOT_STAYS": (1105, "HY000", "{} is {} now: else nobody could administer this server"),
+    "SYSTEM_TABLE": (1105, "HY000", "mysql.{} is a system table and was left unchanged; accounts are imported from its rows"),
+    "SYSTEM_ROWS": (1105, "HY000", "Rows for mysql.{} were skipped: FaunaDB stores nothing in that table"),
+    "ROUTINE_NOT_TAKEN": (1105, "HY000", "{} {}.{} was skipped: {}"),
+    "UNNAMED_NOT_TAKEN": (
+        1105,
+        "HY000",
+        "An account without a user name was not imported from mysql.{}: create it with CREATE USER",
+    ),
+    "ROOT_STAYS": (1105, "HY000", "{} is {} now, because otherwise no account could administer this server"),
     "NAMED_BY_POLICY": (1396, "HY000", "Operation {} failed for {}: row policy `{}` on `{}`.`{}` names it; change that first"),
     "USER_IS_BLOCKED": (
         4150,
@@ -909,13 +915,13 @@ _FATAL: Final = frozenset(
 )
 
 STOPPED: Final = frozenset({1205, 1317, 1969})
-"""A statement that was interrupted, or has waited or run for too long."""
+"""The error numbers of a statement that was interrupted, or that waited or ran for too long."""
 
 
 def error(condition: str, *args: object) -> SqlError:
-    """The error for `condition`, a key of CONDITIONS, its text filled with `args`.
+    """Return the error for `condition`, a key of CONDITIONS, with `args` filled into its text.
 
-    Returned, not raised, so that callers read `raise error("NO_SUCH_TABLE", db, table)`.
+    The error is returned, not raised, so that callers read `raise error("NO_SUCH_TABLE", db, table)`.
     """
     errno, sqlstate, template = CONDITIONS[condition]
     message = template.format(*args)
@@ -927,10 +933,10 @@ def error(condition: str, *args: object) -> SqlError:
 
 
 def without_names(problem: SqlError) -> SqlError:
-    """The same error, for who may not know of the tables that it names."""
+    """Return the error without the table names, for an account that may not see those tables."""
     return type(problem)(problem.errno, problem.sqlstate, problem.message.partition(" (")[0])
 
 
 def unsupported(what: str) -> SqlError:
-    """Error 1235: nothing is silently ignored."""
+    """Return error 1235 for an unsupported feature, which must never be silently ignored."""
     return error("NOT_SUPPORTED_YET", what)

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from typing import AnyStr, Final
 
 PIECE: Final = 1 << 18
-"""Characters that the slowest of these operations handles in a few milliseconds."""
+"""The number of characters that the slowest of these operations handles in a few milliseconds."""
 
 
 def pieces_of(text: AnyStr) -> Iterator[AnyStr]:
@@ -31,7 +31,7 @@ def replaced(text: AnyStr, old: AnyStr, new: AnyStr) -> AnyStr:
     start = 0
     while len(text) - start > size:
         between = text[start : start + size].split(old)
-        kept = min(len(between[-1]), len(old) - 1)  # where an occurrence may begin that ends in the next piece
+        kept = min(len(between[-1]), len(old) - 1)  # a match may start here and end in the next piece
         between[-1] = between[-1][: len(between[-1]) - kept]
         parts.append(new.join(between))
         start += size - kept

@@ -1,4 +1,4 @@
-"""The calls that differ between Linux, macOS and builds of Python.  Each is chosen by what this Python has."""
+"""Portability layer for the calls that differ between Linux, macOS and builds of Python, chosen by feature detection."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ from fauna.errors import StartError
 
 FDATASYNC: Final[Callable[[int], None] | None] = getattr(os, "fdatasync", None)
 SQLITE_FULL_SYNC: Final = "PRAGMA fullfsync = ON"
-"""Makes SQLite use F_FULLFSYNC where there is one."""
+"""The pragma that makes SQLite use F_FULLFSYNC where it exists."""
 
 _FULL_SYNC: Final[int | None] = getattr(fcntl, "F_FULLFSYNC", None)
 _NOT_ON_THIS_FILE_SYSTEM: Final = (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL)
 _BOOT_CLOCK: Final[int] = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
-_MACOS_OPEN_FILES_MAX: Final = 10_240  # its hard limit reads as unlimited, but is refused as a soft one
+_MACOS_OPEN_FILES_MAX: Final = 10_240  # macOS reports an unlimited hard limit, but refuses it as a soft limit
 _POLL_S: Final = 0.02
 
 
 def require_linux(what: str) -> None:
-    """Refuse a part of the cluster, which relies on /proc and on a clock that counts the time of a suspension."""
+    """Raise StartError outside Linux. Cluster components need /proc and a clock that counts suspended time."""
     if sys.platform != "linux":
         raise StartError(f"{what} is Linux only", "use `faunadb serve` here, or a Linux container or virtual machine")
 
@@ -56,7 +56,7 @@ def processors() -> int:
 
 
 def boottime_s() -> float:
-    """Return seconds that go on while the machine sleeps, as other machines' clocks do."""
+    """Return seconds on a clock that keeps running while the machine is suspended, as other machines' clocks do."""
     return time.clock_gettime(_BOOT_CLOCK)
 
 
@@ -69,7 +69,7 @@ def readable(descriptors: Sequence[int], timeout_s: float | None) -> list[int]:
 
 
 def wait_for_exit(pid: int, is_alive: Callable[[], bool], timeout_s: float) -> bool:
-    """Wait for a process that is no child of this one; return whether it has ended."""
+    """Wait for a process that is not a child of this one; return whether it has ended."""
     open_process = getattr(os, "pidfd_open", None)
     if open_process is not None:
         with contextlib.suppress(OSError):  # it has ended, or the kernel has no such call
@@ -92,7 +92,7 @@ def set_tcp_options(connection: socket.socket, **options: int) -> None:
 
 
 def raise_open_files_limit() -> None:
-    """Take as many open files as the system allows: each connection is one."""
+    """Raise the open files limit as far as the system allows, since each connection uses one."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     for wanted in (hard, max(soft, _MACOS_OPEN_FILES_MAX)) if soft != hard else ():
         with contextlib.suppress(ValueError, OSError):

@@ -1,4 +1,4 @@
-"""How far long work is: a bar on a terminal, a plain line now and then where there is none."""
+"""Progress reporting for long operations: a bar on a terminal, otherwise an occasional line."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _UNITS: Final = ("bytes", "KiB", "MiB", "GiB", "TiB")
 
 
 class Progress:
-    """Call it with how much is done, from 0 to 1, and what is being done.  It writes to standard error."""
+    """A progress display on standard error. Call it with the fraction done (0 to 1) and a description of the current step."""
 
     def __init__(self, name: str, stream: TextIO | None = None, *, quiet: bool = False) -> None:
         self._name = name
@@ -38,14 +38,14 @@ class Progress:
             print(f"{self._name}: {done:.0%}, {what}", file=self._stream, flush=True)
 
     def end(self) -> None:
-        """Take the bar away."""
+        """Erase the bar."""
         if self._begun:
             print("\r\x1b[K", end="", file=self._stream, flush=True)
             self._begun = False
 
 
 def shown_bytes(count: int) -> str:
-    """A number of bytes as people read it."""
+    """Format a byte count in human-readable units."""
     size, unit = float(count), 0
     while size >= 1024 and unit < len(_UNITS) - 1:
         size /= 1024

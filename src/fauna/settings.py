@@ -1,13 +1,12 @@
-"""Every setting, once: name, default, unit, limits and help, as the fields of `Settings`.
+"""The table of settings: name, default, unit, limits and help text, as the fields of `Settings`.
 
     flags  >  environment (FAUNADB_…)  >  faunadb.toml (or --config FILE)  >  default
 
-From this one table come the flags of `faunadb serve`, docs/reference/settings.md (`python -m fauna.settings` prints
-it, a test checks that it is current) and the rows that SHOW VARIABLES takes from here.  An unknown key is an error
-that names the nearest known one; a value that cannot be read or is out of bounds is an error that names where it came
-from.  Nothing is guessed and nothing is ignored.
+This table generates the flags of `faunadb serve`, docs/reference/settings.md (`python -m fauna.settings` prints it, and a
+test checks that it is current) and some rows of SHOW VARIABLES. An unknown key is an error that suggests the closest known
+one. An invalid or out-of-range value is an error that names its source. Nothing is guessed or ignored.
 
-Not here: settings of one client session (`SET …`), which live in session/variables.
+Session variables (`SET …`) are defined in `fauna.session`.
 """
 
 from __future__ import annotations
@@ -33,13 +32,13 @@ VERSION: Final = "0.1.0"
 
 ENV_PREFIX: Final = "FAUNADB_"
 CONFIG_FILE: Final = "faunadb.toml"
-# Environment names that are ours without being settings of the server.
+# FAUNADB_ environment variables that are not server settings.
 _ENV_OTHER: Final = frozenset({"FAUNADB_CONFIG", "FAUNADB_PASSWORD", "FAUNADB_HISTORY", "FAUNADB_NEW_ENCRYPT_KEY"})
-# What Kubernetes adds to every container's environment when a service is called "faunadb".
+# Variables that Kubernetes adds to every container's environment when a service is called "faunadb".
 _ENV_KUBERNETES: Final = re.compile(r"FAUNADB_(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP))")
 _SIZE_SUFFIXES: Final = {"k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40}
 KEYS: Final = ("encrypt_key_file", "encrypt_key_command", "encrypt_key")
-"""Settings that say where the key of an encrypted data directory is had from: one of them."""
+"""The settings that supply the key of an encrypted data directory. At most one may be given."""
 _KIND_NAMES: Final = {int: "a whole number", float: "a number", bool: "on or off", str: "text", Path: "a path"}
 
 MIB: Final = 1 << 20
@@ -74,18 +73,20 @@ class Settings:
 
     # where the data is, and where the server listens
     data: Path = _setting(  # noqa: RUF009 (it is dataclasses.field with our columns)
-        Path("faunadb-data"), "directory", "where the database files are; made when it does not exist", variable="datadir"
+        Path("faunadb-data"), "directory", "data directory; created if it does not exist", variable="datadir"
     )
     host: str = _setting("127.0.0.1", "address", "address to listen on; anything but loopback requires TLS")
-    port: int = _setting(3306, "port", "port of the MySQL protocol; 0 takes a free one", low=0, high=65_535, variable="port")
-    http: bool = _setting(True, "on/off", "serve HTTPS on http_port, beside the MySQL protocol")
-    http_port: int = _setting(8443, "port", "port of HTTPS; 0 takes a free one", low=0, high=65_535)
+    port: int = _setting(3306, "port", "port for the MySQL protocol; 0 picks a free one", low=0, high=65_535, variable="port")
+    http: bool = _setting(True, "on/off", "serve HTTPS on http_port in addition to the MySQL protocol")
+    http_port: int = _setting(8443, "port", "port for HTTPS; 0 picks a free one", low=0, high=65_535)
     shards: int = _setting(
-        0, "shards", "shards that a new data directory gets; 0 means 1 for a new one, and whatever an old one has",
+        0, "shards", "number of shards of a new data directory; 0 means 1, or the current number for an existing directory",
         low=0, high=1024,
     )  # fmt: skip
     chain: bool = _setting(
-        True, "on/off", "seal every commit in a block; decided when the data directory is made. Without: no history, no proofs"
+        True,
+        "on/off",
+        "record every commit in a hash chain, which history and proofs need; fixed when the data directory is created",
     )
 
     retention_interval: int = _setting(
@@ -96,21 +97,25 @@ class Settings:
 
     # connections
     max_connections: int = _setting(
-        1200, "connections", "clients that may be connected at once; the next one gets error 1040",
+        1200, "connections", "maximum number of connected clients; further ones get error 1040",
         low=1, high=100_000, variable="max_connections",
     )  # fmt: skip
     http_connections_max: int = _setting(
-        256, "connections", "clients that may be connected over HTTPS at once; the next one is dropped", low=1, high=100_000
+        256, "connections", "maximum number of HTTPS connections; further ones are dropped", low=1, high=100_000
     )
     change_streams_max: int = _setting(
-        32, "streams", "change streams over HTTPS at once, each with a thread; the next one gets error 1040", low=1, high=1024
+        32,
+        "streams",
+        "maximum number of HTTPS change streams, each of which uses a thread; further ones get error 1040",
+        low=1,
+        high=1024,
     )
     max_allowed_packet: int = _setting(
         64 * MIB, "bytes", "largest packet or statement; a larger one gets error 1153",
         low=1024, high=GIB, variable="max_allowed_packet",
     )  # fmt: skip
     max_statement_memory: int = _setting(
-        512 * MIB, "bytes", "memory for the functions and aggregates of one statement; beyond it, error 1041; 0: no limit",
+        512 * MIB, "bytes", "memory limit for the functions and aggregates of one statement (error 1041); 0 means no limit",
         low=0, high=1024 * GIB,
     )  # fmt: skip
     connect_timeout: int = _setting(
@@ -120,18 +125,23 @@ class Settings:
         28_800, "seconds", "how long a connection may be idle", low=1, high=365 * DAY_S, variable="wait_timeout"
     )
     interactive_timeout: int = _setting(
-        28_800, "seconds", "the same for clients that say they are interactive",
+        28_800, "seconds", "how long the connection of an interactive client may be idle",
         low=1, high=365 * DAY_S, variable="interactive_timeout",
     )  # fmt: skip
     innodb_ft_min_token_size: int = _setting(
-        3, "characters", "shorter words are not found by FULLTEXT keys that are made from now on", low=0, high=16,
+        3, "characters", "shortest word that newly created FULLTEXT keys index", low=0, high=16,
         variable="innodb_ft_min_token_size",
     )  # fmt: skip
     innodb_ft_max_token_size: int = _setting(
-        84, "characters", "nor are longer ones", low=10, high=84, variable="innodb_ft_max_token_size"
+        84,
+        "characters",
+        "longest word that newly created FULLTEXT keys index",
+        low=10,
+        high=84,
+        variable="innodb_ft_max_token_size",
     )
     ngram_token_size: int = _setting(
-        2, "characters", "what a FULLTEXT key WITH PARSER ngram finds texts by", low=1, high=10, variable="ngram_token_size"
+        2, "characters", "n-gram length of FULLTEXT keys WITH PARSER ngram", low=1, high=10, variable="ngram_token_size"
     )
     net_read_timeout: int = _setting(
         30, "seconds", "how long a client may pause inside a packet it sends", low=1, high=DAY_S, variable="net_read_timeout"
@@ -157,72 +167,75 @@ class Settings:
         True, "on/off", "gather the planner's statistics in the background; off: only ANALYZE TABLE gathers them",
         variable="innodb_stats_auto_recalc",
     )  # fmt: skip
-    plan_cache_size: int = _setting(2000, "plans", "finished plans kept for statement shapes seen before", low=16, high=1_000_000)
+    plan_cache_size: int = _setting(2000, "plans", "maximum number of cached query plans", low=16, high=1_000_000)
     max_prepared_stmt_count: int = _setting(
-        16_382, "statements", "prepared statements open at once, over all connections",
+        16_382, "statements", "maximum number of open prepared statements, over all connections",
         low=0, high=1_048_576, variable="max_prepared_stmt_count",
     )  # fmt: skip
 
     # threads and the engine
-    worker_threads: int = _setting(32, "threads", "threads for statements that may run long or wait for a lock", low=1, high=1024)
+    worker_threads: int = _setting(
+        32, "threads", "number of threads for statements that run long or wait for a lock", low=1, high=1024
+    )
     reader_connections_max: int = _setting(
         64,
         "connections",
-        "reader connections per shard that stay open, with 2 MiB of cache each; more are open, with 128 KiB, "
-        "while more transactions have read",
+        "read connections kept open per shard, with 2 MiB of cache each; extra ones, with 128 KiB, are opened "
+        "while more transactions are reading",
         low=2,
         high=4096,
     )
 
-    native: bool = _setting(True, "on/off", "do in C what was compiled from C; off: the same in Python, for the whole process")
+    native: bool = _setting(True, "on/off", "use the compiled C extension; off: use the Python equivalents in the whole process")
 
     # backup
     archive_target: str = _setting(
-        "", "directory", "backup that the server adds to by itself (docs/guide/backup.md); empty: none"
+        "", "directory", "backup directory that the server updates automatically (docs/guide/backup.md); empty: none"
     )
-    archive_interval: int = _setting(60, "seconds", "how often it does", low=1, high=365 * DAY_S)
-    backup_key_file: str = _setting(
-        "", "file", "key that backups are encrypted with when the command or the call names none: 32 random bytes or more"
-    )
-    backup_passphrase: str = _setting(
-        "", "text", "passphrase that backups are encrypted with when the command or the call names none", secret=True
-    )
+    archive_interval: int = _setting(60, "seconds", "how often the server updates archive_target", low=1, high=365 * DAY_S)
+    backup_key_file: str = _setting("", "file", "default key file for encrypting backups, with at least 32 random bytes")
+    backup_passphrase: str = _setting("", "text", "default passphrase for encrypting backups", secret=True)
 
     # encryption at rest
     encrypt: bool = _setting(
         False,
         "on/off",
-        "encrypt all files of the data directory, with a key that one of the next three gives: it is on when there is one",
+        "encrypt all files of the data directory; implied by encrypt_key_file, encrypt_key_command or encrypt_key",
     )
-    encrypt_key_file: str = _setting("", "file", "what the data directory is encrypted with: the file's contents")
+    encrypt_key_file: str = _setting("", "file", "file that contains the data directory's encryption key")
     encrypt_key_command: str = _setting(
-        "", "command", "the same: what this program prints, which is run with its arguments, without a shell"
+        "", "command", "command, run without a shell, that prints the data directory's encryption key"
     )
-    encrypt_key: str = _setting("", "text", "the same, from the environment", secret=True)
+    encrypt_key: str = _setting("", "text", "the data directory's encryption key itself", secret=True)
 
     # security
     argon2_memory: int = _setting(
-        19_456, "KiB", "memory that making a hash of a HASHED column takes, and each guess of a thief. With 2 passes it is the "
-        "least that OWASP asks for. Half of the processors make hashes at once",
+        19_456, "KiB", "Argon2 memory per hash of a HASHED column, which an attacker also pays per guess. With 2 passes, the "
+        "default is OWASP's minimum. Up to half of the processors compute hashes at once",
         low=8192, high=262_144,
     )  # fmt: skip
-    argon2_passes: int = _setting(2, "passes", "passes over that memory, which take its time each", low=1, high=16)
-    argon2_lanes: int = _setting(1, "lanes", "threads that could make one hash together", low=1, high=16)
-    tls_cert: str = _setting("", "file", "certificate in PEM form; empty: a self-signed one is made in the data directory")
-    tls_key: str = _setting("", "file", "private key of tls_cert, in PEM form")
+    argon2_passes: int = _setting(2, "passes", "Argon2 passes over that memory; hashing time grows with each", low=1, high=16)
+    argon2_lanes: int = _setting(1, "lanes", "Argon2 lanes: the number of threads that could compute one hash", low=1, high=16)
+    tls_cert: str = _setting(
+        "", "file", "server certificate in PEM format; empty: a self-signed one is generated in the data directory"
+    )
+    tls_key: str = _setting("", "file", "private key of tls_cert, in PEM format")
     tls_ca: str = _setting(
-        "", "file", "who signs clients' certificates, in PEM form: an account may require one then; empty: none is asked for"
+        "",
+        "file",
+        "certificate authority for client certificates, in PEM format, so that accounts can require one; empty: "
+        "none is requested",
     )
     require_secure_transport: bool = _setting(
         False, "on/off", "refuse clients without TLS; always on when listening on more than loopback",
         variable="require_secure_transport",
     )  # fmt: skip
     default_authentication_plugin: str = _setting(
-        "caching_sha2_password", "plugin", "how passwords of new accounts are kept",
+        "caching_sha2_password", "plugin", "authentication plugin for new accounts, which determines how passwords are stored",
         choices=("caching_sha2_password", "mysql_native_password"),
     )  # fmt: skip
     root_password: str = _setting(
-        "", "text", "password of root when the data directory is new; empty: one is made and printed once", secret=True
+        "", "text", "root's password for a new data directory; empty: one is generated and printed once", secret=True
     )
 
     event_scheduler: str = _setting(
@@ -231,70 +244,68 @@ class Settings:
 
     # audit
     server_audit_logging: bool = _setting(
-        False, "on/off", "record log-ins and statements in fauna.audit (docs/guide/audit.md)", variable="server_audit_logging"
+        False, "on/off", "record logins and statements in fauna.audit (docs/guide/audit.md)", variable="server_audit_logging"
     )
     server_audit_events: str = _setting(
-        "CONNECT,QUERY_DDL,QUERY_DCL", "events", "what is recorded: CONNECT, QUERY, TABLE, QUERY_DDL, QUERY_DML, "
+        "CONNECT,QUERY_DDL,QUERY_DCL", "events", "event types to audit: CONNECT, QUERY, TABLE, QUERY_DDL, QUERY_DML, "
         "QUERY_DML_NO_SELECT, QUERY_DCL; empty: all",
         variable="server_audit_events",
     )  # fmt: skip
     server_audit_incl_users: str = _setting(
-        "", "users", "only their statements are recorded; empty: everybody's", variable="server_audit_incl_users"
+        "", "users", "audit only the statements of these users; empty: all users", variable="server_audit_incl_users"
     )
     server_audit_excl_users: str = _setting(
-        "", "users", "their statements are not recorded, unless server_audit_incl_users names users",
+        "", "users", "do not audit the statements of these users; ignored if server_audit_incl_users is set",
         variable="server_audit_excl_users",
     )  # fmt: skip
     server_audit_incl_tables: str = _setting(
-        "", "tables", "only reads and writes of these are recorded: shop.users, shop.*; empty: of all",
+        "", "tables", "audit only reads and writes of these tables, such as shop.users, shop.*; empty: all tables",
         variable="server_audit_incl_tables",
     )  # fmt: skip
     server_audit_query_log_limit: int = _setting(
-        1024, "characters", "so much of a statement's text is recorded", low=0, high=65_536,
+        1024, "characters", "maximum length of the statement text in an audit record", low=0, high=65_536,
         variable="server_audit_query_log_limit",
     )  # fmt: skip
     audit_retention: str = _setting(
-        "90 days", "time", "how long records are kept, as SYSTEM_VERSIONING_RETENTION says it; empty: for good"
+        "90 days", "time", "how long audit records are kept, in the format of SYSTEM_VERSIONING_RETENTION; empty: forever"
     )
 
     # keys
     master_key_file: str = _setting(
-        "", "file", "master key of ENCRYPTED columns: 32 random bytes or more, on another disk than the data"
+        "", "file", "file with the master key of ENCRYPTED columns: at least 32 random bytes, on a different disk from the data"
     )
-    master_key: str = _setting("", "text", "the master key itself, of 32 characters or more", secret=True)
-    master_key_command: str = _setting(
-        "", "command", "program with its arguments, run without a shell, that prints the master key"
-    )
+    master_key: str = _setting("", "text", "the master key itself, at least 32 characters long", secret=True)
+    master_key_command: str = _setting("", "command", "command, run without a shell, that prints the master key")
 
     # checkpoints of the chain
     checkpoint_interval: int = _setting(
-        3600, "seconds", "how often a signed checkpoint of the chains goes to checkpoint_target; 0 means never",
+        3600, "seconds", "how often a signed checkpoint is sent to checkpoint_target; 0 means never",
         low=0, high=365 * DAY_S,
     )  # fmt: skip
     checkpoint_target: str = _setting(
-        "", "path or URL", "where checkpoints go: a directory, a file that gets a line each, or an https:// URL; empty: nowhere"
+        "", "path or URL", "destination of checkpoints: a directory, a file (one line each) or an https:// URL; empty: none"
     )
     checkpoint_ca: str = _setting(
-        "", "file", "certificate authority of an https checkpoint_target, in PEM form; empty: the system's"
+        "", "file", "certificate authority of an https checkpoint_target, in PEM format; empty: the system's"
     )
 
     # the log
     log_level: str = _setting(
-        "info", "level", "what the log on standard error holds", choices=("debug", "info", "warning", "error")
+        "info", "level", "lowest severity that is logged to standard error", choices=("debug", "info", "warning", "error")
     )
 
     @property
     def key(self) -> KeySource:
-        """Where the key of the data directory is had from."""
+        """Return the source of the data directory's key."""
         return KeySource(self.encrypt_key_file, self.encrypt_key_command, self.encrypt_key)
 
     @property
     def loopback(self) -> bool:
-        """Whether `host` can be reached from this machine only."""
+        """Return whether `host` is reachable only from this machine."""
         return _is_loopback(self.host)
 
     def checked(self) -> Settings:
-        """Self, with what follows from other settings filled in; raises SettingsError when they contradict each other."""
+        """Return the settings with implied values filled in; raise SettingsError if they contradict each other."""
         if bool(self.tls_cert) != bool(self.tls_key):
             raise SettingsError("tls_cert and tls_key belong together", "give both, or neither for a self-signed certificate")
         self._check_key()
@@ -303,7 +314,7 @@ class Settings:
         if self.checkpoint_target or self.checkpoint_ca:
             self._check_checkpoints()
         if not self.loopback and not self.require_secure_transport:
-            # A password or a row in the clear on a network is what "Closed" in the product's guarantees rules out.
+            # Passwords and rows must never cross a network unencrypted.
             return replace(self, require_secure_transport=True)
         return self
 
@@ -323,7 +334,7 @@ class Settings:
 
 
 def problem_of_target(target: str) -> str:
-    """Why checkpoints cannot be exported to such a `checkpoint_target`; "" when nothing speaks against it.  Nothing is opened."""
+    """Return why `target` is not a valid `checkpoint_target`, or "" if it is valid. Nothing is opened."""
     if "://" not in target:
         return ""
     try:
@@ -351,12 +362,12 @@ def _is_loopback(host: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Setting:
-    """One row of the table.
+    """The description of one setting.
 
     kind      int, float, bool, str or Path
     low, high inclusive bounds of a number
-    variable  its name in SHOW VARIABLES, '' when it is not there
-    secret    only from the environment, never printed
+    variable  its name in SHOW VARIABLES, or '' if it is not listed there
+    secret    accepted only from the environment, and never printed
     """
 
     name: str
@@ -379,7 +390,7 @@ class Setting:
         return ENV_PREFIX + self.name.upper()
 
     def parse(self, given: object, source: str) -> Value:
-        """`given`, from a flag, the environment or a file, as a value of this setting; `source` is named in errors."""
+        """Parse a value from a flag, the environment or a file. Errors name `source`."""
         value = _PARSERS[self.kind](self, given, source)
         if self.choices and value not in self.choices:
             raise SettingsError(f"{source}: {given!r} is not one of {', '.join(self.choices)}")
@@ -469,9 +480,9 @@ def load(
     environment: Mapping[str, str] | None = None,
     config: Path | None = None,
 ) -> Settings:
-    """The settings in force: `flags` (None values are not given) over the environment over the file over defaults.
+    """Return the effective settings: `flags` (None means not given) override the environment, the file and the defaults.
 
-    `config` names the file; without it FAUNADB_CONFIG, then faunadb.toml in the working directory when there is one.
+    `config` names the file. It defaults to FAUNADB_CONFIG, then to faunadb.toml in the working directory if that exists.
     """
     environment = os.environ if environment is None else environment
     values = _from_file(_config_path(config, environment))
@@ -481,7 +492,7 @@ def load(
 
 
 def with_key(data: Path, flags: Mapping[str, object], environment: Mapping[str, str] | None = None) -> Settings:
-    """Defaults for a directory that is opened without a server, with its key, if the flags or the environment name one."""
+    """Return default settings for opening a directory without a server, plus any key from the flags or the environment."""
     found = _from_flags({name: flags.get(name) for name in KEYS})
     if not found:
         environment = os.environ if environment is None else environment
@@ -491,7 +502,7 @@ def with_key(data: Path, flags: Mapping[str, object], environment: Mapping[str, 
 
 
 def must_get(name: str, source: str) -> Setting:
-    """The setting called `name`; else an error that names the nearest known one."""
+    """Return the setting called `name`, or raise an error that suggests the closest known one."""
     setting = BY_NAME.get(name.replace("-", "_"))
     if setting is None:
         near = difflib.get_close_matches(name.replace("-", "_"), BY_NAME, n=1)
@@ -547,13 +558,13 @@ def _from_flags(flags: Mapping[str, object]) -> dict[str, Value]:
 
 
 def variables(settings: Settings) -> dict[str, int | float | str | bool]:
-    """The rows that SHOW VARIABLES takes from here: MySQL's name -> value."""
+    """Return the settings that SHOW VARIABLES lists, by their MySQL names."""
     values = {setting.variable: getattr(settings, setting.name) for setting in SETTINGS if setting.variable}
     return {name: str(value) if isinstance(value, Path) else value for name, value in values.items()}
 
 
 def reference() -> str:
-    """docs/reference/settings.md."""
+    """Return the text of docs/reference/settings.md."""
     lines = [
         "# Settings",
         "",

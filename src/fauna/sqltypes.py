@@ -1,6 +1,6 @@
-"""What a statement answers: rows of stored values, the types of their columns, and what may have to be waited for.
+"""SQL types, stored values, result column metadata, and the tickets that a statement may wait for.
 
-Everything above and below hands these on, so they stand on the ground: nothing of ours is imported here.
+Every layer uses these, so this module is in the lowest layer and imports nothing else from the package.
 
 A *stored value* is what SQLite holds and what crosses every layer between the engine and the wire:
 
@@ -44,7 +44,7 @@ UINT64_MAX: Final = (1 << 64) - 1
 
 
 class Kind(IntEnum):
-    """One per MySQL type; families are the frozensets below."""
+    """The MySQL type of a value. The frozensets below group the kinds into families."""
 
     NULL = 0
     TINYINT = 1
@@ -138,7 +138,7 @@ class SqlType:
     wide: bool = False
 
     def __hash__(self) -> int:
-        # Looked up for each prepared statement that runs: the generated one hashes every field, the kind by its name.
+        # This runs for every execution of a prepared statement; the generated hash would hash every field, the kind by name.
         return hash(self.collation) + self.length * 8191 + self.scale * 131 + self.unsigned
 
     def with_(self, **changes: object) -> SqlType:
@@ -146,25 +146,25 @@ class SqlType:
 
     @property
     def is_big_unsigned(self) -> bool:
-        """Whether values may need the 8-byte form."""
+        """Return whether values may need the 8-byte form."""
         return (self.kind is Kind.BIGINT and self.unsigned) or (self.kind is Kind.BIT and self.length == 64)
 
 
 def integer_range(sql_type: SqlType) -> tuple[int, int]:
-    """Smallest and largest value of an integer type, inclusive."""
+    """Return the smallest and largest value of an integer type, inclusive."""
     bits = INT_BYTES[sql_type.kind] * 8
     return (0, (1 << bits) - 1) if sql_type.unsigned else (-(1 << (bits - 1)), (1 << (bits - 1)) - 1)
 
 
 def decimal_type(precision: int, scale: int, *, unsigned: bool = False, wide: bool | None = None) -> SqlType:
-    """DECIMAL(precision, scale), clipped to MySQL's limits; wide when the precision asks for it unless told."""
+    """Return DECIMAL(precision, scale), clipped to MySQL's limits. By default it is wide if the precision requires that."""
     scale = min(scale, DECIMAL_SCALE_MAX)
     precision = min(max(precision, scale, 1), DECIMAL_DIGITS_MAX)
     return SqlType(Kind.DECIMAL, precision, scale, unsigned, wide=precision > NARROW_DIGITS if wide is None else wide)
 
 
 def to_wide(scaled: int) -> bytes:
-    """The 28-byte form of a scaled integer."""
+    """Return the 28-byte form of a scaled integer."""
     return (scaled + WIDE_OFFSET).to_bytes(WIDE_BYTES, "big")
 
 
@@ -173,12 +173,12 @@ def from_wide(data: bytes) -> int:
 
 
 def scaled_of(value: int | bytes) -> int:
-    """The scaled integer of a stored DECIMAL, narrow or wide."""
+    """Return the scaled integer of a stored DECIMAL, narrow or wide."""
     return value if isinstance(value, int) else from_wide(value)
 
 
 def to_unsigned(value: int) -> int | bytes:
-    """The stored form of a BIGINT UNSIGNED."""
+    """Return the stored form of a BIGINT UNSIGNED."""
     return value if value <= INT64_MAX else value.to_bytes(8, "big")
 
 
@@ -213,13 +213,13 @@ def time_type(scale: int = 0) -> SqlType:
 DATE_TYPE: Final = SqlType(Kind.DATE)
 
 
-# ── answers ──────────────────────────────────────────────────────────────────────────────────────────────────────────
+# ── results ──
 
 Row = tuple[Stored, ...]
 
 
 OWN_FORMS: Final = frozenset({"long", "hashed", "hash"})
-"""Of columns, that say something to us and nothing to clients: see `sql.bind.forms`."""
+"""Column forms that are internal and not reported to clients; see `sql.bind.forms`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -251,20 +251,20 @@ class ResultColumn:
 
 
 class Ticket(Protocol):
-    """Something that happens later, once: a lock granted, a commit durable.
+    """A one-time notification of a future event, such as a granted lock or a durable commit.
 
-    Safe to use from any thread.  `on_done` calls back exactly once, at once when it has already happened, from
-    whatever thread completes it.
+    It is thread-safe. `on_done` calls back exactly once: immediately if the event has happened, otherwise from the thread
+    that completes the ticket.
     """
 
     def done(self) -> bool: ...
     def wait(self, timeout_s: float | None = None) -> bool:
-        """Block this thread; False when the time ran out first.  Raises the error the ticket failed with."""
+        """Block until the ticket is done; return False on timeout. Raise the error that the ticket failed with, if any."""
         ...
 
     def on_done(self, callback: Callable[[], None]) -> None: ...
     def rings(self, notifier: Any) -> bool:
-        """Have `notifier` (see `fauna.native`) rung when it is done, without Python.  False: only `on_done` can tell."""
+        """Arrange for `notifier` (see `fauna.native`) to be signalled without Python; return False if only `on_done` works."""
         ...
 
     def check(self) -> None:

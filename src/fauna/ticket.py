@@ -1,4 +1,4 @@
-"""Something that happens later, once (the protocol is `fauna.sqltypes.Ticket`)."""
+"""Implementations of `fauna.sqltypes.Ticket`, the one-time notification."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ _LOG = logging.getLogger(__name__)
 
 
 class OneShot:
-    """A ticket that somebody completes, with or without an error.
+    """A ticket that is completed explicitly, with or without an error.
 
-    It has no lock of its own: list.append and list.pop are atomic, so each callback is popped, and hence
-    called, by exactly one thread.
+    It needs no lock: list.append and list.pop are atomic, so each callback is popped, and hence called, by exactly one
+    thread.
     """
 
     __slots__ = ("_callbacks", "_done", "_error")
@@ -51,7 +51,7 @@ class OneShot:
         return True
 
     def complete(self, error: FaunaError | None = None) -> None:
-        """Mark as happened and call everybody back.  The second and later calls do nothing."""
+        """Mark the ticket as done and run its callbacks. Later calls do nothing."""
         if self._done:
             return
         self._error = error
@@ -68,17 +68,17 @@ class OneShot:
             try:
                 callback()
             except Exception:  # noqa: BLE001
-                # Whoever waited has gone (a closed event loop, say); the others still want to know.
+                # The waiter is gone (a closed event loop, for example); the other callbacks must still run.
                 _LOG.exception("a ticket's callback failed")
 
 
 class SharedWork(OneShot):
-    """A ticket for work that is done for all who wait together: by one of them, or by a thread for those that are called back."""
+    """A ticket for work that is done once for all waiters: by a blocking waiter, or by a thread for those with callbacks."""
 
     __slots__ = ("_do_all", "_wake")
 
     def __init__(self, do_all: Callable[[], None], wake: Callable[[], None]) -> None:
-        """do_all: it is done on return; wake: has another thread call that."""
+        """Create the ticket. `do_all` completes it before returning; `wake` makes another thread call `do_all`."""
         super().__init__()
         self._do_all = do_all
         self._wake = wake
@@ -112,7 +112,7 @@ class TimedWait(OneShot):
 
 
 def done_ticket() -> OneShot:
-    """A ticket for what has already happened."""
+    """Return a ticket that is already done."""
     return _DONE
 
 

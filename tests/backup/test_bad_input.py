@@ -256,11 +256,11 @@ def test_a_database_without_a_chain(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "code", "message"),
     [
-        (["backup", "verify"], 2, "verify what?"),
+        (["backup", "verify"], 2, "give the backup to verify"),
         (["backup", "a", "b"], 2, "one directory is expected"),
         (["backup", "verify", "none"], 2, "does not exist"),
         (["backup", "verify", "SEALED"], 2, "its passphrase is needed"),
-        (["backup", "a", "--data", "none"], 1, "is no data directory"),
+        (["backup", "a", "--data", "none"], 1, "is not a data directory"),
         (["backup", "a", "--data", "DATA", "--key-file", "none"], 1, "cannot read 'none'"),
         (["backup", "a", "--data", "DATA", "--key-file", "k", "--passphrase-file", "p"], 1, "exclude each other"),
         (["restore", "none", "--data", "a"], 1, "does not exist"),

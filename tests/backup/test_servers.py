@@ -62,7 +62,7 @@ def test_a_running_server(server: Server, tmp_path: Path) -> None:
     sealed = ("--passphrase-file", str(secret))
     done = faunadb_command("backup", str(target), *sealed, server=server)
     assert done.returncode == 0, done.stderr
-    assert "on the server's disk: number 1" in done.stdout
+    assert "on the server's disk: backup 1" in done.stdout
     server.query("INSERT INTO t (v) VALUES ('d')", database="shop")
     done = faunadb_command("backup", str(target), *sealed, "--json", server=server)
     assert json.loads(done.stdout)["number"] == 2
@@ -112,9 +112,9 @@ def test_a_command_for_a_directory(server: Server, tmp_path: Path) -> None:
     key.write_bytes(random.randbytes(32))
     sealed = ("--key-file", str(key))
     assert faunadb_command("backup", str(target), "--data", str(tmp_path / "data"), *sealed).returncode == 0
-    assert "nothing is wrong" in faunadb_command("backup", "verify", str(target), *sealed).stdout
+    assert "no problems found" in faunadb_command("backup", "verify", str(target), *sealed).stdout
     done = faunadb_command("backup", "verify", str(target), *sealed, "--restore", "--scratch", str(tmp_path))
-    assert done.returncode == 0 and "nothing is wrong" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0 and "no problems found" in done.stdout, done.stdout + done.stderr
     assert not list(tmp_path.glob("fauna-*"))
     done = faunadb_command("restore", str(target), "--data", str(tmp_path / "restored"), *sealed, "--reset-root-password",
                            FAUNADB_ROOT_PASSWORD="")  # fmt: skip

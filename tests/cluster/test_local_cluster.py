@@ -114,7 +114,7 @@ def test_one_that_stands_still_is_seen_and_goes_on(cluster: LocalCluster) -> Non
     replica = next(name for name, node in cluster.nodes().items() if node["role"] == "replica")
     cluster.run("pause", replica)
     assert cluster.nodes()[replica]["state"] == "silent"
-    assert f"warning  {replica}: it is silent" in cluster.run("check")
+    assert f"warning  {replica}: the node is silent" in cluster.run("check")
     cluster.run("resume", replica)
     assert cluster.nodes()[replica]["state"] == "up"
 
@@ -135,7 +135,7 @@ def test_it_is_kept_from_another_machine_too(cluster: LocalCluster) -> None:
     replica = next(name for name, node in nodes.items() if node["role"] == "replica")
     assert "end its agent first" in cluster.run("remove-node", replica, *there, succeeds=False)
     assert f"{replica} leads" in cluster.run("switchover", replica, *there)
-    assert "do take over by themselves" in cluster.run("resume", *there)
+    assert "failover is already enabled" in cluster.run("resume", *there)
     assert "wrong" not in cluster.run("check", *there)
 
 

@@ -50,7 +50,7 @@ def query(connect: Connect, *statements: str) -> tuple[tuple[Any, ...], ...]:
 
 
 def assert_the_demo_runs(connect: Connect, port: int) -> None:
-    assert "checks held" in command("demo", "shop", "--uri", f"mysql://root:{PASSWORD}@127.0.0.1:{port}")
+    assert "checks passed" in command("demo", "shop", "--uri", f"mysql://root:{PASSWORD}@127.0.0.1:{port}")
     [(_, definition)] = query(connect, "SHOW CREATE DATABASE demo_shop")
     assert "utf8mb4_general_ci" in definition
 

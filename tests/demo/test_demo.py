@@ -28,7 +28,7 @@ def test_the_demo_runs_and_leaves_nothing(tmp_path: Path) -> None:
     assert done.stderr == ""
     for name, _, _ in SCENARIOS:
         assert f"\n{name}: " in done.stdout
-    assert "checks held" in done.stdout
+    assert "checks passed" in done.stdout
     assert list(tmp_path.iterdir()) == []
 
 

@@ -111,4 +111,4 @@ def test_the_first_commands_install_it(tmp_path: Path) -> None:
     text = "set -e\n" + blocks(ROOT / "README.md")[0].code
     done = subprocess.run(["bash", "-c", text], capture_output=True, text=True, check=False, cwd=tmp_path / "clone", env=clean)
     assert done.returncode == 0, done.stdout + done.stderr
-    assert re.search(r"^All \d+ checks held\.$", done.stdout, re.MULTILINE)
+    assert re.search(r"^All \d+ checks passed\.$", done.stdout, re.MULTILINE)

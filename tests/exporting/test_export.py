@@ -103,10 +103,10 @@ def test_a_file_that_is_there_stays(data: Path, tmp_path: Path, capsys: pytest.C
     ("words", "message"),
     [
         (["a", "b", "--format", "csv"], "several tables need a directory"),
-        (["--query", "SELECT 1", "--format", "sql"], "SQL statements are of tables"),
+        (["--query", "SELECT 1", "--format", "sql"], "the sql format writes tables to a single file"),
         (["--format", "sqlite"], "needs -o FILE"),
-        (["a", "-o", "a.doc"], "--format tells what a.doc is to be"),
-        (["a", "--delimiter", ";;"], "--delimiter is one character"),
+        (["a", "-o", "a.doc"], "cannot tell the format of a.doc"),
+        (["a", "--delimiter", ";;"], "--delimiter must be one character"),
     ],
 )
 def test_refused(words: list[str], message: str, data: Path, capsys: pytest.CaptureFixture[str]) -> None:

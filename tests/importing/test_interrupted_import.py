@@ -43,7 +43,7 @@ def test_stopped(
     monkeypatch.setattr(Progress, "__call__", lambda self, done, what: signal.raise_signal(number) if done > 0 else None)
     into = "new.t" if kind == "csv" else "new"
     assert main(["import", str(made(tmp_path, kind)), "--path", str(tmp_path / "data"), "--into", into]) == 130
-    assert "taken back" in capsys.readouterr().err and databases(tmp_path / "data") == []
+    assert "undoing the import" in capsys.readouterr().err and databases(tmp_path / "data") == []
 
 
 def test_a_server_is_not_read_to_its_end(mariadb_server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

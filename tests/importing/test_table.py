@@ -245,4 +245,4 @@ def test_chinese_text_in_gbk(bring: Import, stored: Callable[..., Any]) -> None:
 def test_without_a_server(tmp_path: Path, silent_port: int, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "a.csv").write_text("a\n1\n")
     assert main(["import", str(tmp_path / "a.csv"), "-P", str(silent_port), "--into", "shop.a"]) == 1
-    assert "--path DIR needs none" in capsys.readouterr().err
+    assert "open a data directory with --path DIR" in capsys.readouterr().err

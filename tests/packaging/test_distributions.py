@@ -85,4 +85,4 @@ def test_it_is_installed_from_git_and_runs_in_an_empty_directory(tmp_path: Path)
         [tmp_path / "new/bin/faunadb", "demo"], capture_output=True, text=True, check=False, env=clean, cwd=tmp_path / "empty"
     )
     assert done.returncode == 0, done.stdout + done.stderr
-    assert re.search(r"^All \d+ checks held\.$", done.stdout, re.MULTILINE)
+    assert re.search(r"^All \d+ checks passed\.$", done.stdout, re.MULTILINE)

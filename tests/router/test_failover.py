@@ -75,7 +75,10 @@ def test_a_read_is_done_again(group: Cluster, client: pymysql.Connection) -> Non
 
 def test_of_a_lost_answer_to_a_write_nobody_knows(group: Cluster, client: pymysql.Connection) -> None:
     run(client, "CREATE TABLE t (a INT)")
-    with failover(group, after_s=0.3), pytest.raises(pymysql.err.OperationalError, match="may have been done, or not") as lost:
+    with (
+        failover(group, after_s=0.3),
+        pytest.raises(pymysql.err.OperationalError, match="may or may not have been committed") as lost,
+    ):
         run(client, "INSERT INTO t SELECT SLEEP(1)")
     assert lost.value.args[0] == 1180
     run(client, "SELECT COUNT(*) FROM t")

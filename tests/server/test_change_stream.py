@@ -218,7 +218,7 @@ def test_the_command_tells_of_everything_and_leaves(loaded: Server) -> None:
         (["--from", "17.3"], "no transaction of this database was committed then"),
         (["--from", "0:99999999"], "shard 0 has the blocks 1 to"),
         (["--table", "test.nothing"], "Table 'test.nothing' doesn't exist"),
-        (["--table", "nothing"], "which database is table 'nothing' in?"),
+        (["--table", "nothing"], "no database given for table 'nothing'"),
     ],
 )
 def test_the_command_says_what_it_expected(faunadb_server: Server, options: list[str], message: str) -> None:

@@ -119,8 +119,8 @@ def test_nothing_planted_is_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     log = "".join(server.output)
     assert KEY not in log and SECRET not in log
     with_key = {"FAUNADB_ENCRYPT_KEY": KEY}
-    assert "all is as it was sealed" in command("verify", "--data", str(data), **with_key)
-    assert "nothing is wrong" in command("backup", "verify", str(backup), "--restore", **with_key)
+    assert "everything matches the sealed history" in command("verify", "--data", str(data), **with_key)
+    assert "no problems found" in command("backup", "verify", str(backup), "--restore", **with_key)
     command("restore", str(backup), "--data", str(tmp_path / "restored"), **with_key)
     assert telling(*places, tmp_path / "restored") == []
     found = command(
@@ -164,7 +164,7 @@ def test_refused_without_the_key(data: Path) -> None:
         if arguments != ["encrypt"]:
             assert "is encrypted (give its key" in command(*arguments, "--data", str(data), code=1, **new)
         told = command(*arguments, "--data", str(data), code=1, FAUNADB_ENCRYPT_KEY="wrong", **new)
-        assert "the key is not that of" in told or "is encrypted already" in told
+        assert "wrong key for" in told or "is encrypted already" in told
     assert "is encrypted" in command("verify", "--data", str(data), code=2)
     assert "is encrypted" in command("sql", "--path", str(data), "-e", "SELECT 1", code=1)
     assert {path.name: path.read_bytes() for path in data.iterdir() if path.name != "LOCK"} == before
@@ -221,7 +221,7 @@ def test_killed_at_any_moment_it_opens(data: Path, times: int) -> None:
             opening = [key for key in (before, after) if opens(copy, key)]
             assert opening == ([before] if done.returncode and opening == [before] else [after]), (name, number)
             key = {"FAUNADB_ENCRYPT_KEY": opening[0]} if opening[0] else {}
-            assert "all is as it was sealed" in command("verify", "--data", str(copy), **key)
+            assert "everything matches the sealed history" in command("verify", "--data", str(copy), **key)
             assert bool(telling(copy)) is not bool(opening[0])
             shutil.rmtree(copy)
         command(name, *options, "--data", str(data), **given)

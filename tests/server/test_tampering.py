@@ -633,7 +633,7 @@ def _quietly(work: Callable[[], None]) -> None:
 
 def test_the_command(copy: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["verify", "--data", str(copy)]) == 0
-    assert "all is as it was sealed" in capsys.readouterr().out
+    assert "everything matches the sealed history" in capsys.readouterr().out
     sql("shard-0.db", "UPDATE {people} SET c2 = 'Eve' WHERE c1 = (SELECT min(c1) FROM {people})")(copy)
     assert main(["verify", "--data", str(copy), "--json"]) == 1
     found = json.loads(capsys.readouterr().out)

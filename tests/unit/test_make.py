@@ -40,7 +40,7 @@ def test_the_demo_runs_in_a_fresh_clone(tmp_path: Path) -> None:
     clone = fresh_clone(tmp_path)
     done = subprocess.run(["make", "demo"], capture_output=True, text=True, check=False, cwd=clone)
     assert done.returncode == 0, done.stdout + done.stderr
-    assert re.search(r"^All \d+ checks held\.$", done.stdout, re.MULTILINE)
+    assert re.search(r"^All \d+ checks passed\.$", done.stdout, re.MULTILINE)
     assert {made.name for made in clone.glob("src/**/*.so")} <= {"library.abi3.so"}  # a few seconds' work, not minutes'
 
 

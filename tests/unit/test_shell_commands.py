@@ -105,7 +105,7 @@ def test_an_option_file(tmp_path: Path) -> None:
     take_options(args, str(file))
     assert (args.user, args.password, args.port, args.host) == ("ada", "a#b", 1, None)
     file.write_text("user = ada")
-    with pytest.raises(StartError, match="no option file"):
+    with pytest.raises(StartError, match="not a valid option file"):
         take_options(args, str(file))
 
 

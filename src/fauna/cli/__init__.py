@@ -1,16 +1,16 @@
-"""The `faunadb` command: one file per subcommand.
+"""The `faunadb` command line, with one module per subcommand.
 
-What it is for: turning a command line into one call of something below (`fauna.server.standalone.serve`, `fauna.client`,
-`fauna.demo`), and its outcome into text and an exit code.
-What it is not for: deciding anything about data.  A command that needs SQL runs it through the SDK, like any client.
+This package turns a command line into one call to a lower layer (`fauna.server.standalone.serve`, `fauna.client`,
+`fauna.demo`), and the outcome into text and an exit code. It makes no decisions about data: a command that needs SQL runs it
+through the SDK, like any client.
 
 Invariants
-  - Exit codes: 0 done; 1 it failed, and one line on standard error says why; 2 the command line is wrong, or asks for
-    something that is not part of this release, or `verify` could not verify; 130 interrupted.
-  - Never a traceback, unless the log level is debug: then an unexpected error shows where it came from.
-  - Standard output holds the answer and nothing else, so that it can be piped; `--json` makes it one JSON document, or where
-    there is no end to it one on each line.
-  - A subcommand's module is imported only when it runs; `faunadb --help` stays quick.
+  - Exit codes: 0 success; 1 failure, with the reason in one line on standard error; 2 the command line is invalid or asks for
+    something that this release lacks, or `verify` could not run its checks; 130 interrupted.
+  - No traceback is printed unless the log level is debug.
+  - Standard output holds only the result, so that it can be piped. With `--json` it is one JSON document, or one per line for
+    an endless stream.
+  - A subcommand's module is imported only when it runs, so that `faunadb --help` stays quick.
 """
 
 from __future__ import annotations
@@ -33,9 +33,10 @@ from fauna.printable import printable_lines
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """A subcommand: `module` has `configure(parser)` and `run(args) -> exit code`.
+    """A subcommand. Its `module` defines `configure(parser)` and `run(args) -> exit code`.
 
-    It may have `words(arguments)`, which says in other words what argparse would misread."""
+    The module may also define `words(arguments)`, which rewrites arguments that argparse would misread.
+    """
 
     name: str
     module: str
@@ -44,26 +45,26 @@ class Command:
 
 COMMANDS: Final = (
     Command("serve", "fauna.cli.serve", "run the server"),
-    Command("follow", "fauna.cli.follow", "run a server that follows another, for reading"),
+    Command("follow", "fauna.cli.follow", "run a read-only copy that follows another server"),
     Command("node", "fauna.cli.node", "run a data node of a cluster: a MariaDB server and its agent"),
-    Command("sql", "fauna.cli.sql", "a shell for SQL, on a server or on a directory"),
-    Command("import", "fauna.cli.import_", "bring in CSV files, dumps, SQLite files, other servers' databases"),
-    Command("export", "fauna.cli.export", "take out tables and databases: CSV, JSON lines, SQL, SQLite"),
-    Command("status", "fauna.cli.status", "say how a running server is"),
-    Command("changes", "fauna.cli.changes", "show what has been committed, row by row, and follow it"),
+    Command("sql", "fauna.cli.sql", "open a SQL shell on a server or a data directory"),
+    Command("import", "fauna.cli.import_", "import CSV files, dumps, SQLite files or another server's database"),
+    Command("export", "fauna.cli.export", "export tables and databases as CSV, JSON lines, SQL or SQLite"),
+    Command("status", "fauna.cli.status", "show the status of a running server"),
+    Command("changes", "fauna.cli.changes", "show or stream committed row changes"),
     Command("history", "fauna.cli.history", "show the versions of a row"),
-    Command("shards", "fauna.cli.shards", "show the shards, add some, and move hash slots between them"),
-    Command("verify", "fauna.cli.verify", "check that everything stored is what was sealed"),
-    Command("backup", "fauna.cli.backup", "take an online backup, add to it, or verify it"),
-    Command("restore", "fauna.cli.restore", "make a data directory from a backup, as of any moment in it"),
-    Command("encrypt", "fauna.cli.encrypt", "encrypt a data directory that is not, or decrypt it"),
+    Command("shards", "fauna.cli.shards", "show or add shards, and move hash slots between them"),
+    Command("verify", "fauna.cli.verify", "check the stored data against its hash chain"),
+    Command("backup", "fauna.cli.backup", "take a full or incremental online backup, or verify one"),
+    Command("restore", "fauna.cli.restore", "restore a backup, optionally to a point in time"),
+    Command("encrypt", "fauna.cli.encrypt", "encrypt or decrypt a data directory"),
     Command("rekey", "fauna.cli.rekey", "change the key of an encrypted data directory"),
-    Command("checkpoint", "fauna.cli.checkpoint", "sign the heads of the chains, for somebody outside to keep"),
-    Command("proof", "fauna.cli.proof", "prove that a block or a change is in the history; check a proof"),
-    Command("doctor", "fauna.cli.doctor", "check this machine and a data directory"),
-    Command("cluster", "fauna.cli.cluster", "run a cluster on this machine, for trying it"),
+    Command("checkpoint", "fauna.cli.checkpoint", "create a signed checkpoint of the history, to keep elsewhere"),
+    Command("proof", "fauna.cli.proof", "create or verify a proof that a change is in the history"),
+    Command("doctor", "fauna.cli.doctor", "check this machine and a data directory for problems"),
+    Command("cluster", "fauna.cli.cluster", "run a trial cluster on this machine, or manage a cluster"),
     Command("demo", "fauna.cli.demo", "run the blog, shop and inventory scenarios on a fresh server"),
-    Command("bench", "fauna.cli.bench", "compare speed with MariaDB (from a clone)"),
+    Command("bench", "fauna.cli.bench", "compare speed with MariaDB (needs a source checkout)"),
 )
 
 
@@ -73,7 +74,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if argv is None:
         atexit.register(gc.freeze)  # collecting the imported modules at exit would take a sixth of a short command's time
     if sys.stderr.isatty() and legacy_package.installed_too():
-        print(f"faunadb: installed under its earlier name, too: {legacy_package.ADVICE}", file=sys.stderr)
+        print(f"faunadb: this package is also installed under its former name: {legacy_package.ADVICE}", file=sys.stderr)
     command = next((c for c in COMMANDS if arguments[:1] == [c.name]), None)
     if command is None:
         return _without_command(arguments)
@@ -94,11 +95,11 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 class _Parser(argparse.ArgumentParser):
-    """Names the nearest known flag when one is unknown, and does not print the whole usage with it."""
+    """An argument parser that suggests the closest flag for an unknown one, instead of printing the whole usage."""
 
     def __init__(self, prog: str, description: str | None, **inherited: Any) -> None:
-        """inherited: what argparse passes from a parser to those of its subcommands."""
-        # A command with a server to connect to has a -h of its own.
+        """Create the parser. `inherited` holds the options that argparse passes on to subcommand parsers."""
+        # "resolve" lets a command that connects to a server redefine -h as the host.
         super().__init__(prog, description=description, allow_abbrev=False, conflict_handler="resolve",
                          formatter_class=argparse.RawDescriptionHelpFormatter, **inherited)  # fmt: skip
 
@@ -115,12 +116,12 @@ def _failed(problem: Exception) -> int:
     if os.environ.get("FAUNADB_LOG_LEVEL") == "debug" and not isinstance(problem, FaunaError):
         raise problem
     errno = getattr(problem, "errno", None) if isinstance(problem, FaunaError) else None
-    if errno:  # a server's answer, or a session's: MySQL's form
+    if errno:  # an error from a server or a session: use MySQL's format
         text = f"ERROR {errno} ({getattr(problem, 'sqlstate', 'HY000')}): {getattr(problem, 'message', problem)}"
     elif isinstance(problem, (FaunaError, OSError)):
         text = str(problem)
     else:
-        text = f"internal error, {type(problem).__name__}: {problem} (FAUNADB_LOG_LEVEL=debug shows where)"
+        text = f"internal error, {type(problem).__name__}: {problem} (set FAUNADB_LOG_LEVEL=debug for a traceback)"
     print(f"faunadb: {printable_lines(text)}", file=sys.stderr)
     return 1
 

@@ -1,18 +1,18 @@
-"""Take a backup while the server goes on, or verify one.
+"""Take an online backup, or verify one.
 
-  faunadb backup /backups/shop              of the server here, to a directory on its disk
-  faunadb backup /backups/shop              again: adds what has happened since
-  faunadb backup /backups/shop --full       adds with a new copy of the files, which makes restoring quicker
-  faunadb backup DIR --data ./shop-data     of a data directory that no server has open
-  faunadb backup DIR --data ./faunadb-cluster    of a cluster on this machine
-  faunadb backup DIR --cluster etcd://…/shop --certificates TLS    of a cluster elsewhere; the files come here
-  faunadb backup verify /backups/shop       read all of it, and say what is not as it was written
-  faunadb backup verify /backups/shop --restore --scratch /tmp     restore it there, too, check every row, and remove that
+  faunadb backup /backups/shop              back up the local server to a directory on its disk
+  faunadb backup /backups/shop              run again to add the changes since the last backup
+  faunadb backup /backups/shop --full       add a new full copy, which makes restoring faster
+  faunadb backup DIR --data ./shop-data     back up a data directory that no server has open
+  faunadb backup DIR --data ./faunadb-cluster    back up a cluster on this machine
+  faunadb backup DIR --cluster etcd://…/shop --certificates TLS    back up a remote cluster to this machine
+  faunadb backup verify /backups/shop       read the whole backup and report any damage
+  faunadb backup verify /backups/shop --restore --scratch /tmp     also do a trial restore and check every row
 
-With --passphrase-file or --key-file the first backup to a directory makes it an encrypted one; FAUNADB_BACKUP_PASSPHRASE holds
-a passphrase too.  A running server reads these files itself: they are on its disk, and the variable is its own.
+To encrypt a backup, give --passphrase-file or --key-file, or set FAUNADB_BACKUP_PASSPHRASE, for the first backup to a
+directory. A running server reads the secret itself, so the file must be on its disk, or the variable in its environment.
 
-Exit code of verify: 0 all is well; 1 something is not; 2 it is no backup, or cannot be read with that secret.
+Exit code of verify: 0 the backup is intact; 1 it is damaged; 2 it is not a backup, or the secret is wrong.
 """
 
 from __future__ import annotations
@@ -40,28 +40,36 @@ from fauna.progress import Progress, shown_bytes
 from fauna.settings import Settings, with_key
 
 _POLL_S: Final = 0.1
-_NOT_SUPPORTED: Final = 1235  # by a cluster's query node, which has no data
+_NOT_SUPPORTED: Final = 1235  # returned by a cluster's query node, which stores no data
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser, path=False)
-    parser.add_argument("--data", "--path", metavar="DIR", type=Path, help="a directory that no server has open")
     parser.add_argument(
-        "--cluster", metavar="URI", help="a cluster, instead of a server: zookeeper://host:port,…/name or etcd://…"
+        "--data", "--path", metavar="DIR", type=Path, help="back up a data directory that no server has open, or a local cluster"
     )
-    parser.add_argument("--certificates", type=Path, metavar="DIR", help="with --cluster: ca.pem, cert.pem, key.pem")
-    parser.add_argument("--full", action="store_true", help="copy the files anew")
-    parser.add_argument("--scratch", metavar="DIR", type=Path, help="with verify: where copies are unpacked, one at a time")
-    parser.add_argument("--restore", action="store_true", help="with verify: restore it there, too, and check every row")
+    parser.add_argument("--cluster", metavar="URI", help="back up a cluster: zookeeper://host:port,…/name or etcd://…")
+    parser.add_argument(
+        "--certificates", type=Path, metavar="DIR", help="with --cluster: directory with ca.pem, cert.pem and key.pem"
+    )
+    parser.add_argument("--full", action="store_true", help="take a full backup instead of an incremental one")
+    parser.add_argument(
+        "--scratch", metavar="DIR", type=Path, help="with verify: directory in which to unpack copies, one at a time"
+    )
+    parser.add_argument("--restore", action="store_true", help="with verify: also restore into --scratch and check every row")
     add_secret(parser)
-    parser.add_argument("--json", action="store_true", help="print one JSON document, at the end")
-    parser.add_argument("what", metavar="DEST | verify SRC", nargs="+", help="the backup's directory")
+    parser.add_argument("--json", action="store_true", help="print one JSON document when done")
+    parser.add_argument("what", metavar="DEST | verify SRC", nargs="+", help="the backup directory")
 
 
 def run(args: argparse.Namespace) -> int:
     verifies = args.what[0] == "verify"
     if len(args.what) != (2 if verifies else 1):
-        asked = "verify what? (faunadb backup verify SRC)" if verifies else "one directory is expected (faunadb backup DEST)"
+        asked = (
+            "give the backup to verify (faunadb backup verify SRC)"
+            if verifies
+            else "one directory is expected (faunadb backup DEST)"
+        )
         print(f"faunadb backup: {asked}", file=sys.stderr)
         return 2
     from fauna.backup.cluster.manifest import is_of_cluster
@@ -76,7 +84,7 @@ def run(args: argparse.Namespace) -> int:
     return _of_directory(args, target) if args.data is not None else _of_server(args, target)
 
 
-# ── taking ──
+# ── taking a backup ──
 
 
 def _of_directory(args: argparse.Namespace, target: Path) -> int:
@@ -84,7 +92,7 @@ def _of_directory(args: argparse.Namespace, target: Path) -> int:
     from fauna.session.instance.instance import Instance
 
     if not (args.data / "shard-0.db").exists():
-        raise BackupError(f"'{args.data}' is no data directory: it has no shard-0.db")
+        raise BackupError(f"'{args.data}' is not a data directory: it has no shard-0.db")
     secret = secret_of(args.passphrase_file or "", args.key_file or "", os.environ.get(PASSPHRASE, ""))
     progress = Progress("backup", quiet=args.json)
     instance = Instance.open(args.data, with_key(args.data, vars(args)))
@@ -103,7 +111,7 @@ def _of_directory(args: argparse.Namespace, target: Path) -> int:
 
 
 def _of_server(args: argparse.Namespace, target: Path) -> int:
-    """The server writes, on its own disk, and reads the secret there."""
+    """Ask the server to take the backup. The server writes to its own disk and reads the secret there."""
     named = [str(target.absolute())]
     named += [str(Path(file).absolute()) if file else "" for file in (args.passphrase_file, args.key_file)]
     directory, passphrase_file, key_file = named
@@ -119,7 +127,7 @@ def _of_server(args: argparse.Namespace, target: Path) -> int:
         found = _call(link, "CALL fauna.backup_status()")
         while found["state"] == RUNNING:
             told_by(progress)(Step(found["what"], found["done"], found["total"], found["unit"]))
-            time.sleep(_POLL_S)  # the server has nothing to await
+            time.sleep(_POLL_S)  # the server offers no call that waits for completion
             found = _call(link, "CALL fauna.backup_status()")
     except KeyboardInterrupt:
         _call(link, "CALL fauna.backup_stop()")
@@ -147,7 +155,7 @@ def _print(found: dict[str, Any], as_json: bool, where: str = "") -> None:
         print(json.dumps(found, indent=1))
         return
     print(
-        f"{found['target']}{where}: number {found['number']}, {found['files']} files, {found['blocks']:,} blocks, "
+        f"{found['target']}{where}: backup {found['number']}, {found['files']} files, {found['blocks']:,} blocks, "
         f"{shown_bytes(found['bytes'])}; as of {found['at']}"
     )
 
@@ -180,19 +188,19 @@ def _verify(args: argparse.Namespace, source: Path) -> int:
             f"{found.files} files, {shown_bytes(found.bytes)}, {found.blocks:,} blocks, {found.changes:,} row changes, "
             f"from {shown_utc(found.oldest_us)} to {shown_utc(found.newest_us)}"
         )
-    print(f"{len(found.problems)} problems" if found.problems else "nothing is wrong")
+    print(f"{len(found.problems)} problems" if found.problems else "no problems found")
     return 1 if found.problems else 0
 
 
 def _restored_problems(args: argparse.Namespace, source: Path, watcher: Watcher) -> list[str]:
-    """What `faunadb verify` finds in the backup when it is restored to its end."""
+    """Restore the backup to its latest point and return the problems that `faunadb verify` finds in it."""
     from fauna.backup.restore import restore
     from fauna.encryption import keyring
     from fauna.encryption.key_source import KeySource
     from fauna.execute.engine import configure as configure_connection
     from fauna.verification.verify import verify
 
-    key = KeySource(text=secrets.token_hex(32))  # who finds what a killed process has left has no use for it
+    key = KeySource(text=secrets.token_hex(32))  # a throwaway key, so that files left by a killed process are unreadable
     with tempfile.TemporaryDirectory(prefix="fauna-restored-", dir=args.scratch) as scratch:
         directory = Path(scratch) / "data"
         try:

@@ -1,4 +1,4 @@
-"""What `faunadb backup` and `faunadb restore` have in common: the backup's secret, and how far they are."""
+"""Options and progress reporting shared by `faunadb backup` and `faunadb restore`."""
 
 from __future__ import annotations
 
@@ -18,20 +18,22 @@ PASSPHRASE: Final = "FAUNADB_BACKUP_PASSPHRASE"
 
 
 def add_secret(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--passphrase-file", metavar="FILE", help=f"its first line is the passphrase [{PASSPHRASE}]")
-    parser.add_argument("--key-file", metavar="FILE", help="32 random bytes or more, instead of a passphrase")
+    parser.add_argument(
+        "--passphrase-file", metavar="FILE", help=f"file whose first line is the backup's passphrase [{PASSPHRASE}]"
+    )
+    parser.add_argument("--key-file", metavar="FILE", help="file with at least 32 random bytes, instead of a passphrase")
     add_key(parser)
 
 
 def given_secret(args: argparse.Namespace) -> Secret | None:
-    """Of the backup; without one it is encrypted as the data directory is."""
+    """Return the backup's secret, which defaults to the key of the data directory."""
     found = secret_of(args.passphrase_file or "", args.key_file or "", os.environ.get(PASSPHRASE, ""))
     key = with_key(Path(), vars(args)).key
     return found or (Secret(key.read()) if key else None)
 
 
 def told_by(progress: Progress) -> Watcher:
-    """What shows the steps of a backup or a restore."""
+    """Return a callback that displays the steps of a backup or restore."""
 
     def tell(step: Step) -> None:
         if not step.total:

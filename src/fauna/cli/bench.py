@@ -12,11 +12,11 @@ import sys
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("arguments", nargs=argparse.REMAINDER, help="passed on to the benchmark")
+    parser.add_argument("arguments", nargs=argparse.REMAINDER, help="arguments for the benchmark")
 
 
 def run(args: argparse.Namespace) -> int:
     if importlib.util.find_spec("bench") is None:
-        print("faunadb: the benchmark is run from a clone of the source: make bench", file=sys.stderr)
+        print("faunadb: the benchmark needs a source checkout; run there: make bench", file=sys.stderr)
         return 2
     return subprocess.call([sys.executable, "-m", "bench", *args.arguments])

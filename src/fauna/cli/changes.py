@@ -1,11 +1,11 @@
-"""Show what has been committed, row by row, in the order of the commits.
+"""Show committed row changes in commit order.
 
-  faunadb changes -D shop                              everything so far, and leave
-  faunadb changes --table shop.orders --follow         orders from now on, until Ctrl-C
+  faunadb changes -D shop                              print all changes so far and exit
+  faunadb changes --table shop.orders --follow         print new changes to orders until Ctrl-C
   faunadb changes --json --follow --from 1796098190815125.3 | ./consumer
 
---json prints one event on each line, in Debezium's envelope; its "sequence", in "source", is the position to give to --from in
-order to go on after it.  Without --from it begins at the start, or with --follow now.
+--json prints one event per line, in Debezium's envelope format. To resume after an event, pass its source.sequence to --from.
+Without --from, output starts at the beginning, or at the current position with --follow.
 """
 
 from __future__ import annotations
@@ -28,16 +28,16 @@ _VALUES: Final = ("c", "u", "r")
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     parser.add_argument("--from", dest="begin", metavar="WHERE",
-                        help="a position, a block as shard:height, a time in UTC, 'start' or 'now'")  # fmt: skip
-    parser.add_argument("--table", metavar="DB.TABLE", action="append", default=[], help="this table alone (may be given again)")
-    parser.add_argument("--follow", "-f", action="store_true", help="wait for more at the end")
-    parser.add_argument("--json", action="store_true", help="print one JSON document on each line")
+                        help="where to start: a position, a block as shard:height, a UTC time, 'start' or 'now'")  # fmt: skip
+    parser.add_argument("--table", metavar="DB.TABLE", action="append", default=[], help="show only this table (repeatable)")
+    parser.add_argument("--follow", "-f", action="store_true", help="keep waiting for new changes")
+    parser.add_argument("--json", action="store_true", help="print one JSON document per line")
 
 
 def run(args: argparse.Namespace) -> int:
     if args.follow and args.path is not None:
-        print("faunadb changes: nobody else can change the database in a directory that is open here (leave --follow out, or "
-              "connect to the server that has it open)", file=sys.stderr)  # fmt: skip
+        print("faunadb changes: --follow cannot be used with --path, because no other process can write to an open " "directory "
+              "(omit --follow, or connect to a server)", file=sys.stderr)  # fmt: skip
         return 2
     link = connector(args, ask=sys.stdin.isatty(), existing=True)()
     try:
@@ -58,12 +58,12 @@ def _database(link: Link, table: str) -> str:
 
     name = next(iter(link.run("SELECT DATABASE()").rows))[0]
     if name is None:
-        raise ProgrammingError(0, f"which database is table {table!r} in? (--table shop.{table}, or --database)")
+        raise ProgrammingError(0, f"no database given for table {table!r}; use --table DATABASE.{table} or --database")
     return str(name)
 
 
 def _print(events: list[ChangeEvent], as_json: bool, database: str | None) -> None:
-    """One batch, all of it written when this returns: whoever reads it is as far as we are.  database: that one's alone."""
+    """Print and flush one batch of events. If `database` is given, skip the events of other databases."""
     for event in events:
         if database is not None and event["source"]["db"] != database:
             continue
@@ -73,7 +73,7 @@ def _print(events: list[ChangeEvent], as_json: bool, database: str | None) -> No
 
 
 def _line(event: ChangeEvent) -> str:
-    """An event in words."""
+    """Format an event as a line of text."""
     op, source = event["op"], event["source"]
     text = f"{event.position}  {_WORDS[op]:<8}  {source['db']}.{source['table']}"
     if op == "ddl":
@@ -93,7 +93,7 @@ def _shown(values: dict[str, Any]) -> str:
 
 
 def _nobody_reads() -> bool:
-    """Whether standard output is a pipe that has been closed: without an event to write we would not notice."""
+    """Return whether standard output is a closed pipe, which would go unnoticed while there are no events to write."""
     poll = select.poll()
     poll.register(sys.stdout.fileno(), 0)
     return any(happened & (select.POLLERR | select.POLLHUP | select.POLLNVAL) for _, happened in poll.poll(0))

@@ -1,8 +1,10 @@
-"""Have the heads of all chains signed now, and keep that: who has it can prove later that history was not rewritten.
+"""Create a checkpoint: a signed record of the latest block of every chain.
 
-faunadb checkpoint                          print it: one line of JSON
-faunadb checkpoint --out 2026-11-01.json    or write it to a file, where nobody with access to the database can change it
-faunadb checkpoint --key                    print the public key that checkpoints are signed by
+Keep it outside the server. It lets you prove later that the history was not rewritten.
+
+  faunadb checkpoint                          print it as one line of JSON
+  faunadb checkpoint --out 2026-11-01.json    write it to a file; keep that where database users cannot change it
+  faunadb checkpoint --key                    print the public key that verifies checkpoints
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ from fauna.link.interface import Link
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     add_out(parser)
-    parser.add_argument("--key", action="store_true", help="print the public key, in PEM form, and make no checkpoint")
+    parser.add_argument("--key", action="store_true", help="print the public key in PEM format instead of creating a checkpoint")
 
 
 def run(args: argparse.Namespace) -> int:
@@ -32,18 +34,18 @@ def run(args: argparse.Namespace) -> int:
 
 
 def add_out(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--out", metavar="FILE", type=Path, help="write it there instead of printing it")
+    parser.add_argument("--out", metavar="FILE", type=Path, help="write to this file instead of standard output")
 
 
 def call(link: Link, name: str, *values: object) -> tuple[str, ...]:
-    """The one row that a procedure of `fauna` answers."""
+    """Call a procedure of the `fauna` schema and return its single row."""
     marks = ", ".join(["%s"] * len(values))
     (row,) = link.run(f"CALL fauna.{name}({marks})", values or None).rows
     return tuple([str(each) for each in row])
 
 
 def put(text: str, out: Path | None) -> None:
-    """Print a document, or write it, whole or not at all."""
+    """Print a document, or write it to `out` atomically."""
     if out is None:
         print(text)
         return

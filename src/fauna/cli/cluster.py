@@ -1,22 +1,23 @@
-"""A cluster on this machine, for trying it: data nodes on MariaDB, their coordinator, and a query node for clients.
+"""Run a trial cluster on this machine (MariaDB data nodes, a coordinator and a query node), or manage a cluster.
 
-  faunadb cluster up                   start it in ./faunadb-cluster, and return when clients can write
-  faunadb cluster status               how each node is; on a terminal a picture that goes on until Ctrl-C
-  faunadb cluster kill primary         end the server that leads, or another node's, with SIGKILL; --machine: its agent, too
-  faunadb cluster pause node1          let it stand still; `resume node1` lets it go on
-  faunadb cluster switchover [node2]   have another node lead, without a write lost or refused for long
-  faunadb cluster upgrade              start each node anew while clients go on: with the FaunaDB and MariaDB that are there now
-  faunadb cluster add-node             one data node more; --reader: one that only follows and is read from
-  faunadb cluster remove-node node3    take one out for good; --dead: one that will never come back
-  faunadb cluster resume               let nodes take over by themselves again, after there were too many failovers
-  faunadb cluster check                what endangers data or the next failover, and what to do
-  faunadb cluster down                 end all of it; `up` goes on with the same data
-  faunadb cluster certificates a b c   make what nodes on several machines show each other
+  faunadb cluster up                   start it in ./faunadb-cluster and wait until it accepts writes
+  faunadb cluster status               show each node's state; on a terminal, refresh until Ctrl-C
+  faunadb cluster kill primary         send SIGKILL to a node's server; with --machine, to its agent too
+  faunadb cluster pause node1          suspend a node's server; `resume node1` continues it
+  faunadb cluster switchover [node2]   make another node the primary; writes pause briefly and none is lost
+  faunadb cluster upgrade              do a rolling restart with the installed versions of FaunaDB and MariaDB
+  faunadb cluster add-node             add a data node; with --reader, a non-voting replica that only serves reads
+  faunadb cluster remove-node node3    remove a data node permanently; use --dead if it will never come back
+  faunadb cluster resume               re-enable automatic failover after too many failovers paused it
+  faunadb cluster check                report risks to the data or to the next failover, with advice
+  faunadb cluster down                 stop the cluster; `up` restarts it with the same data
+  faunadb cluster certificates a b c   generate TLS certificates for nodes on several machines
 
-All of them take --data.  Root's password is FAUNADB_ROOT_PASSWORD, or one that is made at the first `up` and printed once.
+All actions accept --data. Root's password is FAUNADB_ROOT_PASSWORD; if that is unset, the first `up` generates a password and
+prints it once.
 
-On several machines status, switchover, remove-node, resume and check take --cluster URI and --certificates DIR instead, and
-`faunadb node` adds one.
+For a cluster on several machines, give --cluster URI and --certificates DIR to status, switchover, remove-node, resume and
+check, and add nodes with `faunadb node`.
 """
 
 from __future__ import annotations
@@ -51,45 +52,55 @@ def configure(parser: argparse.ArgumentParser) -> None:
     for name, (_, about) in _ACTIONS.items():
         action = actions.add_parser(name, help=about, description=about)
         directory = _DATA if name != "certificates" else _CERTIFICATES
-        action.add_argument("--data", type=Path, default=Path(directory), metavar="DIR", help=f"its directory [./{directory}]")
+        action.add_argument("--data", type=Path, default=Path(directory), metavar="DIR", help=f"directory to use [./{directory}]")
         if name == "up":
             _configure_up(action)
         if name in _ANYWHERE:
             action.add_argument(
-                "--cluster", metavar="URI", help="of one on several machines: zookeeper://host:port,…/name or etcd://…"
+                "--cluster", metavar="URI", help="a cluster on several machines: zookeeper://host:port,…/name or etcd://…"
             )
-            action.add_argument("--certificates", type=Path, metavar="DIR", help="with --cluster: ca.pem, cert.pem, key.pem")
+            action.add_argument(
+                "--certificates", type=Path, metavar="DIR", help="with --cluster: directory with ca.pem, cert.pem and key.pem"
+            )
         if name == "certificates":
-            action.add_argument("names", nargs="+", metavar="NAME", help="of a node, as it is in --name")
+            action.add_argument("names", nargs="+", metavar="NAME", help="node name, as given to `faunadb node --name`")
         if name in ("status", "check"):
             action.add_argument("--json", action="store_true", help="print one JSON document")
         if name in ("kill", "pause"):
-            action.add_argument("name", metavar="NAME", help="of the node, as status shows it, or `primary` for who leads")
-            action.add_argument("--machine", action="store_true", help="a data node's agent, too, as if its machine had died")
+            action.add_argument("name", metavar="NAME", help="node name as shown by status, or `primary`")
+            action.add_argument(
+                "--machine", action="store_true", help="include the data node's agent, to simulate a machine failure"
+            )
         if name in ("switchover", "resume"):
             action.add_argument("name", metavar="NAME", nargs="?", help=_OPTIONAL[name])
         if name == "upgrade":
-            action.add_argument("names", nargs="*", metavar="NAME", help="of a data node [all, who leads last]")
+            action.add_argument("names", nargs="*", metavar="NAME", help="data nodes to restart [all, the primary last]")
         if name == "add-node":
-            action.add_argument("--reader", action="store_true", help="it follows and is read from, and never leads")
+            action.add_argument(
+                "--reader", action="store_true", help="add a non-voting replica, which serves reads and never becomes primary"
+            )
         if name == "remove-node":
-            action.add_argument("name", metavar="NAME", help="of the data node, as status shows it")
-            action.add_argument("--dead", action="store_true", help="it does not live, and never will again")
+            action.add_argument("name", metavar="NAME", help="data node name as shown by status")
+            action.add_argument("--dead", action="store_true", help="the node is down and will never come back")
 
 
 _ANYWHERE: Final = ("status", "switchover", "remove-node", "resume", "check", "upgrade")
 _OPTIONAL: Final = {
-    "switchover": "who is to lead [the replica that is least behind]",
-    "resume": "a paused node [nodes take over by themselves again]",
+    "switchover": "the new primary [the replica with the least lag]",
+    "resume": "the paused node to continue; omit to re-enable automatic failover",
 }
 
 
 def _configure_up(action: argparse.ArgumentParser) -> None:
-    action.add_argument("--shards", type=int, default=1, metavar="N", help="replica groups; this release has 1 [1]")
-    action.add_argument("--nodes", type=int, default=3, metavar="N", help="data nodes, each with a MariaDB server [3]")
-    action.add_argument("--coordinator", choices=list(SERVICES), help="[the one that is installed]")
-    action.add_argument("--port", type=int, default=0, metavar="P", help="where clients connect [one that is free]")
-    action.add_argument("--from-backup", type=Path, metavar="SRC", help="begin with what `faunadb backup` has taken of a cluster")
+    action.add_argument(
+        "--shards", type=int, default=1, metavar="N", help="number of replica groups; this release supports only 1 [1]"
+    )
+    action.add_argument("--nodes", type=int, default=3, metavar="N", help="number of data nodes, each with a MariaDB server [3]")
+    action.add_argument("--coordinator", choices=list(SERVICES), help="coordination service [whichever is installed]")
+    action.add_argument("--port", type=int, default=0, metavar="P", help="port for clients [any free port]")
+    action.add_argument(
+        "--from-backup", type=Path, metavar="SRC", help="initialize the cluster from a cluster backup taken with `faunadb backup`"
+    )
     add_secret(action)
 
 
@@ -134,14 +145,14 @@ def _up_from_backup(args: argparse.Namespace) -> int:
     from fauna.progress import Progress
 
     if (args.data / FILE_NAME).exists():
-        raise StartError(f"there is a cluster in {args.data}", "give another directory with --data")
+        raise StartError(f"there is a cluster in {args.data} already", "give another directory with --data")
     tell, progress = _steps(), Progress("restore", quiet=not sys.stderr.isatty())
     cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port)
     try:
         fill(cluster, args.from_backup, given_secret(args), told_by(progress))
     finally:
         progress.end()
-    tell("the first data node has what the backup has")
+    tell("restored the backup to the first data node")
     start(let_others_join(cluster, args.nodes), "", tell)
     print(f"ready for connections on 127.0.0.1:{cluster.port}, with the backup's accounts, in {cluster.directory}", flush=True)
     return 0
@@ -189,12 +200,12 @@ def _pause(args: argparse.Namespace) -> int:
     cluster = LocalCluster.load(args.data)
     name = _named(cluster, args.name)
     paused = _listed(pause(cluster, name, machine=args.machine))
-    print(f"paused {name}: process {paused}; faunadb cluster resume {name} lets it go on")
+    print(f"paused {name}: process {paused}; continue it with faunadb cluster resume {name}")
     return 0
 
 
 def _named(cluster: LocalCluster, name: str) -> str:
-    """The node's name for `primary`."""
+    """Return the node name, resolving `primary` to the current primary."""
     from fauna.cluster.local.status import node_statuses
 
     if name != _PRIMARY:
@@ -205,7 +216,7 @@ def _named(cluster: LocalCluster, name: str) -> str:
         if found is not None:
             return found
         time.sleep(0.1)
-    raise FaunaError("nobody leads now; see faunadb cluster status")
+    raise FaunaError("the cluster has no primary now; see faunadb cluster status")
 
 
 def _listed(pids: list[int]) -> str:
@@ -217,13 +228,19 @@ def _resume(args: argparse.Namespace) -> int:
     from fauna.cluster.local.faults import wake
 
     if args.name is not None and args.cluster:
-        raise StartError("a node on another machine is woken there", "without a name, nodes take over by themselves again")
+        raise StartError(
+            "a node on another machine can only be resumed on that machine", "omit the name to re-enable automatic failover"
+        )
     if args.name is not None:
-        print(f"{args.name} goes on: process {_listed(wake(LocalCluster.load(args.data), args.name))}")
+        print(f"resumed {args.name}: process {_listed(wake(LocalCluster.load(args.data), args.name))}")
         return 0
     with contextlib.closing(reached_cluster(args).coordinator.open()) as coordinator:
         changed = allow_failovers(coordinator)
-    print("nodes take over by themselves again" if changed else "nodes do take over by themselves; name a node that is paused")
+    print(
+        "automatic failover is enabled again"
+        if changed
+        else "automatic failover is already enabled; to resume a paused node, give its name"
+    )
     return 0
 
 
@@ -235,12 +252,12 @@ def _switchover(args: argparse.Namespace) -> int:
     if name is None:
         replicas = [node for node in cluster.statuses() if node.role == "replica" and node.lag_ms is not None]
         if not replicas:
-            raise FaunaError("no replica follows: nobody could take over")
+            raise FaunaError("cannot switch over: no replica is replicating from the primary")
         name = min(replicas, key=lambda node: (node.lag_ms, node.name)).name
     begun_s = time.monotonic()
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
         switch_over(coordinator, name, _SWITCHOVER_S_MAX)
-    print(f"{name} leads, after {time.monotonic() - begun_s:.1f} s")
+    print(f"{name} is the primary, after {time.monotonic() - begun_s:.1f} s")
     return 0
 
 
@@ -260,7 +277,7 @@ def _add_node(args: argparse.Namespace) -> int:
 
     cluster = LocalCluster.load(args.data)
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
-        print(f"{add_node(cluster, coordinator, reader=args.reader)} has copied everything, and is a member")
+        print(f"{add_node(cluster, coordinator, reader=args.reader)} has cloned the data and joined the cluster")
     return 0
 
 
@@ -272,12 +289,12 @@ def _remove_node(args: argparse.Namespace) -> int:
         there = reached_cluster(args)
         with contextlib.closing(there.coordinator.open()) as coordinator:
             take_out_ended(coordinator, args.name, there.certificates)
-        print(f"{args.name} is no member any more; started again, it would copy everything and join")
+        print(f"{args.name} was removed from the cluster; if restarted, it will clone the data and rejoin")
         return 0
     cluster = LocalCluster.load(args.data)
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
         remove_node(cluster, coordinator, args.name, dead=args.dead)
-    print(f"{args.name} is no member any more; its files are in {cluster.directory / args.name}")
+    print(f"{args.name} was removed from the cluster; its files are in {cluster.directory / args.name}")
     return 0
 
 
@@ -293,33 +310,35 @@ def _certificates(args: argparse.Namespace) -> int:
 
     authority = args.data / AUTHORITY
     if AUTHORITY in args.names:
-        raise StartError(f"'{AUTHORITY}' is no name for a node", "its directory has what signs the others")
+        raise StartError(
+            f"'{AUTHORITY}' cannot be used as a node name", "that directory holds the certificate authority; choose another name"
+        )
     make_authority(authority)
     for name in args.names:
         make_certificate(authority, args.data / name, name, [name])
-        print(f"{args.data / name}: for {name} alone, as its --certificates")
-    print(f"{authority}: keep it off the nodes; who has ca-key.pem there can let anybody in")
+        print(f"{args.data / name}: give this directory only to node {name}, as its --certificates")
+    print(f"{authority}: keep it off the nodes; anyone with its ca-key.pem can admit new nodes to the cluster")
     return 0
 
 
 def _down(args: argparse.Namespace) -> int:
     from fauna.cluster.local.starting import stop
 
-    print("the cluster has ended" if stop(LocalCluster.load(args.data)) else "the cluster was not running")
+    print("the cluster has stopped" if stop(LocalCluster.load(args.data)) else "the cluster was not running")
     return 0
 
 
 _ACTIONS: Final[dict[str, tuple[Callable[[argparse.Namespace], int], str]]] = {
-    "up": (_up, "start a cluster, and return when clients can write"),
-    "status": (_status, "show how each node is"),
-    "kill": (_kill, "end a node's server with SIGKILL"),
-    "pause": (_pause, "let a node's server stand still"),
-    "resume": (_resume, "let a paused node go on; without a name, let nodes take over by themselves again"),
-    "switchover": (_switchover, "have another node lead, in good order"),
-    "upgrade": (_upgrade, "start the data nodes anew one by one, with the programs that are installed now"),
-    "add-node": (_add_node, "start one data node more"),
-    "remove-node": (_remove_node, "take a data node out for good"),
-    "check": (_check, "say what endangers data or the next failover"),
-    "certificates": (_certificates, "make what nodes on several machines show each other"),
-    "down": (_down, "end all of it; the data stays"),
+    "up": (_up, "start a cluster and wait until it accepts writes"),
+    "status": (_status, "show the state of each node"),
+    "kill": (_kill, "kill a node's server with SIGKILL"),
+    "pause": (_pause, "suspend a node's server"),
+    "resume": (_resume, "continue a paused node; without a name, re-enable automatic failover"),
+    "switchover": (_switchover, "make another node the primary without losing writes"),
+    "upgrade": (_upgrade, "restart the data nodes one by one with the installed versions"),
+    "add-node": (_add_node, "add a data node"),
+    "remove-node": (_remove_node, "remove a data node permanently"),
+    "check": (_check, "report risks to the data or to the next failover"),
+    "certificates": (_certificates, "generate TLS certificates for the nodes"),
+    "down": (_down, "stop the cluster and keep its data"),
 }

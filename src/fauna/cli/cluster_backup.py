@@ -1,4 +1,4 @@
-"""What `faunadb backup` and `faunadb restore` do with a cluster: MariaDB's files instead of a data directory's."""
+"""The cluster variants of `faunadb backup` and `faunadb restore`, which work on MariaDB's files."""
 
 from __future__ import annotations
 
@@ -38,9 +38,9 @@ def take(args: argparse.Namespace, target: Path) -> int:
     if args.json:
         print(json.dumps({"state": "done", "target": str(target.absolute()), **_shown(taken)}, indent=1))
         return 0
-    what = "what was committed since" if taken.kind == CHANGES else "a copy of everything"
+    what = "incremental" if taken.kind == CHANGES else "full copy"
     size, at = shown_bytes(sum(file.size for file in taken.files)), shown_utc(taken.at_us)
-    print(f"{target.absolute()}: number {taken.number}, {what}, {size} from {taken.node}; as of {at}")
+    print(f"{target.absolute()}: backup {taken.number}, {what}, {size} from {taken.node}; as of {at}")
     return 0
 
 
@@ -59,7 +59,7 @@ def verify(args: argparse.Namespace, source: Path) -> int:
     if args.json:
         print(json.dumps({"ok": not found, "problems": found}, indent=1))
     else:
-        print("\n".join([*found, f"{len(found)} problems" if found else "nothing is wrong"]))
+        print("\n".join([*found, f"{len(found)} problems" if found else "no problems found"]))
     return 1 if found else 0
 
 
@@ -75,5 +75,8 @@ def restore(args: argparse.Namespace, at_us: int | None) -> int:
     if args.json:
         print(json.dumps({"data": str(args.data), "gtid": last.gtid, "seconds": round(seconds, 3)}, indent=1))
         return 0
-    print(f"{args.data}: the first data node of a new cluster, {seconds:.1f} s; start it before the others (faunadb node)")
+    print(
+        f"{args.data}: restored as the first data node of a new cluster in {seconds:.1f} s; start it before the others "
+        "(faunadb node)"
+    )
     return 0

@@ -1,4 +1,4 @@
-"""`faunadb cluster check`: what endangers data or the next failover, and what to do."""
+"""The checks of `faunadb cluster check`: risks to the data or to the next failover, with advice."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _CLOCK_MS_MAX: Final = 500
 
 
 def examine(cluster: ClusterTarget, local: LocalCluster | None) -> Iterator[Finding]:
-    """Every check; each says by itself what is wrong, so none hides another.  local: it is on this machine, with its files."""
+    """Run every check independently, so that one failure does not hide another. `local` is set for a cluster on this machine."""
     nodes = cluster.statuses()
     yield _coordinator(nodes)
     yield from _group(cluster, nodes)
@@ -44,37 +44,44 @@ def examine(cluster: ClusterTarget, local: LocalCluster | None) -> Iterator[Find
 
 
 def _versions(nodes: list[NodeStatus]) -> Finding:
-    """A replica may be newer than who leads, for as long as an upgrade takes; MariaDB promises nothing the other way round."""
+    """Check versions. A replica may be newer than the primary during an upgrade; MariaDB does not support the reverse."""
     running = {node.name: node.versions for node in nodes if node.versions is not None}
     found = sorted({" on MariaDB ".join(versions) for versions in running.values()})
     if len(found) <= 1:
-        return Finding("versions", "ok", *found or ["no node answers"])
+        return Finding("versions", "ok", *found or ["no node responds"])
     leads = next((node.name for node in nodes if node.role == "primary" and node.versions is not None), "")
     newest = release_of(running[leads][1]) if leads else None
     older = [name for name, (_, mariadb) in running.items() if newest and (release_of(mariadb) or newest) < newest]
     if older:
-        problem = f"{', '.join(older)} has an older MariaDB than '{leads}', which leads: it may fail to follow"
-        return Finding("versions", "wrong", problem, f"install it there, then faunadb cluster upgrade {' '.join(older)}")
+        problem = f"{', '.join(older)} has an older MariaDB than the primary '{leads}': replication may fail"
+        return Finding(
+            "versions", "wrong", problem, f"install the newer MariaDB there, then run faunadb cluster upgrade {' '.join(older)}"
+        )
     said = "; ".join(f"{name}: {' on MariaDB '.join(versions)}" for name, versions in running.items())
-    return Finding("versions", "warning", f"{said}. That is allowed while you upgrade, replicas first",
-                   "install the newer ones everywhere, then faunadb cluster upgrade")  # fmt: skip
+    return Finding("versions", "warning", f"{said}. Versions may differ only during an upgrade, replicas first",
+                   "install the newer versions everywhere, then run faunadb cluster upgrade")  # fmt: skip
 
 
 def _clocks(nodes: list[NodeStatus]) -> Finding:
     wrong = [f"{node.name} by {node.clock_ms} ms" for node in nodes if abs(node.clock_ms) > _CLOCK_MS_MAX]
     if wrong:
-        return Finding("clocks", "warning", f"{', '.join(wrong)} from this machine's", "NOW() jumps at a failover: see to NTP")
-    return Finding("clocks", "ok", "they agree")
+        return Finding(
+            "clocks",
+            "warning",
+            f"clocks differ from this machine's: {', '.join(wrong)}",
+            "NOW() will jump at a failover: synchronize the clocks with NTP",
+        )
+    return Finding("clocks", "ok", "in sync")
 
 
 def _coordinator(nodes: list[NodeStatus]) -> Finding:
     members = [node for node in nodes if node.kind == "coordinator"]
     down = [node.name for node in members if node.state != "up"]
     if len(down) > (len(members) - 1) // 2:
-        return Finding("coordinator", "wrong", f"{', '.join(down)} down: no majority is left, and no failover possible",
+        return Finding("coordinator", "wrong", f"{', '.join(down)} down: no majority is left, so failover is impossible",
                        "start them again: faunadb cluster up")  # fmt: skip
     if down:
-        return Finding("coordinator", "warning", f"{', '.join(down)} down: the next loss may be one too many")
+        return Finding("coordinator", "warning", f"{', '.join(down)} down: one more failure may lose the majority")
     return Finding("coordinator", "ok", f"{len(members)} members are up")
 
 
@@ -90,28 +97,28 @@ def _group(cluster: ClusterTarget, nodes: list[NodeStatus]) -> Iterator[Finding]
         yield Finding("group", "wrong", str(problem))
         return
     if group is None or group.state is not State.OPEN:
-        yield Finding("group", "wrong", "no node leads: clients can neither read nor write", "see the nodes' logs")
+        yield Finding("group", "wrong", "there is no primary: clients can neither read nor write", "see the nodes' logs")
         return
     up = {node.name for node in nodes if node.state == "up"} & group.voters
     if len(up) < 2:
-        yield Finding("group", "wrong", f"{', '.join(up) or 'nobody'} is up: no commit can be acknowledged",
+        yield Finding("group", "wrong", f"{', '.join(up) or 'no node'} is up: no commit can be acknowledged",
                       "start another node, or faunadb cluster add-node")  # fmt: skip
     elif len(up) < 3:
-        yield Finding("group", "warning", f"{' and '.join(sorted(up))} are up: after the next loss nothing can be written",
-                      "faunadb cluster add-node, then remove-node --dead for one that never comes back")  # fmt: skip
+        yield Finding("group", "warning", f"only {' and '.join(sorted(up))} are up: one more failure will stop writes",
+                      "run faunadb cluster add-node, then remove-node --dead for a node that will not come back")  # fmt: skip
     else:
-        yield Finding("group", "ok", f"'{group.primary}' leads in epoch {group.epoch}, {len(up)} nodes acknowledge")
+        yield Finding("group", "ok", f"'{group.primary}' is the primary in epoch {group.epoch}; {len(up)} voting nodes are up")
     if group.paused:
-        yield Finding("failover", "wrong", "there were too many in an hour: nobody takes over any more",
-                      "find the reason, then faunadb cluster resume")  # fmt: skip
+        yield Finding("failover", "wrong", "automatic failover is paused after too many failovers in an hour",
+                      "find the cause, then run faunadb cluster resume")  # fmt: skip
 
 
 def _follows(node: NodeStatus) -> Finding:
     if node.state != "up":
-        return Finding(node.name, "warning", f"it is {node.state}{node.problem and ': ' + node.problem}")
+        return Finding(node.name, "warning", f"the node is {node.state}{node.problem and ': ' + node.problem}")
     if node.role == "replica" and (node.lag_ms is None or node.lag_ms > _LAG_MS_MAX):
-        behind = "does not follow" if node.lag_ms is None else f"is {node.lag_ms / 1000:.0f} s behind"
-        return Finding(node.name, "warning", f"it {behind}: reads from it are old, and a failover to it takes longer")
+        behind = "is not replicating" if node.lag_ms is None else f"is {node.lag_ms / 1000:.0f} s behind"
+        return Finding(node.name, "warning", f"the replica {behind}: reads from it are stale, and a failover to it takes longer")
     return Finding(node.name, "ok", str(node.role))
 
 
@@ -134,8 +141,13 @@ def _certificate(check: str, certificates: Path) -> Finding:
 def _space(nodes: list[NodeStatus]) -> Finding:
     free = {node.name: node.free_bytes for node in nodes if node.free_bytes is not None}
     if not free:
-        return Finding("disk", "ok", "no node answers")
+        return Finding("disk", "ok", "no node responds")
     name = min(free, key=lambda each: free[each])
     if free[name] < FREE_MIN_BYTES:
-        return Finding("disk", "wrong", f"{name} has {shown_bytes(free[name])} free", "free some: a full one gives up")
-    return Finding("disk", "ok", f"{name} has the least, {shown_bytes(free[name])} free")
+        return Finding(
+            "disk",
+            "wrong",
+            f"{name} has {shown_bytes(free[name])} free",
+            "free some space: a node stops serving when its disk is full",
+        )
+    return Finding("disk", "ok", f"{name} has the least free space, {shown_bytes(free[name])}")

@@ -1,4 +1,4 @@
-"""The cluster that a command is about: one on this machine by --data, any other by --cluster and --certificates."""
+"""Selection of the cluster that a command acts on: a local one by --data, any other by --cluster and --certificates."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from fauna.errors import StartError
 def reached_cluster(args: argparse.Namespace) -> ClusterTarget:
     if args.cluster or args.certificates:
         if not (args.cluster and args.certificates):
-            raise StartError("--cluster and --certificates go together", "any node's certificates will do")
+            raise StartError("--cluster and --certificates must be given together", "any node's certificates will do")
         address = coordinator_address(args.cluster)
         return ClusterTarget(address, args.certificates, lambda: statuses(address, args.certificates))
     cluster = LocalCluster.load(args.data)
-    # Nodes come and go while somebody watches.
+    # Reload the cluster each time, because nodes may be added or removed while the status is displayed.
     return ClusterTarget(cluster.coordinator, cluster.certificates("query1"), lambda: node_statuses(LocalCluster.load(args.data)))

@@ -1,4 +1,4 @@
-"""The connection of a command that works on a directory as well as on a server."""
+"""Connection setup for commands that work on either a data directory or a server."""
 
 from __future__ import annotations
 
@@ -14,12 +14,15 @@ NO_SERVER = 2003
 
 
 def linked(args: argparse.Namespace, *, existing: bool = False) -> Link:
-    """Where the flags of `fauna.cli.sql.add_connection` lead; who names no server and has none is told of --path.
+    """Connect as the flags of `fauna.cli.sql.add_connection` specify; suggest --path if the default server is not running.
 
-    existing: a directory without a database is not made into one"""
+    With `existing`, refuse a directory that holds no database instead of creating one.
+    """
     try:
         return connector(args, ask=sys.stdin.isatty(), existing=existing)()
     except Error as problem:
         if problem.errno != NO_SERVER or args.host or args.uri:
             raise
-        raise StartError(f"there is no server on this machine: {problem.message}", "--path DIR needs none") from None
+        raise StartError(
+            f"there is no server on this machine: {problem.message}", "start one, or open a data directory with --path DIR"
+        ) from None

@@ -1,7 +1,7 @@
-"""Run the blog, shop and inventory scenarios and say what happened.
+"""Run the blog, shop and inventory scenarios and report the results.
 
-A fresh embedded server is started in a temporary directory and removed afterwards; with --uri the scenarios run on a
-server that is there already (they make the databases demo_blog, demo_shop and demo_inventory anew).
+By default they run on a fresh embedded server in a temporary directory, which is removed afterwards. With --uri they run on
+an existing server, where they drop and recreate the databases demo_blog, demo_shop and demo_inventory.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Any
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("scenario", nargs="*", metavar="SCENARIO", help="blog, shop, inventory or ledger [all of them]")
+    parser.add_argument("scenario", nargs="*", metavar="SCENARIO", help="blog, shop, inventory or ledger [all]")
     parser.add_argument("--uri", help="mysql://user:password@host:port of a running server")
     parser.add_argument("--json", action="store_true", help="print one JSON document instead")
 
@@ -26,7 +26,7 @@ def run(args: argparse.Namespace) -> int:
     known = [name for name, _, _ in SCENARIOS]
     unknown = sorted(set(args.scenario) - set(known))
     if unknown:
-        print(f"faunadb demo: there is no scenario '{unknown[0]}'; there are {', '.join(known)}", file=sys.stderr)
+        print(f"faunadb demo: there is no scenario '{unknown[0]}'; choose from {', '.join(known)}", file=sys.stderr)
         return 2
 
     say: Callable[[str], None] = (lambda line: None) if args.json else (lambda line: print(line, flush=True))
@@ -43,11 +43,11 @@ def run(args: argparse.Namespace) -> int:
 
 
 def summary(results: list[dict[str, Any]]) -> list[str]:
-    """What was found, for a reader."""
+    """Return the lines of a readable summary of the results."""
     lines = ["", "Summary"]
     for result in results:
         facts = {name: value for name, value in result.items() if name not in ("scenario", "checks", "seconds")}
-        lines.append(f"  {result['scenario']:<10} {result['checks']} checks held, {result['seconds']:.2f} s")
+        lines.append(f"  {result['scenario']:<10} {result['checks']} checks passed, {result['seconds']:.2f} s")
         lines += [f"  {'':<10} {name}: {value}" for name, value in facts.items()]
-    lines.append(f"All {sum(result['checks'] for result in results)} checks held.")
+    lines.append(f"All {sum(result['checks'] for result in results)} checks passed.")
     return lines

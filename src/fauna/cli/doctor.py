@@ -1,11 +1,11 @@
-"""Check this machine and a data directory, and say what to do about what is wrong.
+"""Check this machine and a data directory for problems, and suggest fixes.
 
-  faunadb doctor --data ./shop-data       before a first start, or after a start that failed
+  faunadb doctor --data ./shop-data       run before the first start, or after a failed start
 
-In an existing directory it also reads all keys: it reports duplicates in unique keys, rows without a parent, and copies of a
-BROADCAST table that differ.  A server may be running meanwhile.
+In an existing directory it also reads all keys, and reports duplicates in unique keys, rows without a parent, and copies of a
+BROADCAST table that differ. A server may be running meanwhile.
 
-It changes nothing, and takes the settings that `faunadb serve` would.  Exit code 0 when nothing is wrong, 1 when something is.
+It changes nothing, and accepts the same settings as `faunadb serve`. Exit code: 0 if nothing is wrong, 1 otherwise.
 """
 
 from __future__ import annotations
@@ -38,8 +38,8 @@ FREE_MIN_BYTES: Final = 1 << 30
 SYNC_SLOW_S: Final = 0.02
 SYNCS: Final = 20
 CERTIFICATE_DAYS_MIN: Final = 14
-DESCRIPTORS_OF_A_SNAPSHOT: Final = 2  # on each shard: a transaction that has read
-DESCRIPTORS_SPARE: Final = 200  # files, wal, sockets that are no clients
+DESCRIPTORS_OF_A_SNAPSHOT: Final = 2  # per shard, for a transaction that has read from it
+DESCRIPTORS_SPARE: Final = 200  # data files, WAL files and non-client sockets
 PACKAGES: Final = {"apsw": "apsw-sqlite3mc", "cryptography": "cryptography", "h11": "h11", "uvloop": "uvloop",
                    "pymysql": "PyMySQL", "prompt_toolkit": "prompt_toolkit"}  # fmt: skip
 KEY_FINDINGS: Final = {
@@ -63,17 +63,17 @@ KEY_FINDINGS: Final = {
         "look for rows without a parent with a LEFT JOIN",
     ),
     "weights": (
-        "collation", "warning", "{table} keeps the approximate weights of {key} that an earlier release gave it",
+        "collation", "warning", "{table} still uses the approximate weights of {key} from an earlier release",
         "for the exact ones, ALTER TABLE {table} CONVERT TO CHARACTER SET with COLLATE {key}, or export the database and "
         "import it into a new one",
     ),
 }  # fmt: skip
-"""For each kind of broken key: the check's name, its state, the detail and the advice."""
+"""The check's name, state, detail and advice for each kind of broken key."""
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One check: `state` is 'ok', 'warning' (it works, but) or 'wrong'.  `rows` names rows that are wrong."""
+    """The result of one check. `state` is 'ok', 'warning' or 'wrong'; `rows` identifies the offending rows."""
 
     check: str
     state: str
@@ -98,7 +98,7 @@ def run(args: argparse.Namespace) -> int:
 
 
 def show(findings: list[Finding], *, as_json: bool) -> int:
-    """Print them; returns the exit code."""
+    """Print the findings and return the exit code."""
     if as_json:
         print(json.dumps([asdict(finding) for finding in findings], indent=1))
     else:
@@ -112,7 +112,7 @@ def show(findings: list[Finding], *, as_json: bool) -> int:
 
 
 def examine(settings: Settings) -> Iterator[Finding]:
-    """Every check, in the order in which a start would meet them."""
+    """Run every check, in the order in which a starting server would meet the problems."""
     yield _python()
     yield from _packages()
     yield from _earlier_name()
@@ -152,7 +152,9 @@ def _keys(settings: Settings, *, quiet: bool) -> list[Finding]:
     except StartError as problem:
         return [Finding("keys", "warning", f"not checked: {problem.message}", problem.hint)]
     except CannotVerify as problem:
-        return [Finding("keys", "warning", f"not checked: {problem}", "`faunadb verify` says what is wrong with the files")]
+        return [
+            Finding("keys", "warning", f"not checked: {problem}", "run `faunadb verify` to find what is wrong with the files")
+        ]
     finally:
         progress.end()
     findings = []
@@ -161,11 +163,11 @@ def _keys(settings: Settings, *, quiet: bool) -> list[Finding]:
         more = f" (the first {len(each.rows)} are listed)" if each.count > len(each.rows) else ""
         words = {"table": each.table, "key": each.key, "count": each.count}
         findings.append(Finding(check, state, detail.format(**words) + more, advice.format(**words), rows=each.rows))
-    return findings or [Finding("keys", "ok", "unique keys, foreign keys and BROADCAST copies hold")]
+    return findings or [Finding("keys", "ok", "unique keys, foreign keys and BROADCAST copies are consistent")]
 
 
 def _python() -> Finding:
-    return Finding("Python", "ok", ".".join(map(str, sys.version_info[:3])))  # an older one could not have come this far
+    return Finding("Python", "ok", ".".join(map(str, sys.version_info[:3])))  # an unsupported version would have failed earlier
 
 
 def _packages() -> Iterator[Finding]:
@@ -179,21 +181,23 @@ def _packages() -> Iterator[Finding]:
 
 def _earlier_name() -> Iterator[Finding]:
     if legacy_package.installed_too():
-        yield Finding("package", "warning", "it is installed under its earlier name, faunadb, too", legacy_package.ADVICE)
+        yield Finding("package", "warning", "also installed under its former name, faunadb", legacy_package.ADVICE)
 
 
 def _engine() -> Finding:
     try:
         import apsw
     except ImportError:
-        return Finding("engine", "wrong", "SQLite is not there", "pip install apsw-sqlite3mc")
+        return Finding("engine", "wrong", "SQLite is not installed", "pip install apsw-sqlite3mc")
     from fauna.shard.sqlite import library
 
     version = apsw.sqlite_lib_version()
     threads = "THREADSAFE=1" in apsw.compile_options
     session = hasattr(apsw, "Session")
     if not (threads and session):
-        return Finding("engine", "wrong", f"SQLite {version} lacks threads or sessions", "pip install apsw-sqlite3mc")
+        return Finding(
+            "engine", "wrong", f"SQLite {version} was built without thread or session support", "pip install apsw-sqlite3mc"
+        )
     if problem := library.unusable(version) or library.unsound(version):
         return Finding("engine", "wrong", problem, library.ADVICE)
     return Finding("engine", "ok", f"SQLite {version}")
@@ -204,7 +208,7 @@ def _descriptors(settings: Settings) -> Finding:
     clients = settings.max_connections + settings.http * settings.http_connections_max
     requirement = clients + settings.max_connections * DESCRIPTORS_OF_A_SNAPSHOT * max(settings.shards, 1) + DESCRIPTORS_SPARE
     if soft < requirement and hard < requirement:
-        return Finding("open files", "warning", f"limit {hard}, the connections allowed may need {requirement}",
+        return Finding("open files", "warning", f"limit {hard}, but the allowed connections may need {requirement}",
                        f"ulimit -n {requirement}, or LimitNOFILE={requirement} in the service file")  # fmt: skip
     return Finding("open files", "ok", f"limit {soft} (may be raised to {hard})")
 
@@ -217,13 +221,13 @@ def _port(name: str, host: str, port: int) -> Finding:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             probe.bind((host, port))
     except OSError as problem:
-        advice = f"a server may be running; else choose another with --{name}"
+        advice = f"a server may be running already; otherwise choose another port with --{name}"
         return Finding(name, "warning", f"{where}: {problem.strerror}", advice)
     return Finding(name, "ok", f"{where} is free")
 
 
 def _existing(data: Path) -> Path:
-    """The directory itself or the nearest one above it that is there."""
+    """Return the directory if it exists, otherwise its nearest existing ancestor."""
     path = data.absolute()
     while not path.exists():
         path = path.parent
@@ -240,19 +244,21 @@ def _directory(data: Path) -> Finding:
         must_be_free(data)
     except StartError as problem:
         return Finding("data directory", "wrong", problem.message, problem.hint)
-    return Finding("data directory", "ok", f"{data}" + ("" if path == data.absolute() else " (not there yet; it can be made)"))
+    return Finding(
+        "data directory", "ok", f"{data}" + ("" if path == data.absolute() else " (does not exist yet; it can be created)")
+    )
 
 
 def _space(data: Path) -> Finding:
     free = shutil.disk_usage(_existing(data)).free
     detail = f"{free / (1 << 30):.1f} GiB free"
     if free < FREE_MIN_BYTES:
-        return Finding("disk space", "warning", detail, "a full disk makes commits fail (error 1021); reads go on")
+        return Finding("disk space", "warning", detail, "a full disk makes commits fail (error 1021); reads keep working")
     return Finding("disk space", "ok", detail)
 
 
 def _sync(data: Path) -> Finding:
-    """How long one small durable write takes: what each commit waits for."""
+    """Measure the latency of one small durable write, which every commit waits for."""
     took: list[float] = []
     with contextlib.ExitStack() as stack:
         try:
@@ -268,14 +274,14 @@ def _sync(data: Path) -> Finding:
     median = sorted(took)[len(took) // 2]
     detail = f"{median * 1000:.2f} ms (median of {SYNCS})"
     if median > SYNC_SLOW_S:
-        advice = "commits of one client cannot be faster than this; concurrent ones share it"
+        advice = "each commit takes at least this long; concurrent commits share one write"
         return Finding("durable write", "warning", detail, advice)
     return Finding("durable write", "ok", detail)
 
 
 def _certificate(settings: Settings) -> Finding:
     if not settings.tls_cert:
-        return Finding("TLS", "ok", "a self-signed certificate is made at the first start")
+        return Finding("TLS", "ok", "a self-signed certificate is generated at the first start")
     import datetime
 
     try:
@@ -283,7 +289,7 @@ def _certificate(settings: Settings) -> Finding:
 
         certificate = x509.load_pem_x509_certificate(Path(settings.tls_cert).read_bytes())
     except (OSError, ValueError, ImportError) as problem:
-        return Finding("TLS", "wrong", f"{settings.tls_cert}: {problem}", "give a certificate in PEM form")
+        return Finding("TLS", "wrong", f"{settings.tls_cert}: {problem}", "give a certificate in PEM format")
     left = (certificate.not_valid_after_utc - datetime.datetime.now(datetime.UTC)).days
     if left < 0:
         return Finding("TLS", "wrong", f"{settings.tls_cert} expired {-left} days ago", "renew it")

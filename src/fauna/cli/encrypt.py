@@ -1,10 +1,10 @@
-"""Encrypt a data directory that is not, or decrypt it; no server has it open.
+"""Encrypt or decrypt a data directory that no server has open.
 
   faunadb encrypt --data ./shop-data --encrypt-key-file /safe/shop.key
-  faunadb encrypt --data ./shop-data --encrypt-key-file /safe/shop.key --remove      all files are as without encryption again
+  faunadb encrypt --data ./shop-data --encrypt-key-file /safe/shop.key --remove      decrypt all files
 
-All files are written anew beside those that are there, and take their place at the end.  Whatever happens before that, the
-directory opens as before: run it again.  With another key: faunadb rekey.
+All files are rewritten next to the originals and replace them at the end. If the command is interrupted before that, the
+directory is unchanged: run it again. To change the key, use faunadb rekey.
 """
 
 from __future__ import annotations
@@ -21,8 +21,8 @@ from fauna.settings import with_key
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--data", "--path", metavar="DIRECTORY", type=Path, required=True, help="where the database files are")
-    parser.add_argument("--remove", action="store_true", help="decrypt it")
+    parser.add_argument("--data", "--path", metavar="DIRECTORY", type=Path, required=True, help="the data directory")
+    parser.add_argument("--remove", action="store_true", help="decrypt the directory")
     add_key(parser)
 
 
@@ -31,14 +31,14 @@ def run(args: argparse.Namespace) -> int:
     if not key:
         raise StartError("no key was given", "--encrypt-key-file FILE, --encrypt-key-command COMMAND or FAUNADB_ENCRYPT_KEY")
     if args.remove:
-        return change(args.data, key, NO_KEY, "is not encrypted any more")
+        return change(args.data, key, NO_KEY, "is no longer encrypted")
     if (args.data / FILE).exists():
-        raise StartError(f"'{args.data}' is encrypted already", "faunadb rekey gives it another key, --remove decrypts it")
+        raise StartError(f"'{args.data}' is encrypted already", "use faunadb rekey to change its key, or --remove to decrypt it")
     return change(args.data, NO_KEY, key, "is encrypted")
 
 
 def change(data: Path, now: KeySource, new: KeySource, outcome: str) -> int:
-    """Write all files anew, and say so."""
+    """Rewrite all files with the new key and print the outcome."""
     from fauna.backup.rekeying import rekey
 
     progress = Progress("encryption")
@@ -46,5 +46,5 @@ def change(data: Path, now: KeySource, new: KeySource, outcome: str) -> int:
         files = rekey(data, now, new, lambda done, what: progress(done, f"writing {what}"))
     finally:
         progress.end()
-    print(f"{data} {outcome}: {files} files were written anew")
+    print(f"{data} {outcome}: {files} files were rewritten")
     return 0

@@ -1,12 +1,12 @@
-"""Take data out: tables as CSV, JSON or a workbook, a database as SQL statements or an SQLite file.
+"""Export tables as CSV, JSON or an Excel workbook, or a database as SQL statements or an SQLite file.
 
-  faunadb export --path ./shop-data -D shop orders -o orders.csv       a table; the file's name tells the form
-  faunadb export -u root -D shop --query "SELECT …" --format jsonl     an answer, to standard output
-  faunadb export -u root -D shop -o shop.sql.gz                        all of a database, as of one moment
-  faunadb export -u root -D shop -o shop-csv/                          a directory: a CSV file for each table, and schema.sql
+  faunadb export --path ./shop-data -D shop orders -o orders.csv       a table; the file name selects the format
+  faunadb export -u root -D shop --query "SELECT …" --format jsonl     a query result, to standard output
+  faunadb export -u root -D shop -o shop.sql.gz                        a consistent snapshot of a whole database
+  faunadb export -u root -D shop -o shop-csv/                          a directory with a CSV file per table and schema.sql
 
-`faunadb import` brings each of them back equal.  In CSV, a text that a spreadsheet would run as a formula has an apostrophe
-before it, which the import takes off; --formulas leaves such texts as they are.
+`faunadb import` reads each format back without loss. In CSV, text that a spreadsheet would run as a formula is prefixed with
+an apostrophe, which the import removes; --formulas turns this off.
 """
 
 from __future__ import annotations
@@ -40,15 +40,17 @@ _DELIMITERS: Final = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";", 
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("tables", nargs="*", metavar="TABLE", help="tables [all of the database]")
-    parser.add_argument("--query", metavar="SQL", help="the rows of this SELECT, instead of a table's")
-    parser.add_argument("-o", "--output", metavar="FILE", help="where to; NAME/ is a directory [standard output]")
-    parser.add_argument("--format", choices=_CHOICES, help="[by the file's name, else csv, or sql for all]")
-    parser.add_argument("--replace", action="store_true", help="write over a file that is there")
-    parser.add_argument("--delimiter", metavar="CHAR", help="what stands between cells: , ; | or tab")
-    parser.add_argument("--bom", action="store_true", help="begin with a byte-order mark, by which Excel knows UTF-8")
-    parser.add_argument("--formulas", action="store_true", help="leave texts as they are that a spreadsheet runs as formulas")
-    parser.add_argument("--json", action="store_true", help="print what was done as one JSON document")
+    parser.add_argument("tables", nargs="*", metavar="TABLE", help="tables to export [all tables of the database]")
+    parser.add_argument("--query", metavar="SQL", help="export the result of this SELECT instead of a table")
+    parser.add_argument("-o", "--output", metavar="FILE", help="output file, or NAME/ for a directory [standard output]")
+    parser.add_argument(
+        "--format", choices=_CHOICES, help="output format [from the file name; otherwise csv, or sql for a whole database]"
+    )
+    parser.add_argument("--replace", action="store_true", help="overwrite an existing file")
+    parser.add_argument("--delimiter", metavar="CHAR", help="field separator: , ; | or tab")
+    parser.add_argument("--bom", action="store_true", help="write a byte-order mark, so that Excel recognizes UTF-8")
+    parser.add_argument("--formulas", action="store_true", help="do not escape text that a spreadsheet would run as a formula")
+    parser.add_argument("--json", action="store_true", help="print a summary as one JSON document")
     add_connection(parser)
 
 
@@ -59,7 +61,7 @@ def run(args: argparse.Namespace) -> int:
     with closing(linked(args, existing=True)) as link:
         database = args.database or next(iter(link.run("SELECT DATABASE()").rows))[0]
         if database is None:
-            raise StartError("which database? -D NAME tells")
+            raise StartError("no database selected; give one with -D NAME")
         refuse_masks(link)
         source = Snapshot(link, str(database))
         total = max(sum(size for size, _ in source.sizes().values()), 1)
@@ -88,14 +90,16 @@ def _form(args: argparse.Namespace) -> str:
         endings = [ending.lower() for ending in Path(args.output).suffixes if ending.lower() not in _PACKED]
         form = _FORMS.get(endings[-1] if endings else "")
         if form is None:
-            raise StartError(f"--format tells what {args.output} is to be: {', '.join(_CHOICES)}")
+            raise StartError(
+                f"cannot tell the format of {args.output} from its name; give --format with one of: {', '.join(_CHOICES)}"
+            )
     form = form or ("csv" if one or into_directory else "sql")
     if form == "sqlite" and (one or args.tables or not args.output or into_directory):
-        raise StartError("an SQLite file is of all of a database, and needs -o FILE")
+        raise StartError("an SQLite export covers a whole database and needs -o FILE")
     if form == "xlsx" and (not args.output or into_directory or args.output.lower().endswith(_PACKED)):
-        raise StartError("a workbook is one file, which is compressed already: -o NAME.xlsx")
+        raise StartError("a workbook must be a single file without further compression: use -o NAME.xlsx")
     if form == "sql" and (args.query is not None or into_directory):
-        raise StartError("SQL statements are of tables, and go into one file")
+        raise StartError("the sql format writes tables to a single file; it cannot be used with --query or a directory")
     if form in _TEXT and not one and not into_directory:
         raise StartError("several tables need a directory: -o NAME/")
     return form
@@ -104,13 +108,13 @@ def _form(args: argparse.Namespace) -> str:
 def _text_form(form: str, args: argparse.Namespace) -> tables.Form:
     delimiter = _DELIMITERS.get(args.delimiter, args.delimiter) or ("\t" if form == "tsv" else ",")
     if len(delimiter) != 1 or delimiter in '"\r\n':
-        raise StartError(f"--delimiter is one character, not {args.delimiter!r}")
+        raise StartError(f"--delimiter must be one character, not {args.delimiter!r}")
     encoding = "utf-8-sig" if args.bom else "utf-8"
     return tables.Form(form, delimited.Form(delimiter, args.formulas), encoding, args.replace)
 
 
 def _export(source: Snapshot, form: str, args: argparse.Namespace, told: tables.Told) -> list[str]:
-    """Write it; returns what does not go into this form."""
+    """Write the export and return the objects that this format cannot represent."""
     path = Path(args.output) if args.output else None
     if form == "sqlite" and path is not None:
         with complete(path, replace=args.replace) as partial:
@@ -132,7 +136,7 @@ def _export(source: Snapshot, form: str, args: argparse.Namespace, told: tables.
 
 
 def _tell(args: argparse.Namespace, database: str, counts: dict[str, int], left_out: list[str]) -> None:
-    """On standard error where standard output has the data."""
+    """Print the summary, on standard error if the data went to standard output."""
     stream = sys.stdout if args.output else sys.stderr
     if args.json:
         found = {"database": database, "output": args.output, "rows": counts, "left_out": left_out}

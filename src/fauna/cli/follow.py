@@ -1,12 +1,12 @@
-"""Follow another server: copy what it has, apply each further block, and serve reads of it.
+"""Run a follower: a read-only server that copies another server's data and then applies each new block.
 
   faunadb follow mysql://root:secret@10.0.0.5:3306 --data ./copy --port 3307
   faunadb follow "mysql://root@db.example.com?tls=verify&tls_ca=ca.pem" --data ./copy
 
-It goes on where it was after a restart, and comes back when the source has been away.  Clients log in with the source's accounts;
-what writes is error 1290.  The password is taken from FAUNADB_PASSWORD when the URI has none.
+A follower resumes after a restart, and reconnects after an outage of the source. Clients log in with the source's accounts;
+writes fail with error 1290. If the URI has no password, FAUNADB_PASSWORD is used.
 
-To make the copy a database of its own, for good: faunadb serve --promote --data ./copy
+To turn the copy permanently into an independent database: faunadb serve --promote --data ./copy
 """
 
 from __future__ import annotations
@@ -23,7 +23,9 @@ _OF_THE_SOURCE = frozenset({"shards", "chain"})
 
 def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
-        "source", help="mysql://user:password@host:port of the server to follow; options as the SDK's: ?tls=verify&tls_ca=FILE"
+        "source",
+        help="mysql://user:password@host:port of the server to follow; accepts the SDK's options, such as "
+        "?tls=verify&tls_ca=FILE",
     )
     parser.add_argument("--config", type=Path, metavar="FILE", help="settings file (default: faunadb.toml if it exists)")
     for setting in SETTINGS:

@@ -1,6 +1,6 @@
-"""Show the versions of a row, newest first: what it was, from when to when, and who made it so.
+"""Show the versions of a row, newest first, with their values, period of validity and author.
 
-faunadb history shop.orders 42                     by its primary key
+faunadb history shop.orders 42                     select the row by its primary key
 faunadb history -D shop order_lines 42 3           a primary key of two columns
 """
 
@@ -21,8 +21,8 @@ from fauna.printable import printable_json
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     parser.add_argument("--json", action="store_true", help="print one JSON document")
-    parser.add_argument("table", help="the table, as database.table or, with --database, table")
-    parser.add_argument("key", nargs="+", metavar="KEY", help="the values of its primary key, in its order")
+    parser.add_argument("table", help="DATABASE.TABLE, or TABLE with --database")
+    parser.add_argument("key", nargs="+", metavar="KEY", help="the row's primary key values, in key order")
 
 
 def run(args: argparse.Namespace) -> int:
@@ -43,7 +43,7 @@ def run(args: argparse.Namespace) -> int:
 
 
 def _plain(value: Any) -> Any:
-    """A value that JSON has no form for, as text."""
+    """Convert a value that JSON cannot represent to text."""
     if isinstance(value, (bytes, bytearray)):
         return value.hex()
     if isinstance(value, (datetime.date, datetime.timedelta, decimal.Decimal)):

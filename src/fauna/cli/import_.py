@@ -1,12 +1,13 @@
-"""Bring data in, into a directory or a server: a table of text, a dump, an SQLite file, or a database of another server.
+"""Import a CSV or JSON file, a workbook, a SQL dump, an SQLite file or another server's database.
 
   faunadb import people.csv --path ./shop-data --into shop.people
   faunadb import dump.sql.gz -h 127.0.0.1 -u root --into shop
   faunadb import app.sqlite --path ./shop-data --into shop
   faunadb import mysql://reader:secret@old-host/shop --path ./shop-data
 
-What is recognised (character set, delimiter, types) is told; what can be read in two ways stops, and names the option that
-decides.  All of a file is imported, or nothing.  A password is taken from FAUNADB_PASSWORD, or asked for.
+The target is a data directory or a server. The character set, delimiter and column types are detected and reported. If the
+input is ambiguous, the import stops and names the option that resolves it. A file is imported completely or not at all. The
+password is taken from FAUNADB_PASSWORD, or prompted for.
 """
 
 from __future__ import annotations
@@ -51,39 +52,41 @@ _DELIMITERS: Final = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";", 
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("source", help="a file, also one that is packed (.gz, .zst, .zip …); '-': standard input; or "
+    parser.add_argument("source", help="a file, which may be compressed (.gz, .zst, .zip …); '-' for standard input; or "
                         "mysql://user:password@host/database")  # fmt: skip
     parser.add_argument("--into", metavar="DB.TABLE",
-                        help="the table [the file's name, in the database of -D or main]; for a dump the database")  # fmt: skip
-    parser.add_argument("--add", action="store_true", help="add to a table that has rows, or to a database that has tables")
-    parser.add_argument("--skip-bad", action="store_true", help="leave out what cannot be read, instead of stopping")
+                        help="target table, or database for a dump [the file's name, in the -D database or main]")  # fmt: skip
+    parser.add_argument("--add", action="store_true", help="allow importing into a table or database that is not empty")
+    parser.add_argument("--skip-bad", action="store_true", help="skip input that cannot be read, instead of stopping")
     parser.add_argument("--primary-key", metavar="COLUMNS", default="",
-                        help="the key of a new table: columns with commas between them; NAME=auto adds a column")  # fmt: skip
+                        help="primary key of a new table, as comma-separated columns; NAME=auto adds a column")  # fmt: skip
     parser.add_argument("--round", action="store_true",
-                        help="let an existing table's columns round or cut values, instead of stopping")  # fmt: skip
-    text = parser.add_argument_group("how a table of text is written (recognised where it is not given)")
-    text.add_argument("--encoding", metavar="NAME", help="its character set: utf-8, cp1252, gb18030 …")
-    text.add_argument("--delimiter", metavar="CHAR", help="what stands between cells: , ; | or tab")
-    text.add_argument("--header", action=argparse.BooleanOptionalAction, help="whether the columns' names stand above them")
-    text.add_argument("--header-line", metavar="N", type=int, help="the line with the columns' names")
-    text.add_argument("--no-quotes", action="store_true", help="quotes are ordinary characters, as in many TSV files")
+                        help="round or truncate values to fit an existing table's columns, instead of stopping")  # fmt: skip
+    text = parser.add_argument_group("input format (detected unless given)")
+    text.add_argument("--encoding", metavar="NAME", help="character set: utf-8, cp1252, gb18030 …")
+    text.add_argument("--delimiter", metavar="CHAR", help="field separator: , ; | or tab")
+    text.add_argument(
+        "--header", action=argparse.BooleanOptionalAction, help="whether the file has a header row with column names"
+    )
+    text.add_argument("--header-line", metavar="N", type=int, help="line number of the header row")
+    text.add_argument("--no-quotes", action="store_true", help="treat quotes as ordinary characters, as in many TSV files")
     text.add_argument("--backslashes", choices=BACKSLASHES,
-                      help="plain characters; escapes, as in MySQL's files; or kept, as in PHP's")  # fmt: skip
+                      help="plain: ordinary characters; escape: as MySQL writes them; keep: as PHP does")  # fmt: skip
     text.add_argument("--decimal", metavar="MARK", type=_choice(".", ","), action="append", default=[],
-                      help="the decimal mark, . or , (COLUMN=MARK for one column; may be given again)")  # fmt: skip
+                      help="decimal mark, . or , (COLUMN=MARK for one column; repeatable)")  # fmt: skip
     text.add_argument("--dates", metavar="ORDER", type=_choice(*ORDERS), action="append", default=[],
-                      help="the order in 01/02/2024: dmy, mdy or ymd (COLUMN=ORDER for one column)")  # fmt: skip
+                      help="field order in dates such as 01/02/2024: dmy, mdy or ymd (COLUMN=ORDER for one column)")  # fmt: skip
     text.add_argument("--first-year", metavar="YEAR", type=int, default=FIRST_YEAR,
-                      help=f"years of two digits fall in the hundred years from this one on [{FIRST_YEAR}]")  # fmt: skip
+                      help=f"first year of the 100-year range for two-digit years [{FIRST_YEAR}]")  # fmt: skip
     text.add_argument("--type", metavar="COLUMN=TYPE", action="append", default=[],
-                      help="text, number, date, time, boolean, a type of MySQL's, or skip (may be given again)")  # fmt: skip
-    text.add_argument("--sheet", metavar="NAME", help="of a workbook [the first visible one with a table]")
+                      help="column type: text, number, date, time, boolean, a MySQL type, or skip (repeatable)")  # fmt: skip
+    text.add_argument("--sheet", metavar="NAME", help="workbook sheet to import [the first visible sheet with a table]")
     text.add_argument("--rows", metavar="MEMBER", help="the member of a JSON object that holds the rows; . for the object itself")
-    text.add_argument("--skip-lines", metavar="N,N-N", default="", help="leave these lines out")
-    text.add_argument("--sums", action="store_true", default=None, help="rows of sums or units are rows like others")
+    text.add_argument("--skip-lines", metavar="N,N-N", default="", help="skip these lines")
+    text.add_argument("--sums", action="store_true", default=None, help="import rows of totals or units as ordinary rows")
     text.add_argument("--formulas", action="store_true",
-                      help="an apostrophe before what a spreadsheet takes for a formula belongs to the text")  # fmt: skip
-    parser.add_argument("--json", action="store_true", help="print what was done as one JSON document")
+                      help="keep an apostrophe that precedes text resembling a spreadsheet formula")  # fmt: skip
+    parser.add_argument("--json", action="store_true", help="print a summary as one JSON document")
     add_connection(parser)
 
 
@@ -101,8 +104,8 @@ def _choice(*choices: str) -> Callable[[str], tuple[str, str]]:
 
 def run(args: argparse.Namespace) -> int:
     if isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(errors="backslashreplace")  # names that a terminal in ASCII cannot show
-    args.in_database, args.database = args.database, None  # which need not be there yet
+        sys.stdout.reconfigure(errors="backslashreplace")  # for names that an ASCII terminal cannot show
+    args.in_database, args.database = args.database, None  # the database may not exist yet
     progress = Progress("import", quiet=args.json)
     bring = _server if _SERVER.match(args.source) else _file
     try:
@@ -119,7 +122,9 @@ def run(args: argparse.Namespace) -> int:
 
 @contextmanager
 def _stopping_between_steps(progress: Progress) -> Iterator[Told]:
-    """Ctrl-C and SIGTERM wait for the end of a statement, so that what was done can be taken back; a second one does not."""
+    """Defer Ctrl-C and SIGTERM until the current statement ends, so that the import can be undone. A second signal acts at
+    once.
+    """
     asked = False
 
     def ask(number: int, frame: object) -> None:
@@ -127,7 +132,7 @@ def _stopping_between_steps(progress: Progress) -> Iterator[Told]:
         if asked:
             raise KeyboardInterrupt
         asked = True
-        print("stopping; what was imported is taken back", file=sys.stderr)
+        print("stopping and undoing the import", file=sys.stderr)
 
     def told(done: float, what: str) -> None:
         if asked:
@@ -150,7 +155,7 @@ def _server(args: argparse.Namespace, progress: Told) -> Report:
     database = options_of(args.source).get("database")
     shown = re.sub(r"//[^/]*@", "//", args.source.partition("?")[0])
     if not database:
-        raise StartError(f"which database? {shown.rstrip('/')}/NAME tells")
+        raise StartError(f"the source URI names no database; use {shown.rstrip('/')}/NAME")
     with closing(_connected(args.source)) as source, closing(linked(args)) as link:
         into = _into_database(args) or database
         refuse_masks(source)
@@ -169,7 +174,7 @@ def _warn(hidden: str) -> None:
 
 
 def _connected(uri: str) -> Link:
-    """To the old server, whose password is asked for when the URI has none and it wants one."""
+    """Connect to the source server, prompting for a password if one is required and the URI has none."""
     try:
         return open_link(uri, None, {}, None, None, {})
     except Error as problem:
@@ -201,9 +206,9 @@ def _file(args: argparse.Namespace, progress: Told) -> Report:
 def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress: Told) -> Report:
     marks, orders = dict(args.decimal), dict(args.dates)
     if not 1000 <= args.first_year <= 9900:
-        raise StartError(f"--first-year is a year of four digits, not {args.first_year}")
+        raise StartError(f"--first-year must be a four-digit year, not {args.first_year}")
     if args.header_line is not None and args.header_line < 1:
-        raise StartError("--header-line counts from 1; --no-header says that there is no header")
+        raise StartError("--header-line counts from 1; use --no-header if there is no header")
     options = TableOptions(
         args.encoding, _DELIMITERS.get(args.delimiter, args.delimiter), args.header_line or args.header,
         Conventions(marks.pop("", None), orders.pop("", None), marks, orders, args.first_year),
@@ -229,7 +234,7 @@ _CALLS: Final = {"table": _table, "dump": _dump, "sqlite": _sqlite}
 
 @contextmanager
 def _kept(source: str) -> Iterator[Path]:
-    """Standard input is kept, since it is read more than once."""
+    """Yield the path of the source. Standard input is copied to a temporary file, because it is read more than once."""
     if source != "-":
         yield Path(source)
         return
@@ -245,11 +250,11 @@ def _into_database(args: argparse.Namespace) -> str | None:
 
 
 def _into_table(args: argparse.Namespace) -> tuple[str | None, str]:
-    """The database, None for the connection's, and the table."""
+    """Return the target database (None for the connection's default) and table."""
     database, _, table = (args.into or "").rpartition(".")
     if not table:
         if args.source == "-":
-            raise StartError("--into DB.TABLE tells where standard input goes")
+            raise StartError("importing from standard input needs --into DB.TABLE")
         table = _named_after(args.source)
     return database or args.in_database, table
 
@@ -261,19 +266,19 @@ def _named_after(source: str) -> str:
 def _type(given: str) -> tuple[str, str]:
     name, sign, sql_type = given.rpartition("=")
     if not sign or not name or not sql_type:
-        raise StartError(f"--type is COLUMN=TYPE, not {given!r}")
+        raise StartError(f"--type must be COLUMN=TYPE, not {given!r}")
     return name.strip(), sql_type.strip()
 
 
 def _lines(given: str) -> frozenset[int]:
     if not re.fullmatch(r"(?:\d+(?:-\d+)?(?:,|$))*", given):
-        raise StartError(f"--skip-lines is numbers and ranges, such as 3,7-9, not {given!r}")
+        raise StartError(f"--skip-lines must be numbers and ranges, such as 3,7-9, not {given!r}")
     ranges = [[int(number) for number in part.split("-")] for part in given.split(",") if part]
     return frozenset(line for each in ranges for line in range(each[0], each[-1] + 1))
 
 
 def _tell(report: Report) -> None:
-    """What was done on standard output, what to look at on standard error."""
+    """Print the summary on standard output, and the notes and omissions on standard error."""
     recognised = ", ".join(f"{what} {found}" for what, found in report.recognised.items())
     print(printable(f"{report.source}: {recognised or report.form}"))
     for table in report.tables:

@@ -1,16 +1,19 @@
-"""This package was called `faunadb` before it was `faunasql`.  Who has both loses the files of one with the other."""
+"""Detection of an installation under the former package name.
+
+The package was called `faunadb` before `faunasql`. If both are installed, uninstalling one removes the other's files.
+"""
 
 from __future__ import annotations
 
 from pathlib import Path
 from typing import Final
 
-ADVICE: Final = "pip uninstall faunadb, then install this package again; on PyPI that name is another company's"
+ADVICE: Final = "run pip uninstall faunadb, then install this package again; on PyPI that name belongs to another company"
 
 
 def installed_too() -> bool:
-    """Whether this package, and not the other company's, is installed as `faunadb`."""
-    import sysconfig  # 5 ms, which `faunadb` spends on a terminal alone
+    """Return whether this package, and not the other company's, is installed as `faunadb`."""
+    import sysconfig  # takes 5 ms, so `faunadb` checks only on a terminal
 
     return found_in(Path(sysconfig.get_path("purelib"))) or found_in(Path(__file__).resolve().parents[2])
 

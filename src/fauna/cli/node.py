@@ -1,10 +1,10 @@
-"""Run a data node of a cluster: a MariaDB server, and the agent that keeps it, until SIGTERM or SIGINT.
+"""Run a data node of a cluster (a MariaDB server and the agent that manages it) until SIGTERM or SIGINT.
 
   faunadb node --name a --data ./a --cluster etcd://10.0.0.1:2379/shop --certificates ./certificates/a --host 10.0.0.11
 
-The first node of a cluster makes its group, each further one copies the server of the primary and joins.  Query nodes
-come in at --port; --server-port is for the other nodes' servers.  Settings of the server's own, its memory first of all,
-stand in mariadb.cnf in the data directory; what would endanger data is refused there by name.
+The first node bootstraps the replica group; each further node clones the primary and joins. Query nodes connect to --port,
+and the other nodes' MariaDB servers to --server-port. Put MariaDB settings, such as its memory size, in mariadb.cnf in the
+data directory. A setting that would endanger data is refused with an error that names it.
 """
 
 from __future__ import annotations
@@ -22,30 +22,36 @@ _PORT: Final = 4306
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--name", required=True, help="of this node; no two of a cluster have the same one")
-    parser.add_argument("--data", required=True, type=Path, metavar="DIRECTORY", help="of this node alone")
+    parser.add_argument("--name", required=True, help="node name, unique within the cluster")
+    parser.add_argument("--data", required=True, type=Path, metavar="DIRECTORY", help="this node's own data directory")
     parser.add_argument("--cluster", required=True, metavar="URI", help="zookeeper://host:port,…/name or etcd://host:port,…/name")
     parser.add_argument(
         "--certificates",
         required=True,
         type=Path,
         metavar="DIRECTORY",
-        help="with ca.pem of the cluster, and cert.pem and key.pem",
+        help="directory with the cluster's ca.pem and this node's cert.pem and key.pem",
     )
     parser.add_argument(
-        "--host", default="127.0.0.1", metavar="ADDRESS", help="by which the other nodes reach this one [127.0.0.1]"
+        "--host", default="127.0.0.1", metavar="ADDRESS", help="address at which the other nodes reach this one [127.0.0.1]"
     )
-    parser.add_argument("--port", type=int, default=_PORT, help=f"for query nodes and other agents [{_PORT}]")
-    parser.add_argument("--server-port", type=int, metavar="PORT", help="for other nodes' servers [the one after --port]")
+    parser.add_argument("--port", type=int, default=_PORT, help=f"port for query nodes and other agents [{_PORT}]")
+    parser.add_argument("--server-port", type=int, metavar="PORT", help="port for the other nodes' MariaDB servers [--port + 1]")
     parser.add_argument(
         "--failovers-max",
         type=int,
         default=10,
         metavar="N",
-        help="in an hour; then nobody takes over until faunadb cluster resume [10]",
+        help="failovers allowed per hour; after that, failover pauses until `faunadb cluster resume` [10]",
     )
-    parser.add_argument("--found", action="store_true", help="the coordinator has lost its data: make the group of this node's")
-    parser.add_argument("--reader", action="store_true", help="answers reads only: it neither acknowledges commits nor leads")
+    parser.add_argument(
+        "--found", action="store_true", help="bootstrap the group from this node after the coordinator lost its data"
+    )
+    parser.add_argument(
+        "--reader",
+        action="store_true",
+        help="run a non-voting replica: it serves reads, but never acknowledges commits or becomes primary",
+    )
 
 
 def run(args: argparse.Namespace) -> int:

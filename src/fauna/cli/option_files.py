@@ -1,4 +1,4 @@
-"""The option files of MySQL's clients, in which scripts keep a user and his password."""
+"""MySQL client option files, in which scripts store a user name and password."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.errors import StartError
 
-# The sections that the mariadb client reads, the later ones winning, and which of our arguments their options are.
+# The sections that the mariadb client reads (later ones take precedence), and the mapping of their options to our arguments.
 SECTIONS: Final = ("client", "client-server", "client-mariadb", "mysql", "mariadb-client")
 _ARGUMENTS: Final = {
     "host": "host", "port": "port", "user": "user", "password": "password", "database": "database",
@@ -17,7 +17,7 @@ _ARGUMENTS: Final = {
 
 
 def take_options(args: argparse.Namespace, file: str) -> None:
-    """What the command line leaves open is as `file` says."""
+    """Fill in from `file` the options that the command line did not set."""
     parser = configparser.RawConfigParser(allow_no_value=True, strict=False, comment_prefixes=("#", ";", "!"))
     try:
         with open(file, encoding="utf-8") as opened:
@@ -25,7 +25,7 @@ def take_options(args: argparse.Namespace, file: str) -> None:
     except OSError as problem:
         raise StartError(f"cannot read '{file}': {problem.strerror}") from None
     except (configparser.Error, UnicodeDecodeError) as problem:
-        raise StartError(f"'{file}' is no option file: {str(problem).splitlines()[0]}") from None
+        raise StartError(f"'{file}' is not a valid option file: {str(problem).splitlines()[0]}") from None
     for section in filter(parser.has_section, reversed(SECTIONS)):
         for name, value in parser.items(section):
             argument = _ARGUMENTS.get(name.replace("_", "-"))
@@ -39,5 +39,5 @@ def _value(argument: str, text: str, file: str) -> str | int:
     if argument != "port":
         return text
     if not text.isdecimal():
-        raise StartError(f"'{file}': the port is a number, not {text!r}")
+        raise StartError(f"'{file}': the port must be a number, not {text!r}")
     return int(text)

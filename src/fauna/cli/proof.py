@@ -1,13 +1,13 @@
-"""Prove that a block, or a change in it, is in the history; or check a proof, without any server.
+"""Create a proof that a block or a change is in the history, or verify a proof without a server.
 
   faunadb checkpoint --out checkpoint.json
   faunadb proof 17 --change 0 --checkpoint checkpoint.json --out proof.json
   faunadb proof verify proof.json checkpoint.json --public-key key.pem
 
-  faunadb proof consistency checkpoint.json --out since.json      that nothing was rewritten since a checkpoint
-  faunadb proof verify since.json checkpoint.json                 prints the later checkpoint
+  faunadb proof consistency checkpoint.json --out since.json      prove that nothing was rewritten since a checkpoint
+  faunadb proof verify since.json checkpoint.json                 verify that proof and print the later checkpoint
 
-Blocks count from 1, changes of a block from 0.  Exit code of verify: 0 when it holds, 1 when it does not.
+Blocks count from 1, and the changes in a block from 0. Exit code of verify: 0 if the proof is valid, 1 if not.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ from fauna.cli.sql import add_connection, connector
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     add_out(parser)
-    parser.add_argument("--shard", type=int, help="of the block [0]")
-    parser.add_argument("--change", type=int, metavar="N", help="prove change N of the block too, from 0")
-    parser.add_argument("--checkpoint", metavar="FILE", help="the checkpoint that it is for [the latest one that has the block]")
-    parser.add_argument("--public-key", metavar="KEY", help="verify: whose checkpoints are trusted; a PEM file or 64 digits")
+    parser.add_argument("--shard", type=int, help="shard that holds the block [0]")
+    parser.add_argument("--change", type=int, metavar="N", help="also prove change N of the block, counting from 0")
+    parser.add_argument("--checkpoint", metavar="FILE", help="checkpoint to prove against [the latest one that covers the block]")
+    parser.add_argument("--public-key", metavar="KEY", help="verify: trusted public key, as a PEM file or 64 hex digits")
     parser.add_argument("--json", action="store_true", help="verify: print one JSON document")
     parser.add_argument("what", help="a block's height, verify or consistency")
     parser.add_argument("files", nargs="*", help="verify: the proof and the checkpoint; consistency: the checkpoint")
@@ -99,5 +99,5 @@ def given_key(given: str) -> str:
 
 
 def _shown(row: tuple[Any, ...] | None) -> list[Any] | None:
-    """As JSON has it: bytes as X'…'."""
+    """Convert a row for JSON output, with bytes as X'…'."""
     return None if row is None else [f"X'{each.hex()}'" if isinstance(each, bytes) else each for each in row]

@@ -1,9 +1,9 @@
-"""Change the key of an encrypted data directory; no server has it open.
+"""Change the key of an encrypted data directory that no server has open.
 
   faunadb rekey --data ./shop-data --encrypt-key-file /safe/old.key --new-key-file /safe/new.key
 
-The new key may also be the output of --new-key-command, or FAUNADB_NEW_ENCRYPT_KEY.  All files are written anew beside those that
-are there, and take their place at the end.  Whatever happens before that, the directory opens with the key before: run it again.
+The new key can also come from --new-key-command or FAUNADB_NEW_ENCRYPT_KEY. All files are rewritten next to the originals and
+replace them at the end. If the command is interrupted before that, the directory still opens with the old key: run it again.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ NEW_KEY: Final = "FAUNADB_NEW_ENCRYPT_KEY"
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--data", "--path", metavar="DIRECTORY", type=Path, required=True, help="where the database files are")
+    parser.add_argument("--data", "--path", metavar="DIRECTORY", type=Path, required=True, help="the data directory")
     add_key(parser)
-    parser.add_argument("--new-key-file", metavar="FILE", default="", help=f"the new key: the file's contents [{NEW_KEY}]")
-    parser.add_argument("--new-key-command", metavar="COMMAND", default="", help="the same: what this program prints")
+    parser.add_argument("--new-key-file", metavar="FILE", default="", help=f"file that contains the new key [{NEW_KEY}]")
+    parser.add_argument("--new-key-command", metavar="COMMAND", default="", help="command that prints the new key")
 
 
 def run(args: argparse.Namespace) -> int:
     given = (args.new_key_file, args.new_key_command, os.environ.get(NEW_KEY, ""))
     if sum(map(bool, given)) != 1:
-        raise StartError("one new key is needed", f"--new-key-file FILE, --new-key-command COMMAND or {NEW_KEY}")
+        raise StartError("give exactly one new key", f"--new-key-file FILE, --new-key-command COMMAND or {NEW_KEY}")
     return change(args.data, with_key(args.data, vars(args)).key, KeySource(*given), "has its new key")

@@ -1,17 +1,18 @@
-"""Make a data directory from a backup, as all shards were at one moment.
+"""Restore a backup into a new data directory, with all shards at the same point in time.
 
-  faunadb restore /backups/shop --data ./shop-data                                    as of the backup's end
-  faunadb restore /backups/shop --data ./shop-data --to-time '2026-12-01 09:30:00'    as it was then (UTC)
-  faunadb restore /backups/shop --data ./shop-data --to-block 0:1234                  as when this block was sealed
+  faunadb restore /backups/shop --data ./shop-data                                    to the end of the backup
+  faunadb restore /backups/shop --data ./shop-data --to-time '2026-12-01 09:30:00'    to a point in time (UTC)
+  faunadb restore /backups/shop --data ./shop-data --to-block 0:1234                  to the commit of this block
 
-Of a cluster's backup it makes the first data node of a new one: `faunadb cluster up --from-backup SRC` makes all of it.
+A cluster backup is restored as the first data node of a new cluster; `faunadb cluster up --from-backup SRC` creates a whole
+cluster instead.
 
-The directory must not exist, or be empty; it is made as DIR.partial and named at the end.  Run it again if it was interrupted.
-Rows whose keys were destroyed by fauna.shred stay unreadable: --shredded names a list that is newer than the backup's own,
-shredded-keys.json of the server's data directory or of a later backup.
+The directory must be empty or not exist. It is built as DIR.partial and renamed at the end; if the command is interrupted,
+run it again. Rows whose keys were destroyed by fauna.shred stay unreadable. To apply a newer list of destroyed keys than the
+backup's own, give --shredded the shredded-keys.json of the server's data directory or of a later backup.
 
-Accounts are those of that moment; --reset-root-password gives root the password in FAUNADB_ROOT_PASSWORD, or one that is made
-and printed once.  Transactions that were prepared at that moment and not committed are not restored.
+Accounts are restored to the same point in time. --reset-root-password sets root's password to FAUNADB_ROOT_PASSWORD, or
+generates one and prints it once. Transactions that were prepared but not committed at that point are not restored.
 """
 
 from __future__ import annotations
@@ -42,15 +43,19 @@ _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("source", metavar="SRC", type=Path, help="the backup's directory")
-    parser.add_argument("--data", "--path", metavar="DIR", type=Path, required=True, help="the data directory to make")
+    parser.add_argument("source", metavar="SRC", type=Path, help="the backup directory")
+    parser.add_argument("--data", "--path", metavar="DIR", type=Path, required=True, help="the data directory to create")
     until = parser.add_mutually_exclusive_group()
-    until.add_argument("--to-time", metavar="TIME", help="YYYY-MM-DD HH:MM:SS[.ffffff][+HH:MM], in UTC when it has no offset")
-    until.add_argument("--to-block", metavar="SHARD:HEIGHT", help="the last block of that shard")
+    until.add_argument(
+        "--to-time", metavar="TIME", help="restore to this time: YYYY-MM-DD HH:MM:SS[.ffffff][+HH:MM], UTC by default"
+    )
+    until.add_argument("--to-block", metavar="SHARD:HEIGHT", help="restore up to and including this block")
     parser.add_argument("--shredded", metavar="FILE", type=Path, help="a newer list of destroyed keys than the backup's own")
     add_secret(parser)
-    parser.add_argument("--reset-root-password", action="store_true", help=f"to {ROOT_PASSWORD}, or to one that is made")
-    parser.add_argument("--json", action="store_true", help="print one JSON document, at the end")
+    parser.add_argument(
+        "--reset-root-password", action="store_true", help=f"set root's password to {ROOT_PASSWORD}, or generate one"
+    )
+    parser.add_argument("--json", action="store_true", help="print one JSON document when done")
 
 
 def run(args: argparse.Namespace) -> int:
@@ -68,7 +73,7 @@ def run(args: argparse.Namespace) -> int:
     settings = with_key(args.data, vars(args))
 
     def finish(directory: Path) -> None:
-        """The database opens; and root can come in, if asked."""
+        """Check that the database opens, and reset root's password if requested."""
         nonlocal made
         instance = Instance.open(directory, replace(settings, data=directory))
         try:
@@ -104,7 +109,9 @@ def run(args: argparse.Namespace) -> int:
         f"{shown_utc(restored.time_us)}; {restored.changes:,} row changes applied, {seconds:.1f} s"
     )
     if restored.prepared:
-        print(f"{restored.prepared} transactions were prepared and not committed when the files were copied: they are not in it")
+        print(
+            f"{restored.prepared} transactions were prepared but not committed when the files were copied, and were not restored"
+        )
     if restored.shredded is not None:
         print(_told(restored.shredded))
     if made:
@@ -118,24 +125,25 @@ def _cluster(args: argparse.Namespace, until: Until) -> int:
 
     given = {"--to-block": args.to_block, "--shredded": args.shredded, "--reset-root-password": args.reset_root_password}
     for flag in (flag for flag, value in given.items() if value):
-        print(f"faunadb restore: {flag} is not for the backup of a cluster", file=sys.stderr)
+        print(f"faunadb restore: {flag} cannot be used with a cluster backup", file=sys.stderr)
         return 2
     assert isinstance(until, (AtTime, Latest))
     return restore(args, until.time_us if isinstance(until, AtTime) else None)
 
 
 def _told(shredded: ShreddedKeys) -> str:
-    """Which list of destroyed keys was applied."""
+    """Describe the list of destroyed keys that was applied."""
     hours = max(0, time.time_ns() // 1000 - shredded.as_of_us) // 3_600_000_000
     age = f"{hours // 24} days" if hours >= 48 else f"{hours} hours"
     return (
-        f"{len(shredded.keys):,} keys of encrypted rows stay destroyed, by the list as of {shown_utc(shredded.as_of_us)}, "
-        f"{age} old; --shredded gives a newer one"
+        f"{len(shredded.keys):,} keys of encrypted rows stay destroyed, according to the list of "
+        f"{shown_utc(shredded.as_of_us)}, "
+        f"{age} old; use --shredded for a newer list"
     )
 
 
 def _until(args: argparse.Namespace) -> Until | None:
-    """None, having said why, when it cannot be read."""
+    """Return the point to restore to, or print an error and return None if it is invalid."""
     from fauna.backup.restore import AtBlock, AtTime, Latest
 
     if args.to_block is not None:

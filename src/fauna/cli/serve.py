@@ -1,11 +1,14 @@
 """Run the server until SIGTERM or SIGINT.
 
   faunadb serve --data ./shop-data                                  then, in another terminal: faunadb sql -u root
-  faunadb serve --data ./shop-data --port 3307 --http-port 8444     where another server has the usual ports
+  faunadb serve --data ./shop-data --port 3307 --http-port 8444     if the default ports are in use
 
-It prints one line containing "ready for connections" once both ports accept clients.  The first start on an empty directory
-makes the user root; the password is FAUNADB_ROOT_PASSWORD, or one that is made and printed once.  To set a forgotten one, stop
-the server and run: faunadb sql --path ./shop-data -e "ALTER USER root IDENTIFIED BY 'another'"
+The server prints one line containing "ready for connections" once both ports accept clients. The first start on an empty
+directory creates the user root, with the password in FAUNADB_ROOT_PASSWORD or a generated one that is printed once.
+
+To reset a forgotten password, stop the server and run:
+
+  faunadb sql --path ./shop-data -e "ALTER USER root IDENTIFIED BY 'another'"
 """
 
 from __future__ import annotations
@@ -24,15 +27,19 @@ from fauna.settings import BY_NAME, KEYS, SETTINGS, Setting, Settings, load
 
 def configure(parser: argparse.ArgumentParser) -> None:
     add_settings(parser)
-    parser.add_argument("--promote", action="store_true", help="make a follower's directory a database of its own, for good")
     parser.add_argument(
-        "--cluster", metavar="URI", help="be a query node of that cluster, zookeeper://host:port,…/name or etcd://…"
+        "--promote", action="store_true", help="permanently turn a follower's directory into an independent database"
     )
-    parser.add_argument("--certificates", type=Path, metavar="DIR", help="with --cluster: ca.pem, cert.pem, key.pem")
+    parser.add_argument(
+        "--cluster", metavar="URI", help="run as a query node of this cluster: zookeeper://host:port,…/name or etcd://…"
+    )
+    parser.add_argument(
+        "--certificates", type=Path, metavar="DIR", help="with --cluster: directory with ca.pem, cert.pem and key.pem"
+    )
 
 
 def add_settings(parser: argparse.ArgumentParser) -> None:
-    """All that have flags, and where others are read from."""
+    """Add --config and the flag of every setting that has one."""
     parser.add_argument("--config", type=Path, metavar="FILE", help="settings file (default: faunadb.toml if it exists)")
     for setting in SETTINGS:
         if setting.flag:
@@ -40,7 +47,7 @@ def add_settings(parser: argparse.ArgumentParser) -> None:
 
 
 def add_setting(parser: argparse.ArgumentParser, setting: Setting) -> None:
-    """A flag for one row of the settings table; the value stays text here, `settings.load` reads and checks it."""
+    """Add the flag of one setting. Its value stays text here; `settings.load` parses and checks it."""
     default = ("on" if setting.default else "off") if setting.kind is bool else str(setting.default)
     text = setting.help.replace("%", "%%") + (f" [{default}]" if default else "")
     if setting.kind is bool:
@@ -50,14 +57,14 @@ def add_setting(parser: argparse.ArgumentParser, setting: Setting) -> None:
 
 
 def add_key(parser: argparse.ArgumentParser) -> None:
-    """The flags that say where the key of an encrypted data directory is, for a command that opens one."""
+    """Add the flags that supply the key of an encrypted data directory."""
     for name in KEYS:
         if BY_NAME[name].flag:
             add_setting(parser, BY_NAME[name])
 
 
 def settings_of(args: argparse.Namespace) -> Settings:
-    """The settings in force for these flags."""
+    """Return the effective settings for these flags."""
     flags = {s.name: getattr(args, s.name, None) for s in SETTINGS if s.flag}
     return load(flags, config=args.config)
 
@@ -79,10 +86,12 @@ def run(args: argparse.Namespace) -> int:
 
 
 def _query_node(args: argparse.Namespace, settings: Settings) -> int:
-    """Without --data its directory is a temporary one: it has nothing that is not the group's."""
+    """Run a query node. Without --data it uses a temporary directory, since all of its state comes from the replica group."""
     require_linux("a query node")
     if not (args.cluster and args.certificates):
-        raise StartError("--cluster and --certificates go together", "faunadb cluster up makes both, and says them")
+        raise StartError(
+            "--cluster and --certificates must be given together", "`faunadb cluster up` creates a cluster and its certificates"
+        )
     if args.promote:
         raise StartError("a query node has no data to promote", "leave out --promote")
     from fauna.cluster.certificates import node_in

@@ -1,13 +1,13 @@
-"""Show the shards, add some, and move hash slots between them, while the server goes on.
+"""Show or add shards, and move hash slots between them, while the server keeps running.
 
-  faunadb shards                       the shards, and how far a reshard is
-  faunadb shards add 2                 2 further shards, as many slots on each as on the others
-  faunadb shards move 0-4095 --to 3    these slots to shard 3
-  faunadb shards split 0               a further shard with half of the slots of shard 0
-  faunadb shards stop                  go no further; what has moved stays where it is
+  faunadb shards                       show the shards and the progress of any resharding
+  faunadb shards add 2                 add 2 shards and spread the slots evenly
+  faunadb shards move 0-4095 --to 3    move these slots to shard 3
+  faunadb shards split 0               move half of the slots of shard 0 to a new shard
+  faunadb shards stop                  stop resharding; slots that have moved stay where they are
 
-add, move and split show how far they are until they are done; the server finishes it also when this command ends first, and
-goes on with it after a restart.
+add, move and split show their progress until they finish. The server continues the work if this command exits first, and
+resumes it after a restart.
 """
 
 from __future__ import annotations
@@ -30,19 +30,19 @@ _ENDED: Final = ("done", "stopped", "none")
 
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
-    parser.add_argument("--json", action="store_true", help="print one JSON document, at the end")
-    parser.add_argument("--detach", action="store_true", help="begin, and do not wait until it is done")
-    parser.add_argument("--to", type=int, metavar="SHARD", help="with move: where the slots go")
+    parser.add_argument("--json", action="store_true", help="print one JSON document when done")
+    parser.add_argument("--detach", action="store_true", help="start the operation and exit without waiting")
+    parser.add_argument("--to", type=int, metavar="SHARD", help="with move: the destination shard")
     parser.add_argument("action", nargs="?", default="status", choices=("status", "add", "move", "split", "stop"))
-    parser.add_argument("what", nargs="?", help="add: how many; move: which slots (0-99,200); split: which shard")
+    parser.add_argument("what", nargs="?", help="add: number of shards; move: slots (0-99,200); split: shard number")
 
 
 def run(args: argparse.Namespace) -> int:
     if args.action == "move" and (args.what is None or args.to is None):
-        print("faunadb shards: which slots, and where to? (faunadb shards move 0-4095 --to 3)", file=sys.stderr)
+        print("faunadb shards: move needs the slots and a destination (faunadb shards move 0-4095 --to 3)", file=sys.stderr)
         return 2
     if args.action == "split" and args.what is None:
-        print("faunadb shards: which shard is to be split? (faunadb shards split 0)", file=sys.stderr)
+        print("faunadb shards: split needs a shard number (faunadb shards split 0)", file=sys.stderr)
         return 2
     values = {"add": (args.what or "1",), "split": (args.what,), "move": (args.what, args.to)}.get(args.action, ())
     link = connector(args, ask=sys.stdin.isatty(), existing=True)()
@@ -73,7 +73,7 @@ def _call(link: Link, name: str, values: tuple[Any, ...]) -> dict[str, Any]:
 
 
 def _wait(link: Link, *, quiet: bool) -> dict[str, Any]:
-    """Until it is done, or has been stopped; a bar on a terminal, else a line now and then."""
+    """Wait until resharding finishes or is stopped, showing a progress bar on a terminal and periodic lines otherwise."""
     drawn = sys.stderr.isatty()
     told = time.monotonic()
     while True:
@@ -87,7 +87,7 @@ def _wait(link: Link, *, quiet: bool) -> dict[str, Any]:
             if drawn and not quiet:
                 print(file=sys.stderr)
             return found
-        time.sleep(_POLL_S)  # the server has nothing to await
+        time.sleep(_POLL_S)  # the server offers no call that waits for completion
 
 
 def _bar(found: dict[str, Any]) -> str:
@@ -97,7 +97,7 @@ def _bar(found: dict[str, Any]) -> str:
 
 
 def _line(found: dict[str, Any]) -> str:
-    """How far it is, in words."""
+    """Describe the progress in one line."""
     if found["state"] == "none":
         return "no slots are being moved"
     text = (

@@ -1,4 +1,4 @@
-"""Commands of `faunadb` that the shell has too, on the server or directory that it is connected to."""
+"""Subcommands of `faunadb` that are also available in the shell, where they use the shell's connection."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fauna.client.shell import Action, Failed, Shell
 from fauna.errors import FaunaError
 from fauna.link.exceptions import Error
 
-# What `fauna.cli.sql.add_connection` and `add_key` add.
+# The arguments that `fauna.cli.sql.add_connection` and `add_key` add.
 _CONNECTION: Final = (
     "uri", "path", "host", "port", "user", "password", "tls", "tls_ca", "tls_cert", "tls_key", "encrypt_key_file",
     "encrypt_key_command",
@@ -36,7 +36,7 @@ def shell_commands(connection: argparse.Namespace) -> dict[str, Action]:
 
 
 def _command(name: str, module_name: str, words: Callable[[str], list[str]], connection: argparse.Namespace) -> Action:
-    """The subcommand in that module, for the connection that these flags say."""
+    """Return a shell action that runs the module's subcommand with the flags in `connection`."""
 
     def run(shell: Shell, argument: str) -> None:
         if shell.sandbox:
@@ -63,7 +63,7 @@ def _command(name: str, module_name: str, words: Callable[[str], list[str]], con
 
 
 def export_words(argument: str) -> list[str]:
-    """`SELECT … -o FILE` as `--query "SELECT …" -o FILE`."""
+    """Rewrite `SELECT … -o FILE` as `--query "SELECT …" -o FILE`."""
     if not _QUERY.match(argument):
         return _split(argument)
     query, separator, rest = argument.rpartition(" -o ")
@@ -78,7 +78,7 @@ def _split(argument: str) -> list[str]:
 
 
 def import_words(argument: str) -> list[str]:
-    """`people.csv people` as `people.csv --into people`."""
+    """Rewrite `people.csv people` as `people.csv --into people`."""
     words = _split(argument)
     if len(words) > 1 and not words[1].startswith("-"):
         words.insert(1, "--into")

@@ -1,11 +1,11 @@
-"""A shell for SQL, on a server or on an embedded database's directory.  It takes the mariadb client's options.
+"""Open a SQL shell on a server or on a data directory. It accepts the mariadb client's options.
 
-  faunadb sql -h 127.0.0.1 -u root shop                    type statements
-  faunadb sql --path ./shop-data -D shop -e "SELECT 1"     run one and leave; the directory is made if there is none
-  faunadb sql -u root shop -NBe "SELECT COUNT(*) FROM t"   a value for a script
-  faunadb sql -u root shop < dump.sql                      run a file, also one that is packed (.gz, .bz2, .xz, .zst, .zip)
+  faunadb sql -h 127.0.0.1 -u root shop                    enter statements interactively
+  faunadb sql --path ./shop-data -D shop -e "SELECT 1"     run one statement and exit; creates the directory if needed
+  faunadb sql -u root shop -NBe "SELECT COUNT(*) FROM t"   print a bare value for a script
+  faunadb sql -u root shop < dump.sql                      run a file, which may be compressed (.gz, .bz2, .xz, .zst, .zip)
 
-The password is taken from FAUNADB_PASSWORD or MYSQL_PWD, or asked for.
+The password is taken from FAUNADB_PASSWORD or MYSQL_PWD, or prompted for.
 """
 
 from __future__ import annotations
@@ -35,8 +35,8 @@ if TYPE_CHECKING:
 
 ACCESS_DENIED: Final = 1045
 NOBODY_THERE: Final = frozenset({2002, 2003})
-_WITH_VALUES: Final = "hHPuDeSo"  # letters that take the rest of their word, or the next word
-# What the mariadb client needs for its way of doing things, and this one does anyway or never.
+_WITH_VALUES: Final = "hHPuDeSo"  # short options that take a value, attached or as the next argument
+# Options of the mariadb client that are accepted and ignored, because this shell always or never behaves that way.
 _WITHOUT_EFFECT: Final = (
     "-A --no-auto-rehash --auto-rehash -q --quick -n --unbuffered -C --compress -b --no-beep -c --comments --reconnect "
     "--no-defaults"
@@ -45,7 +45,7 @@ _WITHOUT_EFFECT_VALUES: Final = "--max-allowed-packet --net-buffer-length --prot
 
 
 class HostOrHelp(argparse.Action):
-    """`-h HOST`, as MySQL's clients have it, and `-h`, as everybody else's."""
+    """The action of `-h`: with a value it sets the host, as in MySQL's clients; alone it prints the help."""
 
     def __call__(
         self, parser: argparse.ArgumentParser, namespace: argparse.Namespace, value: Any, option: str | None = None
@@ -57,8 +57,10 @@ class HostOrHelp(argparse.Action):
 
 
 def words(arguments: Sequence[str]) -> list[str]:
-    """The command line with `-p` as MySQL's clients read it: a password is written at once behind it, or asked for.  The word
-    after it is told besides, for `_take_password`."""
+    """Rewrite `-p` to follow MySQL's clients: the password is attached to the flag, or prompted for.
+
+    The argument after a bare `-p` is also recorded, for `_take_password`.
+    """
     found: list[str] = []
     left = deque(arguments)
     while left and left[0] != "--":
@@ -82,71 +84,91 @@ def words(arguments: Sequence[str]) -> list[str]:
 def configure(parser: argparse.ArgumentParser) -> None:
     add_connection(parser)
     add = parser.add_argument
-    add("-e", "--execute", metavar="SQL", action="append", help="run this and leave (may be given again)")
-    add("-B", "--batch", action="store_true", help="print values separated by tabs, also on a terminal")
-    add("-N", "--skip-column-names", action="store_true", help="print values without their columns' names")
-    add("-t", "--table", action="store_true", help="print tables, also on a pipe")
+    add("-e", "--execute", metavar="SQL", action="append", help="run these statements and exit (repeatable)")
+    add("-B", "--batch", action="store_true", help="print tab-separated values, even on a terminal")
+    add("-N", "--skip-column-names", action="store_true", help="do not print column names")
+    add("-t", "--table", action="store_true", help="print tables, even to a pipe")
     add("-E", "--vertical", action="store_true", help="print each value on its own line")
-    add("--csv", action="store_true", help="print values for a spreadsheet, which runs none of them")
+    add("--csv", action="store_true", help="print CSV, with spreadsheet formulas escaped")
     add("--json", action="store_true", help="print one JSON document")
     add("-X", "--xml", action="store_true", help="print XML")
-    add("--html", action="store_true", help="print tables of HTML")
-    add("-r", "--raw", action="store_true", help="print tabs and line ends in values as they are")
-    add("-s", "--silent", action="count", default=0, help="values separated by tabs; where they are already: without names")
-    add("-v", "--verbose", action="count", default=0, help="print statements too; -vv: row counts; -vvv: tables and times")
+    add("--html", action="store_true", help="print HTML tables")
+    add("-r", "--raw", action="store_true", help="do not escape tabs and newlines in values")
+    add(
+        "-s",
+        "--silent",
+        action="count",
+        default=0,
+        help="print tab-separated values; if that is the format already, omit column names",
+    )
+    add("-v", "--verbose", action="count", default=0, help="also print statements; -vv adds row counts, -vvv tables and timings")
     add("--binary-as-hex", action="store_true", help="print binary values as 0x…")
-    add("-f", "--force", action="store_true", help="go on after an error")
-    add("--abort-source-on-error", action="store_true", help="an error in a file that `source` runs ends it")
-    add("-L", "--skip-line-numbers", action="store_true", help="errors do not name the line")
+    add("-f", "--force", action="store_true", help="continue after an error")
+    add("--abort-source-on-error", action="store_true", help="stop a file run with `source` at its first error")
+    add("-L", "--skip-line-numbers", action="store_true", help="omit line numbers from errors")
     add("--show-warnings", action="store_true", help="print warnings after each statement")
-    add("--default-character-set", metavar="NAME", help="what statements and results are in [utf8mb4]")
-    add("--delimiter", metavar="TEXT", default=";", help="what ends a statement [;]")
-    add("--binary-mode", action="store_true", help="lines of a script that end as on Windows stay so in values")
-    add("--init-command", metavar="SQL", help="run this after each connecting")
+    add("--default-character-set", metavar="NAME", help="character set of statements and results [utf8mb4]")
+    add("--delimiter", metavar="TEXT", default=";", help="statement delimiter [;]")
+    add("--binary-mode", action="store_true", help="preserve Windows line endings inside a script's values")
+    add("--init-command", metavar="SQL", help="run this statement after connecting or reconnecting")
     add("--local-infile", nargs="?", const="on", metavar="on|off", help="let LOAD DATA LOCAL read this machine's files [off]")
-    add("--pager", nargs="?", const="", metavar="PROGRAM", help="what long and wide results go through [PAGER, or less]")
-    add("--skip-pager", action="store_true", help="print them as they are")
-    add("--tee", metavar="FILE", help="write what is shown to the end of a file too")
-    add("--prompt", metavar="TEXT", help="\\d in it is the database, \\u the user, \\h the host")
-    add("--defaults-extra-file", "--defaults-file", metavar="FILE", help="user, password … from [client] in an option file")
-    add("--connect-timeout", type=float, metavar="SECONDS", help="how long connecting may take")
+    add("--pager", nargs="?", const="", metavar="PROGRAM", help="pager for long or wide results [PAGER, or less]")
+    add("--skip-pager", action="store_true", help="do not use a pager")
+    add("--tee", metavar="FILE", help="also append the output to this file")
+    add("--prompt", metavar="TEXT", help="prompt text; \\d is the database, \\u the user, \\h the host")
+    add(
+        "--defaults-extra-file",
+        "--defaults-file",
+        metavar="FILE",
+        help="read user, password etc. from the [client] section of this file",
+    )
+    add("--connect-timeout", type=float, metavar="SECONDS", help="time limit for connecting")
     add(*_WITHOUT_EFFECT.split(), dest="without_effect", action="store_true", help=argparse.SUPPRESS)
     add(*_WITHOUT_EFFECT_VALUES.split(), dest="without_effect", help=argparse.SUPPRESS)
-    parser.set_defaults(multi_statements=True)  # with another delimiter a text may hold several
-    add("words", nargs="*", metavar="database|file", help="the database to use; a file of statements ('-': standard input)")
+    parser.set_defaults(multi_statements=True)  # with a custom delimiter, one text may hold several statements
+    add(
+        "words",
+        nargs="*",
+        metavar="database|file",
+        help="the database to use, or a file of statements to run ('-' for standard input)",
+    )
 
 
 def add_connection(parser: argparse.ArgumentParser, *, path: bool = True) -> None:
-    """The flags that say where to connect, shared by the commands that are clients.  path: also to a directory."""
+    """Add the connection flags that client commands share. With `path`, also add those that open a data directory."""
     parser.set_defaults(path=None)
     parser.add_argument("--uri", help="mysql://user:password@host:port/database")
     if path:
-        parser.add_argument("--path", "--data", metavar="DIR", help="directory of an embedded database that no server has open")
+        parser.add_argument(
+            "--path", "--data", metavar="DIR", help="open this data directory instead of connecting; no server may have it open"
+        )
         add_key(parser)
     parser.add_argument("--host", "-H", help="server's address [127.0.0.1]")
-    parser.add_argument("-h", dest="host", nargs="?", action=HostOrHelp, metavar="HOST", help="the same; alone: this help")
+    parser.add_argument(
+        "-h", dest="host", nargs="?", action=HostOrHelp, metavar="HOST", help="same as --host; without a value, show this help"
+    )
     parser.add_argument("--port", "-P", type=int, help="server's port [3306]")
     parser.add_argument("--user", "-u", help="user [root]")
-    parser.add_argument("--password", "-p", nargs="?", const="", help="-pSECRET gives the password, -p asks for it")
+    parser.add_argument("--password", "-p", nargs="?", const="", help="-pSECRET gives the password; -p alone prompts for it")
     parser.add_argument("--word-after-p", help=argparse.SUPPRESS)
     parser.add_argument("--database", "-D", help="database to use")
-    parser.add_argument("--tls", choices=("off", "prefer", "require", "verify"), help="encryption of the connection")
+    parser.add_argument("--tls", choices=("off", "prefer", "require", "verify"), help="TLS mode of the connection")
     parser.add_argument("--tls-ca", metavar="FILE", help="certificate authority to check the server against")
-    parser.add_argument("--tls-cert", metavar="FILE", help="your own certificate, which an account may require")
-    parser.add_argument("--tls-key", metavar="FILE", help="its key, if that is in another file")
+    parser.add_argument("--tls-cert", metavar="FILE", help="client certificate, if the account requires one")
+    parser.add_argument("--tls-key", metavar="FILE", help="private key of the client certificate, if it is in a separate file")
 
 
 def connector(args: argparse.Namespace, *, ask: bool, existing: bool = False) -> Callable[[], Link]:
-    """How to connect, as often as needed; a password asked for once is remembered.
+    """Return a function that opens a connection each time it is called. A prompted password is remembered.
 
-    existing  a directory is to hold a database already: none is made where a name was mistyped
+    existing  require that the directory holds a database, so that a mistyped name does not create one
     """
     if existing and args.path is not None and not holds_database(Path(args.path).expanduser()):
-        raise StartError(f"'{args.path}' holds no database", "--path names the directory of one")
+        raise StartError(f"'{args.path}' holds no database", "give --path an existing data directory")
     server: dict[str, Any] = {"host": args.host, "port": args.port, "user": args.user, "password": args.password}
     if args.path is not None:
         if args.password is not None:
-            server["password"] = None  # nobody to give it to
+            server["password"] = None  # an embedded database takes no password
         key = {name: getattr(args, name, None) for name in (*KEYS, "local_infile", "multi_statements")}
         return lambda: open_link(args.uri, args.path, server, args.database, None, key)
     if server["password"] == "":
@@ -174,8 +196,11 @@ def _uri_has_password(uri: str | None) -> bool:
 
 
 def _take_password(args: argparse.Namespace) -> None:
-    """`-p WORD` is both: the password WORD, and with MySQL's clients a password to be asked for and the database WORD.  It is the
-    password if the server takes it for one."""
+    """Resolve the ambiguous `-p WORD`.
+
+    WORD is the password if the server accepts it. Otherwise, as in MySQL's clients, WORD is the database and the password is
+    prompted for.
+    """
     word = args.word_after_p
     if word is None or word not in args.words:
         return
@@ -193,8 +218,10 @@ def _take_password(args: argparse.Namespace) -> None:
 
 
 def _take_words(args: argparse.Namespace) -> str | None:
-    """`faunadb sql shop`, as MySQL's clients have it: a word is the database, unless a file has that name or it looks like one.
-    Returns the file."""
+    """Interpret the positional arguments and return the script file, if any.
+
+    As in MySQL's clients, an argument is the database, unless it names a file or looks like a file name.
+    """
     file = None
     for word in args.words:
         looks_like_file = word == "-" or "/" in word or "." in word or Path(word).exists() and not Path(word).is_dir()
@@ -203,10 +230,10 @@ def _take_words(args: argparse.Namespace) -> str | None:
         elif args.database is None:
             args.database = word
         elif args.execute:
-            raise StartError(f"-e runs its own statements: leave out {word}")
+            raise StartError(f"unexpected argument with -e: leave out {word}")
         else:
-            given = f"{file} is to be run" if looks_like_file else f"the database is {args.database}"
-            raise StartError(f"what is {word!r} for? {given}", "see faunadb sql --help")
+            given = f"the file to run is {file}" if looks_like_file else f"the database is {args.database}"
+            raise StartError(f"unexpected argument {word!r}: {given}", "see faunadb sql --help")
     return file
 
 
@@ -220,7 +247,7 @@ def run(args: argparse.Namespace) -> int:
         take_options(args, args.defaults_extra_file)
     terminal = sys.stdin.isatty() and sys.stdout.isatty()
     interactive = terminal and not (args.execute or file or args.json or args.csv)
-    for stream in (sys.stdout, sys.stderr):  # a result leaves as it came, also in another character set
+    for stream in (sys.stdout, sys.stderr):  # pass results through unchanged, whatever their character set
         speak(stream, None if stream.isatty() else _encoding(args))
     connect = _prepared(args, connector(args, ask=sys.stdin.isatty()))
     try:
@@ -228,7 +255,9 @@ def run(args: argparse.Namespace) -> int:
     except Error as problem:
         print(error_line(problem), file=sys.stderr)
         if problem.errno in NOBODY_THERE and sys.stderr.isatty():
-            print("Is the server running?  faunadb serve starts one; --path DIR needs none.", file=sys.stderr)
+            print(
+                "Is the server running?  Start one with faunadb serve, or open a data directory with --path DIR.", file=sys.stderr
+            )
         return 1
     actions = {**ACTIONS, **shell_commands(args)}
     shell = Shell(link, connect, _options(args, terminal, interactive), Output(pager=_pager(args, interactive)), actions)
@@ -250,7 +279,7 @@ def run(args: argparse.Namespace) -> int:
 
 
 def _encoding(args: argparse.Namespace) -> str:
-    """A server's results are in its client's character set already; those of a directory are characters."""
+    """Return the output encoding. Only embedded results need one: a server sends results in the client's character set."""
     from pymysql.charset import charset_by_name  # type: ignore[import-untyped]
 
     known = charset_by_name(args.default_character_set) if args.path is not None and args.default_character_set else None
@@ -269,9 +298,9 @@ def _run_script(shell: Shell, texts: Iterable[str] | None, file: str | None) -> 
 
 
 def _prepared(args: argparse.Namespace, connect: Callable[[], Link]) -> Callable[[], Link]:
-    """Links whose text is in the character set that was asked for, and that have run the first command."""
+    """Wrap `connect` so that each new link uses the requested character set and runs --init-command."""
     charset = args.default_character_set
-    # As bytes: the SDK itself goes on in UTF-8 after a SET NAMES in a text.
+    # Sent as bytes, because the SDK keeps using UTF-8 after a SET NAMES given as text.
     first = [f"SET NAMES '{charset.replace(chr(39), chr(39) * 2)}'"] if charset and charset != "auto" else []
     first += [args.init_command] if args.init_command else []
     if not first:
@@ -303,7 +332,7 @@ def _options(args: argparse.Namespace, terminal: bool, interactive: bool) -> Opt
 
 
 def _style(args: argparse.Namespace, terminal: bool) -> str:
-    """Several at once: the first of these."""
+    """Return the output style. If several flags are given, the first in this list wins."""
     for style in ("json", "csv", "html", "xml", "vertical"):
         if getattr(args, style):
             return style

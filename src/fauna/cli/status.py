@@ -1,4 +1,4 @@
-"""Say how a running server is: version, uptime, connections, statements, and how far a follower is."""
+"""Show the status of a running server: version, uptime, connections, statements and a follower's progress."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fauna.cli.sql import add_connection, connector
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
 
-# What is shown, with the name it has in SHOW GLOBAL STATUS.
+# The fields to show, each with its name in SHOW GLOBAL STATUS.
 STATUS = {
     "uptime_s": "Uptime",
     "connections_now": "Threads_connected",
@@ -51,7 +51,7 @@ def run(args: argparse.Namespace) -> int:
 
 
 def read_status(link: Link) -> dict[str, Any]:
-    """What the server says of itself; None for what it does not say."""
+    """Return the server's status, with None for values that it does not report."""
     version, connection = next(iter(link.run("SELECT VERSION(), CONNECTION_ID()").rows))
     found: dict[str, Any] = {"status": "up", "version": version, "this_connection": connection}
     try:
@@ -61,6 +61,6 @@ def read_status(link: Link) -> dict[str, Any]:
     for name, variable in STATUS.items():
         text = values.get(variable.lower())
         if text is None and variable.startswith("Follower"):
-            continue  # it follows nobody
+            continue  # the server is not a follower
         found[name] = int(text) if text is not None and str(text).isdigit() else text
     return found

@@ -1,9 +1,9 @@
-"""Check that everything in a data directory is what was sealed: blocks, rows, row versions, indexes, definitions.
+"""Check a data directory against its hash chain: blocks, rows, row versions, indexes and definitions.
 
-It reads the files alone and changes nothing.  A server may have the directory open and go on writing; while none has, none can be
-started before this is done.
+The command only reads the files. A running server may keep writing meanwhile. If no server has the directory open, none can
+start until the check is done.
 
-Exit code 0: all is as it was sealed.  1: something is not, and is named.  2: it could not be verified, and why.
+Exit code: 0 everything matches the chain; 1 differences were found and are listed; 2 the check could not be done.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ from fauna.verification.verify import Request, verify
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--data", "--path", metavar="DIRECTORY", help="where the database files are [faunadb-data]")
+    parser.add_argument("--data", "--path", metavar="DIRECTORY", help="the data directory [faunadb-data]")
     parser.add_argument("--config", type=Path, metavar="FILE", help="settings file (default: faunadb.toml if it exists)")
     parser.add_argument("--checkpoint", action="append", default=[], metavar="FILE",
-                        help="a checkpoint that was kept: history was only appended to since; may be given again")  # fmt: skip
-    parser.add_argument("--public-key", metavar="KEY", help="whose checkpoints are trusted; a PEM file or 64 digits")
-    parser.add_argument("--table", default="", metavar="DATABASE.TABLE", help="check the rows of this table alone")
-    parser.add_argument("--processes", type=int, metavar="N", help="how many take part [one for each core]")
+                        help="check that history was only appended to since this saved checkpoint (repeatable)")  # fmt: skip
+    parser.add_argument("--public-key", metavar="KEY", help="trusted public key for checkpoints, as a PEM file or 64 hex digits")
+    parser.add_argument("--table", default="", metavar="DATABASE.TABLE", help="check only the rows of this table")
+    parser.add_argument("--processes", type=int, metavar="N", help="number of worker processes [one per core]")
     add_key(parser)
     parser.add_argument("--json", action="store_true", help="print one JSON document")
 
@@ -78,5 +78,5 @@ def _print(report: Report) -> None:
         past = f", row versions up to block {shard.past_height}" if shard.past_height >= 0 else ""
         found = f"{shard.height:,} blocks, {shard.changes:,} changes, {shard.rows:,} rows{past}"
         print(f"shard {shard.shard}: {found}; root {shard.root}")
-    verdict = "all is as it was sealed" if report.clean else f"{len(report.findings)} findings"
+    verdict = "everything matches the sealed history" if report.clean else f"{len(report.findings)} findings"
     print(f"{verdict} ({report.seconds:.1f} s)")

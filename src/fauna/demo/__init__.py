@@ -1,10 +1,9 @@
-"""`faunadb demo`: scenarios that are run for real and checked.
+"""The scenarios of `faunadb demo`, which run against a real server and check their results.
 
-For      showing a newcomer, in one command, what works: a blog, a shop, an inventory and a ledger on a fresh server, over the
-         MySQL protocol, with a check after each step.  One file per scenario; `runner` starts the server and prints; `story` is
-         what a scenario is given.
-Not for  being a benchmark, or sample code for every feature.
+One command shows a newcomer what works: a blog, a shop, an inventory and a ledger run on a fresh server over the MySQL
+protocol, with a check after each step. There is one module per scenario. `runner` starts the server and prints; `story` holds
+the context that a scenario receives. The demo is neither a benchmark nor sample code for every feature.
 
-Invariants: a scenario uses only the public SDK; it states what it expects and fails loudly when that is not so; it
-makes its own database (`demo_…`) and nothing else.
+Invariants: a scenario uses only the public SDK, fails loudly when an expectation is not met, and creates only its own
+database (`demo_…`).
 """

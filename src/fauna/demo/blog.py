@@ -52,7 +52,7 @@ def run(story: Story) -> None:
     with story.fresh() as db:
         for statement in TABLES:
             db.execute(statement)
-        story.step("made the tables users, posts and comments")
+        story.step("created the tables users, posts and comments")
         ids = {name: _register(db, name, f"{name}'s secret") for name in USERS}
         for author, title, content in POSTS:
             db.query("INSERT INTO posts (title, content, author_id) VALUES (%s, %s, %s)", (title, content, ids[author]))

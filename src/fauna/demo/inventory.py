@@ -1,7 +1,7 @@
 """An inventory: books in two warehouses, moved and counted.
 
-Shown: a transfer that keeps the total, two clerks who change one number (no update is lost), a window function, a view,
-ALTER TABLE on a filled table.
+Shown: a transfer that preserves the total, concurrent updates of one value without lost updates, a window function, a view,
+and ALTER TABLE on a populated table.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ def run(story: Story) -> None:
         for statement in TABLES:
             db.execute(statement)
         _fill(db)
-        story.step(f"made books, inventory and movements; {len(BOOKS)} books in two warehouses")
+        story.step(f"created books, inventory and movements; {len(BOOKS)} books in two warehouses")
         _transfer(story, db)
         _two_clerks(story, db)
         _report(story, db)
@@ -69,15 +69,15 @@ def _transfer(story: Story, db: Database) -> None:
                 tx.execute("DELETE FROM movements")
                 move(tx, 3, 1000)
         except LookupError:
-            story.step("a part of the transaction failed and was undone by itself (savepoint)")
+            story.step("part of the transaction failed and was rolled back to a savepoint")
     story.check("a transfer keeps the total", db.query(total).scalar(), before)
-    story.check("the undone part left nothing", db.query("SELECT COUNT(*) FROM movements").scalar(), 2)
+    story.check("the rolled-back part left no rows", db.query("SELECT COUNT(*) FROM movements").scalar(), 2)
     place = db.query("SELECT JSON_UNQUOTE(JSON_EXTRACT(note, '$.from')) FROM movements WHERE book_id = 1").scalar()
-    story.check("JSON is read with its functions", place, "north")
+    story.check("a value is extracted with the JSON functions", place, "north")
 
 
 def _two_clerks(story: Story, db: Database) -> None:
-    """Both read a number and write back one more; without isolation, updates would be lost."""
+    """Have two clients read and increment the same value; without isolation, updates would be lost."""
     read = "SELECT quantity FROM inventory WHERE book_id = 3 AND warehouse = 'south'"
     write = "UPDATE inventory SET quantity = %s WHERE book_id = 3 AND warehouse = 'south'"
     before = db.query(read).scalar()
@@ -108,8 +108,8 @@ def _report(story: Story, db: Database) -> None:
                   RANK() OVER (ORDER BY s.quantity * b.price DESC) AS place
            FROM stock s JOIN books b ON b.id = s.book_id ORDER BY place"""
     )
-    story.check("books ranked by worth, by a view, a join and a window function",
+    story.check("books ranked by stock value, using a view, a join and a window function",
                 [(row.title, row.worth) for row in rows][0], ("SQL for people", Decimal("4050.00")))  # fmt: skip
     db.execute("ALTER TABLE books ADD COLUMN shelf VARCHAR(10) NOT NULL DEFAULT 'A1' AFTER title, ADD INDEX by_shelf (shelf)")
-    story.check("a column is added to a filled table", db.query("SELECT COUNT(*) FROM books WHERE shelf = 'A1'").scalar(), 3)
+    story.check("a column is added to a populated table", db.query("SELECT COUNT(*) FROM books WHERE shelf = 'A1'").scalar(), 3)
     story.facts["worth of the stock"] = str(sum(row.worth for row in rows))

@@ -1,7 +1,7 @@
-"""A ledger: loans that are paid back, a mistake, and what the chain makes of it.
+"""A ledger: loan repayments, a mistaken UPDATE, and its recovery from the history.
 
-Shown: a table as it was, the versions of a row and who made them, a mistake undone, everything verified against the chains, a
-change proved with nothing but two documents.
+Shown: time travel, the versions of a row and their authors, FLASHBACK, verification against the chains, and an offline proof
+from two documents.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ LOANS = (("ann", "1200.00"), ("bob", "300.00"), ("王芳", "5000.00"))
 def run(story: Story) -> None:
     with story.fresh() as db:
         if "FaunaDB" not in str(db.query("SELECT VERSION()").scalar()):
-            story.step("left out: it is about the chain, which only FaunaDB has")
+            story.step("skipped: this scenario uses the hash chain, which only FaunaDB has")
             return
         db.execute(TABLE)
         db.execute_many("INSERT INTO loans (name, owed) VALUES (%s, %s)", [(name, Decimal(owed)) for name, owed in LOANS])
@@ -34,18 +34,22 @@ def _mistake(story: Story, db: Database) -> None:
     total = "SELECT SUM(owed) FROM loans"
     before, then = db.query(total).scalar(), db.query("SELECT NOW(6)").scalar()
     db.execute("UPDATE loans SET owed = 0")  # the WHERE was forgotten
-    story.check("the debts as they were before somebody forgot a WHERE", db.as_of(then).query(total).scalar(), before)
+    story.check(
+        "time travel shows the debts as they were before an UPDATE without WHERE", db.as_of(then).query(total).scalar(), before
+    )
     db.execute(f"FLASHBACK TABLE loans TO TIMESTAMP '{then}'")
-    story.check("FLASHBACK has undone it, by a commit of its own", db.query(total).scalar(), before)
+    story.check("FLASHBACK undoes that UPDATE in a new commit", db.query(total).scalar(), before)
 
 
 def _history(story: Story, db: Database) -> None:
     number = db.query("SELECT id FROM loans WHERE name = 'ann'").scalar()
     versions = db.history("loans", number)
-    story.check("all that ann has owed, newest first",
+    story.check("the history lists every balance of ann's loan, newest first",
                 [row.owed for row in versions], [Decimal(n) for n in ("1000.00", "0.00", "1000.00", "1200.00")])  # fmt: skip
-    story.check("and who said so", {row.user for row in versions}, {db.query("SELECT USER()").scalar()})
-    story.check("nothing that is stored differs from the chains", {row.state for row in db.verify()} & {"finding"}, set())
+    story.check(
+        "the history names the user who made each change", {row.user for row in versions}, {db.query("SELECT USER()").scalar()}
+    )
+    story.check("the stored data matches the hash chains", {row.state for row in db.verify()} & {"finding"}, set())
 
 
 def _proof(story: Story, db: Database) -> None:

@@ -1,4 +1,4 @@
-"""Runs the scenarios on a server: one of its own, started in a temporary directory, or one that is named."""
+"""The demo runner, which runs the scenarios on a temporary server or on a given one."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ READY: Final = "ready for connections"
 SHARDS: Final = 4
 START_TIMEOUT_S: Final = 60
 STOP_TIMEOUT_S: Final = 30
-PATIENCE_S: Final = 3  # without a word
+PATIENCE_S: Final = 3  # silence after which a progress line is printed
 
 Connect = Callable[[str | None], Database]
 
 
 def run_all(connect: Connect, say: Callable[[str], None], wanted: Collection[str] = ()) -> list[dict[str, Any]]:
-    """Run every scenario, or those that are wanted; what each found.  DemoError or a database error when one fails."""
+    """Run all scenarios, or those in `wanted`, and return their results. A failure raises DemoError or a database error."""
     results = []
     for name, title, scenario in SCENARIOS:
         if wanted and name not in wanted:
@@ -51,7 +51,7 @@ def run_all(connect: Connect, say: Callable[[str], None], wanted: Collection[str
 
 @contextmanager
 def fresh_server(say: Callable[[str], None]) -> Iterator[Connect]:
-    """A server on a new temporary directory and a free port, for as long as the block runs."""
+    """Run a server on a new temporary directory and a free port for the duration of the block."""
     password = secrets.token_urlsafe(12)
     with tempfile.TemporaryDirectory(prefix="faunadb-demo-") as directory:
         say("starting a server in a temporary directory")
@@ -76,7 +76,7 @@ def _free_port() -> int:
 
 
 class _Server:
-    """`faunadb serve` as a child process; what it prints is kept, to be shown when it fails."""
+    """A `faunadb serve` child process. Its output is collected and shown if it fails."""
 
     def __init__(self, directory: Path, port: int, password: str) -> None:
         environment = {k: v for k, v in os.environ.items() if not k.startswith("FAUNADB_")}
@@ -84,7 +84,7 @@ class _Server:
         command = [sys.executable, "-m", "fauna", "serve", "--data", "data", "--host", "127.0.0.1", "--port", str(port)]
         command += ["--shards", str(SHARDS), "--http", "off"]
         self._begun = time.perf_counter()
-        # Started in its own directory: a faunadb.toml where the user stands must not change the demo.
+        # Start it in its own directory, so that a faunadb.toml in the user's working directory does not affect the demo.
         self._process = subprocess.Popen(
             command, cwd=directory, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
         )

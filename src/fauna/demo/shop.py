@@ -1,7 +1,7 @@
 """A shop: users order products that are in stock.
 
-Shown: a transaction over several tables, one that fails and leaves nothing, buyers who meet at the last items, exact
-money, and what two sessions see of each other at two isolation levels.
+Shown: a transaction over several tables, a rollback, buyers competing for the last items, exact decimal arithmetic, and what
+two sessions see of each other at two isolation levels.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ BUYERS = 8
 
 
 class OutOfStock(Exception):
-    """There are fewer than were ordered."""
+    """The error for an order that exceeds the stock."""
 
 
 def run(story: Story) -> None:
@@ -51,7 +51,7 @@ def run(story: Story) -> None:
                         [(name, Decimal(price), stock) for name, price, stock in PRODUCTS])  # fmt: skip
         db.execute_many("INSERT INTO users (username, email) VALUES (%s, %s)",
                         [(f"user{number}", f"user{number}@shop.example") for number in range(1, BUYERS + 1)])  # fmt: skip
-        story.step(f"made users, products and orders; {len(PRODUCTS)} products, {BUYERS} users")
+        story.step(f"created users, products and orders; {len(PRODUCTS)} products, {BUYERS} users")
         _order(story, db)
         _rush(story, db)
         _money(story, db)
@@ -61,7 +61,7 @@ def run(story: Story) -> None:
 
 
 def place_order(tx: Transaction, user: int, product: int, quantity: int) -> int:
-    """Take from stock and write the order, in the caller's transaction; the order's number."""
+    """Reduce the stock and insert the order in the caller's transaction; return the order id."""
     found = tx.query("SELECT price, stock FROM products WHERE id = %s FOR UPDATE", (product,))[0]
     tx.execute("INSERT INTO orders (user_id, product_id, quantity, total) VALUES (%s, %s, %s, %s)",
                (user, product, quantity, found.price * quantity))  # fmt: skip
@@ -82,9 +82,9 @@ def _order(story: Story, db: Database) -> None:
             place_order(tx, user=1, product=1, quantity=10)
             place_order(tx, user=1, product=3, quantity=6)
     except OutOfStock:
-        story.step("an order of 6 lamps failed half-way: there are 5")
+        story.step("an order for 6 lamps failed half-way: only 5 are in stock")
     after = db.query("SELECT (SELECT COUNT(*) FROM orders) AS orders, SUM(stock) AS stock FROM products")
-    story.check("a failed transaction leaves nothing", list(after), list(before))
+    story.check("a failed transaction changes nothing", list(after), list(before))
 
 
 def _rush(story: Story, db: Database) -> None:
@@ -98,7 +98,7 @@ def _rush(story: Story, db: Database) -> None:
 
     with ThreadPoolExecutor(BUYERS) as pool:
         served = list(pool.map(buy, range(1, BUYERS + 1)))
-    story.check(f"{BUYERS} clients at once want one of 5 lamps: 5 get one", sum(served), 5)
+    story.check(f"{BUYERS} concurrent clients order one of 5 lamps each: exactly 5 succeed", sum(served), 5)
     story.check("none was sold twice", db.query("SELECT stock FROM products WHERE id = 3").scalar(), 0)
 
 
@@ -123,12 +123,12 @@ def _isolation(story: Story, db: Database) -> None:
         with db.transaction("REPEATABLE READ") as tx:
             first = tx.query(price).scalar()
             other.execute("UPDATE products SET price = 4.00 WHERE id = 2")
-            story.check("REPEATABLE READ: a transaction goes on seeing its snapshot", tx.query(price).scalar(), first)
+            story.check("REPEATABLE READ: a transaction keeps seeing its snapshot", tx.query(price).scalar(), first)
         with db.transaction("READ COMMITTED") as tx:
             tx.query(price)
             other.execute("UPDATE products SET price = 4.25 WHERE id = 2")
-            story.check("READ COMMITTED: it sees what others commit", tx.query(price).scalar(), Decimal("4.25"))
+            story.check("READ COMMITTED: a transaction sees what others commit", tx.query(price).scalar(), Decimal("4.25"))
         with db.transaction() as tx:
             tx.execute("UPDATE products SET price = 99 WHERE id = 2")
-            story.check("nobody sees what is not committed", other.query(price).scalar(), Decimal("4.25"))
+            story.check("other sessions do not see uncommitted changes", other.query(price).scalar(), Decimal("4.25"))
             tx.execute("UPDATE products SET price = 4.25 WHERE id = 2")

@@ -1,4 +1,4 @@
-"""What a scenario is given: connections, a voice, and a place for what it found."""
+"""The context of a running scenario: connections, progress output and results."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ from fauna.errors import FaunaError
 
 
 class DemoError(FaunaError):
-    """Something did not come out as the scenario says it must."""
+    """The error for a result that differs from what the scenario expects."""
 
 
 @dataclass(slots=True)
 class Story:
-    """One scenario as it runs.
+    """The context of one running scenario.
 
-    connect   a new connection to the server, with this database chosen (None: none yet)
+    connect   opens a new connection with the given default database (None for none)
     say       prints a line of progress
-    facts     what the summary shows: name -> value
-    checks    how many statements about the outcome were found true
+    facts     the values that the summary shows, by name
+    checks    the number of checks that have passed
     """
 
     title: str
@@ -34,21 +34,21 @@ class Story:
     begun: float = field(default_factory=time.perf_counter)
 
     def fresh(self) -> Database:
-        """A connection to the scenario's own, empty database."""
+        """Recreate the scenario's database and return a connection to it."""
         with self.connect(None) as db:
             db.execute(f"DROP DATABASE IF EXISTS {self.database}")
             db.execute(f"CREATE DATABASE {self.database} CHARACTER SET utf8mb4")
         return self.connect(self.database)
 
     def again(self) -> Database:
-        """One more connection to the same database: another client."""
+        """Open another connection to the scenario's database."""
         return self.connect(self.database)
 
     def step(self, text: str) -> None:
         self.say(f"  {text}")
 
     def check(self, what: str, found: object, expected: object) -> None:
-        """State what must be so; DemoError when it is not."""
+        """Check an expectation; raise DemoError if it does not hold."""
         if found != expected:
             raise DemoError(f"{self.title}: {what}: expected {expected!r}, found {found!r}")
         self.checks += 1

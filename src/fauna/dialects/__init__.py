@@ -1,10 +1,10 @@
-"""Where Python's frameworks look for a database: SQLAlchemy's dialect and Django's back end.
+"""Framework adapters: the SQLAlchemy dialect and the Django backend.
 
-For      `create_engine("faunadb:///./data")` and `ENGINE = "fauna.dialects.django"`: embedded in the program or on a server, by
-         the PEP 249 module.  They are the frameworks' own MySQL dialects, told how to connect.
-Not for  SQL: what a statement means here it means on a server, too.
+They serve `create_engine("faunadb:///./data")` and `ENGINE = "fauna.dialects.django"`, embedded or against a server, through
+the PEP 249 module. Each is the framework's own MySQL dialect with a different way of connecting. They do not change the
+meaning of SQL: a statement behaves as it does on a server.
 
 Invariants
-  - SQLAlchemy and Django are imported only by who uses them; neither is installed with the package.
-  - The dialects' names stay MySQL's, so that what others have written for MySQL (Alembic, pandas, applications) works.
+  - SQLAlchemy and Django are imported only by programs that use them; neither is installed with the package.
+  - The dialects keep MySQL's names, so that code written for MySQL (Alembic, pandas, applications) works.
 """

@@ -24,19 +24,19 @@ from fauna.client.dbapi import Connection, connect
 from fauna.client.memory import NAME, is_memory, new_name
 from fauna.client.stream_cursor import StreamCursor
 
-_CHARSETS: Final = ("utf8mb4", "utf8")  # what a URL for another driver may ask for; there is no other here
+_CHARSETS: Final = ("utf8mb4", "utf8")  # accepted from URLs written for other drivers; no other is supported
 _CLOSED: Final = "the connection is closed"
 
 
 class FaunaExecutionContext(MySQLExecutionContext):
     def create_server_side_cursor(self) -> Any:
-        """For `stream_results` and `yield_per`."""
+        """Create the cursor for `stream_results` and `yield_per`."""
         return self._dbapi_connection.cursor(StreamCursor)
 
 
 class FaunaCompiler(MySQLCompiler):
     def visit_frame_clause(self, frameclause: Any, **kw: Any) -> str:
-        """A window's bounds stand in the text; all other values are bound."""
+        """Render window frame bounds as literals; all other values are bound."""
         return str(super().visit_frame_clause(frameclause, **{**kw, "literal_execute": True}))  # type: ignore[no-untyped-call]
 
 
@@ -69,7 +69,7 @@ class FaunaDialect(MySQLDialect):
 
     @cached_property
     def memory(self) -> SharedMemory:
-        """The engine's own database in memory."""
+        """Return the engine's own in-memory database."""
         return SharedMemory()
 
     def connect(self, *arguments: Any, **options: Any) -> Any:
@@ -87,7 +87,7 @@ class FaunaDialect(MySQLDialect):
             return [], _of_server(url, options)
         return [], {"path": _path(url.database), "database": MAIN, "found_rows": True, **options}
 
-    # ── what each driver of MySQL does in a way of its own ─────────────────────────────────────────────────────────
+    # ── driver-specific behaviour ──
 
     def get_isolation_level_values(self, dbapi_conn: Any) -> tuple[Any, ...]:
         return (*super().get_isolation_level_values(dbapi_conn), "AUTOCOMMIT")
@@ -115,7 +115,7 @@ class FaunaDialect(MySQLDialect):
 
 
 class AsyncFaunaDialect(FaunaDialect):
-    """For create_async_engine, which asks `get_async_dialect_cls` for it."""
+    """The dialect for create_async_engine, which obtains it from `get_async_dialect_cls`."""
 
     supports_statement_cache = True
     is_async = True
@@ -139,7 +139,7 @@ class AsyncFaunaDialect(FaunaDialect):
 
 
 class SharedMemory:
-    """A database in memory ends with its last connection: this one more is kept until the engine is disposed of."""
+    """An extra connection that keeps an in-memory database alive until the engine is disposed of."""
 
     def __init__(self) -> None:
         self.name = new_name()
@@ -161,14 +161,14 @@ def _forget_memory(engine: Engine) -> None:
 
 
 def _path(given: str | None) -> str:
-    """As SQLite's dialect has it: relative to where the program was when the engine was made, and in memory without a name."""
+    """Resolve the path as SQLite's dialect does: relative to the working directory at engine creation, in memory if empty."""
     if not given or is_memory(given):
         return given or NAME
     return os.path.abspath(os.path.expanduser(given))
 
 
 def _of_server(url: URL, options: dict[str, Any]) -> dict[str, Any]:
-    """The query's options are read as those of any URI for a server."""
+    """Return the connection arguments for a server. Query options are parsed as in any server URI."""
     return {
         "uri": URL.create("faunadb", query=options).render_as_string(),
         "host": url.host, "port": url.port, "user": url.username, "password": url.password, "database": url.database or None,

@@ -1,6 +1,7 @@
-"""Connections for `create_async_engine("faunadb:…")`: statements run in a thread of their own, and the event loop goes on.
+"""Connections for `create_async_engine("faunadb:…")`. Statements run in a dedicated thread, so the event loop is not
+blocked.
 
-SQLAlchemy calls the same functions with an event loop as without; each of them may wait for something awaitable.
+SQLAlchemy calls the same functions with and without an event loop; each of them may wait for an awaitable.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ _await: Final[Callable[[Awaitable[Any]], Any]] = getattr(util, "await_", None) o
 
 
 class AsyncCursor(Cursor):
-    """Only what runs a statement waits: its rows are in memory then."""
+    """A buffered cursor: only executing a statement waits, after which its rows are in memory."""
 
     def __init__(self, connection: Connection, worker: WorkerThread) -> None:
         super().__init__(connection)
@@ -38,11 +39,11 @@ class AsyncCursor(Cursor):
         return _waited(self._worker, super().callproc, procname, parameters)
 
     async def _async_soft_close(self) -> None:
-        """SQLAlchemy calls it when a result has been read in full; nothing of it is on the way here."""
+        """Do nothing. SQLAlchemy calls this once a result has been read in full, and nothing is pending then."""
 
 
 class AsyncStreamCursor(StreamCursor):
-    """Its rows come from the database when they are fetched."""
+    """A streaming cursor, which reads rows from the database as they are fetched."""
 
     def __init__(self, connection: Connection, worker: WorkerThread) -> None:
         super().__init__(connection)
@@ -59,7 +60,7 @@ class AsyncStreamCursor(StreamCursor):
 
 
 class AsyncConnection(AdaptedConnection):
-    """A PEP 249 connection with a thread."""
+    """A PEP 249 connection with its own worker thread."""
 
     __slots__ = ("_worker",)
 
@@ -95,7 +96,7 @@ class AsyncConnection(AdaptedConnection):
         self._worker.end()
 
     def terminate(self) -> None:
-        """Close without waiting for it: the task was cancelled, or has lost the connection."""
+        """Close without waiting, after the task was cancelled or the connection was lost."""
         self._worker.begin(self._connection.close)
         self._worker.end()
 
@@ -106,7 +107,7 @@ def _waited(worker: WorkerThread, call: Callable[..., Returned], *arguments: Any
 
 
 class AsyncModule:
-    """The module `fauna`, with connections that SQLAlchemy can wait for."""
+    """A proxy for the `fauna` module whose connections SQLAlchemy can await."""
 
     def __getattr__(self, name: str) -> Any:
         return getattr(fauna, name)

@@ -1,4 +1,4 @@
-"""Directories and files as the disk has them."""
+"""File system helpers: syncing directories, writing private files and removing SQLite files."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fauna.operating_system import sync_file
 
 
 def sync_directory(path: Path) -> None:
-    """Put the names in a directory on disk: a file that was made or renamed is there after a crash only then."""
+    """Make a directory's entries durable. A created or renamed file survives a crash only after this."""
     descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
         sync_file(descriptor)
@@ -19,13 +19,13 @@ def sync_directory(path: Path) -> None:
 
 
 def open_private(path: Path) -> IO[bytes]:
-    """A new file that nobody else may read, whatever is there under its name: a file that others can read, or a link."""
+    """Create a file that only its owner can read, replacing any existing file or symbolic link of that name."""
     path.unlink(missing_ok=True)
     return os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600), "wb")
 
 
 def write_private(path: Path, data: bytes) -> None:
-    """Write with mode 0600 from the first byte, and whole: a crash leaves the old file or the new one."""
+    """Write a file atomically, with mode 0600 from the start. A crash leaves either the old file or the new one."""
     temporary = path.with_name(path.name + ".new")
     temporary.unlink(missing_ok=True)
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
@@ -37,6 +37,6 @@ def write_private(path: Path, data: bytes) -> None:
 
 
 def remove_database(path: Path) -> None:
-    """A file of SQLite's, with its log, if there is one: nobody has it open."""
+    """Remove an SQLite file and its WAL files, if they exist. The file must not be open."""
     for each in (path, Path(f"{path}-wal"), Path(f"{path}-shm")):
         each.unlink(missing_ok=True)

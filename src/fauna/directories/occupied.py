@@ -1,4 +1,4 @@
-"""Whose a directory is in which a database is about to be made."""
+"""Checks that a directory is safe to create a database in."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ _OTHERS: Final = {
     "ibdata1": "MariaDB or MySQL", "aria_log_control": "MariaDB", "mysql.ibd": "MySQL", "PG_VERSION": "PostgreSQL",
     "WiredTiger": "MongoDB",
 }  # fmt: skip
-# What may lie in a directory before its database does: certificates and settings, a disk's own, what a first start has left.
+# Files that may be present before the database exists: certificates, settings, file system entries and leftovers of a first
+# start.
 _HARMLESS: Final = re.compile(
     r"\..*|lost\+found|faunadb\.toml|.*\.(?:pem|crt|key)|LOCK|known-passwords|encryption\.json|follower\.db.*|shard-\d+\.db.*|"
     r"rekeying|rekeyed|PLAIN|.*\.new"
@@ -21,28 +22,28 @@ _HARMLESS: Final = re.compile(
 
 
 def holds_database(path: Path) -> bool:
-    """One of ours."""
+    """Return whether the directory holds a FaunaDB database."""
     return (path / OURS).exists()
 
 
 def must_hold_no_other_database(path: Path) -> None:
-    """StartError for the data directory of another system, or a copy of one."""
+    """Raise StartError for the data directory of another database system, or a copy of one."""
     if holds_database(path):
         return
     system = next((system for name, system in _OTHERS.items() if (path / name).exists()), None)
     if system is not None:
         bring = "start its server and run faunadb import mysql://…, into another directory" if "My" in system else ""
-        raise StartError(f"'{path}' is a data directory of {system}, whose files only that reads",
+        raise StartError(f"'{path}' is a data directory of {system}, which FaunaDB cannot read",
                          bring or "give another directory")  # fmt: skip
 
 
 def must_be_free(path: Path) -> None:
-    """StartError for a directory without a database of ours that holds something else."""
+    """Raise StartError for a directory that holds other files but no FaunaDB database."""
     if not path.is_dir() or holds_database(path):
         return
     must_hold_no_other_database(path)
     found = sorted(each.name for each in path.iterdir() if not _HARMLESS.fullmatch(each.name))
     if found:
         more = f" and {len(found) - 1} more" if len(found) > 1 else ""
-        raise StartError(f"'{path}' holds no database, but something else: {found[0]!r}{more}",
-                         "give an empty directory, or one that is not there yet")  # fmt: skip
+        raise StartError(f"'{path}' holds no database, but is not empty: it contains {found[0]!r}{more}",
+                         "give an empty directory, or one that does not exist yet")  # fmt: skip

@@ -1,17 +1,17 @@
-"""Encryption at rest: the key of a data directory, and the files that are sealed with it.
+"""Encryption at rest: the key of a data directory, and encrypted temporary files.
 
-For      where a key comes from (a file, the environment, an outside command); the key that a directory's files are encrypted
-         with, and the file beside them that holds it, wrapped; temporary files that only the process can read that wrote them.
-Not for  SQLite's files, which `shard.sqlite_files` opens and SQLite3 Multiple Ciphers encrypts; columns; backups' containers.
+This package covers the source of a key (a file, the environment or a command), the key that encrypts a directory's files, the
+file that stores that key in wrapped form, and temporary files that only the writing process can read. It does not cover
+SQLite's files (`shard.sqlite` opens them and SQLite3 Multiple Ciphers encrypts them), encrypted columns or backup containers.
 
 Invariants
-  - Who opens or writes a file names its path, and nothing else: whether it is encrypted, and with what, the keyring knows.
-  - A directory is encrypted when `encryption.json` is in it.  A key that is missing or wrong is found out before anything else
-    is opened.
-  - The key that is given encrypts one thing: the random key that all files are encrypted with.
-  - No key is in a command line, a log, an error or a file that is not encrypted itself.
+  - Code that opens or writes a file gives only its path; the keyring knows whether it is encrypted, and with which key.
+  - A directory is encrypted if it contains `encryption.json`. A missing or wrong key is detected before anything else is
+    opened.
+  - The user's key encrypts only one thing: the random key that encrypts all files.
+  - No key appears in a command line, a log, an error or an unencrypted file.
 
 Known limits
-  - What is in memory is not encrypted, nor what the system swaps to disk.
-  - Names and sizes of files are seen, and when they are written.
+  - Memory is not encrypted, nor is what the system swaps to disk.
+  - File names, sizes and modification times are visible.
 """

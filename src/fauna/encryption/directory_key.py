@@ -1,9 +1,9 @@
-"""`encryption.json` in a data directory: the random key of its files, wrapped with the key that its owner keeps.
+"""The file `encryption.json`, which holds a data directory's random file key, wrapped with the owner's key.
 
-    kdf, n, r, p, salt   how the wrapping key is made of the owner's: Scrypt
-    key                  nonce and AES-256-GCM of the files' key, which 32 random bytes are
+    kdf, n, r, p, salt   the Scrypt parameters that derive the wrapping key from the owner's key
+    key                  the nonce and the AES-256-GCM ciphertext of the file key (32 random bytes)
 
-Without this file nothing in the directory can be read: it belongs to each copy of it.
+Nothing in the directory can be read without this file, so every copy of the directory must include it.
 """
 
 from __future__ import annotations
@@ -34,19 +34,19 @@ _SCRYPT_BYTES_MAX: Final = 1 << 30
 
 @dataclass(frozen=True, slots=True)
 class DirectoryKey:
-    """files: what the files are encrypted with; given: what its owner opens it with, with which its backups are encrypted."""
+    """The keys of a data directory: `files` encrypts its files; `given` is the owner's key, which also encrypts its backups."""
 
     files: bytes = field(repr=False)
     given: bytes = field(repr=False)
 
     @property
     def of_databases(self) -> str:
-        """The key of SQLite's files, as `PRAGMA key` takes it: no key has to be derived at each opening."""
+        """Return the key of the SQLite files as a raw `PRAGMA key` value, which avoids a key derivation at each opening."""
         return f"raw:{self._derived(b'databases').hex()}"
 
     @property
     def of_private_keys(self) -> bytes:
-        """The password of private keys in PEM form."""
+        """Return the password for PEM private keys."""
         return self._derived(b"private keys").hex().encode()
 
     def _derived(self, what: bytes) -> bytes:
@@ -54,7 +54,7 @@ class DirectoryKey:
 
 
 def new_key(given: bytes) -> tuple[DirectoryKey, bytes]:
-    """A random key for files, and what `encryption.json` is to hold."""
+    """Return a new random file key and the content of `encryption.json` for it."""
     key = DirectoryKey(os.urandom(_KEY_BYTES), given)
     salt, nonce = os.urandom(_KEY_BYTES), os.urandom(_NONCE_BYTES)
     wrapped = AESGCM(_wrapping(given, salt, _SCRYPT)).encrypt(nonce, key.files, _PURPOSE)
@@ -63,25 +63,27 @@ def new_key(given: bytes) -> tuple[DirectoryKey, bytes]:
 
 
 def read_key(directory: Path, given: bytes) -> DirectoryKey:
-    """StartError when the given key is another one, or the file is damaged."""
+    """Unwrap the directory's key; raise StartError if the given key is wrong or the file is damaged."""
     path = directory / FILE
     try:
         found = json.loads(path.read_bytes())
         if found["format"] != _FORMAT or found["kdf"] != "scrypt":
-            raise StartError(f"'{path}' is of a newer version", "open the directory with the version that has written it")
+            raise StartError(f"'{path}' was written by a newer version", "open the directory with the version that wrote it")
         parameters = {name: int(found[name]) for name in _SCRYPT}
         _check(parameters)
         salt, wrapped = bytes.fromhex(found["salt"]), bytes.fromhex(found["key"])
     except OSError as failed:
         raise StartError(f"'{path}' cannot be read: {failed.strerror}", "without it the directory cannot be opened") from None
     except (ValueError, KeyError, TypeError):
-        raise StartError(f"'{path}' is damaged", "put it back from a copy of the directory: nothing opens without it") from None
+        raise StartError(
+            f"'{path}' is damaged", "restore it from a copy of the directory: nothing can be opened without it"
+        ) from None
     try:
         files = AESGCM(_wrapping(given, salt, parameters)).decrypt(wrapped[:_NONCE_BYTES], wrapped[_NONCE_BYTES:], _PURPOSE)
     except (InvalidTag, ValueError):
         raise StartError(
-            f"the key is not that of '{directory}', in which nothing has been changed",
-            "give the key that it was encrypted with, or had changed to last",
+            f"wrong key for '{directory}'; nothing in it was changed",
+            "give the key that it was last encrypted with",
         ) from None
     return DirectoryKey(files, given)
 

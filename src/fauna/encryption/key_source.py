@@ -1,4 +1,4 @@
-"""Where the key comes from that a data directory is encrypted with: a file, the environment, or an outside command."""
+"""The source of a data directory's key: a file, the environment or an external command."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from typing import Final
 from fauna.errors import StartError
 
 BYTES_MAX: Final = 4096
-"""Of a key: a longer one is something else."""
+"""The maximum length of a key; longer input is assumed not to be a key."""
 _COMMAND_S: Final = 30
 
 
 @dataclass(frozen=True, slots=True)
 class KeySource:
-    """One of the three, or none.  Any text or bytes are a key; a line end after them is not part of it."""
+    """A key source: at most one of file, command and text. Any bytes are a valid key; a trailing newline is not part of it."""
 
     file: str = ""
     command: str = ""
@@ -27,18 +27,18 @@ class KeySource:
         return bool(self.file or self.command or self.text)
 
     def read(self) -> bytes:
-        """The key, anew each time.  StartError says why there is none, and never what was read."""
+        """Read the key, without caching. Raise StartError if there is none; the message never includes what was read."""
         if self.file:
             found, where = content_of(Path(self.file), "key of the data directory"), f"key file '{self.file}'"
         elif self.command:
-            found, where = output_of(self.command, "encrypt_key_command"), "what encrypt_key_command printed"
+            found, where = output_of(self.command, "encrypt_key_command"), "the output of encrypt_key_command"
         else:
             found, where = self.text.encode(), "encrypt_key"
         key = found.removesuffix(b"\n").removesuffix(b"\r")
         if not key:
             raise StartError(f"{where} is empty", "a long random text makes a good key: openssl rand -hex 32")
         if len(key) > BYTES_MAX:
-            raise StartError(f"{where} has more than {BYTES_MAX:,} bytes", "a key is a text, or random bytes")
+            raise StartError(f"{where} has more than {BYTES_MAX:,} bytes", "a key is a short text or random bytes")
         return key
 
 
@@ -46,7 +46,7 @@ NO_KEY: Final = KeySource()
 
 
 def content_of(path: Path, what: str) -> bytes:
-    """What is in a file: no more than a key may have, and a little."""
+    """Return the content of a key file, reading only slightly more than the maximum key length."""
     try:
         with path.expanduser().open("rb") as file:
             return file.read(BYTES_MAX + 3)
@@ -55,12 +55,12 @@ def content_of(path: Path, what: str) -> bytes:
 
 
 def output_of(command: str, setting: str) -> bytes:
-    """What a program prints; it is run without a shell.  Of what went wrong, only what it says on standard error is told."""
+    """Run a command without a shell and return its output. An error quotes only its standard error."""
     try:
         words = shlex.split(command)
         done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, timeout=_COMMAND_S, check=False)
     except (ValueError, IndexError) as problem:
-        raise StartError(f"{setting} cannot be read: {problem}") from None
+        raise StartError(f"{setting} cannot be parsed: {problem}") from None
     except OSError as failed:
         raise StartError(f"{setting} cannot be run: {failed.strerror}") from None
     except subprocess.TimeoutExpired:

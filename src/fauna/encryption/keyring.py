@@ -1,6 +1,7 @@
-"""The keys of the data directories that this process has open.
+"""The keyring: the keys of the data directories that this process has open.
 
-Whoever opens or writes a file asks here with its path alone.  So whoever names files need not know that there is encryption.
+Code that opens or writes a file looks up the key by the file's path, so callers that only name files need not know about
+encryption.
 """
 
 from __future__ import annotations
@@ -24,29 +25,30 @@ _with_secrets: Final[set[Path]] = set()
 
 
 def key_of(file: Path | str) -> DirectoryKey | None:
-    """What a file is encrypted with, going by the directory that it is in; None: nothing."""
+    """Return the key of the directory that contains `file`, or None if it is not encrypted."""
     return _keys.get(os.path.realpath(os.path.dirname(file))) if _keys else None
 
 
 def is_sealing() -> bool:
-    """Whether what this process puts aside on disk is to be encrypted: a directory that it has opened is, or columns are."""
+    """Return whether temporary files must be encrypted, because this process has an encrypted directory or columns open."""
     return bool(_keys or _with_secrets)
 
 
 def have_secrets(directory: Path) -> None:
-    """This process decrypts columns of a database there, whose values may be among what it puts aside."""
+    """Record that this process decrypts columns of this database, so their values may reach temporary files."""
     _with_secrets.add(directory)
 
 
 def have_no_secrets(directory: Path) -> None:
-    """That database is closed."""
+    """Record that this database is closed."""
     _with_secrets.discard(directory)
 
 
 def unlock(directory: Path, source: KeySource) -> None:
-    """Have the key of a directory, which is this process's alone; a new one is encrypted from now on when a key is given.
+    """Load the key of a directory that this process holds exclusively. A new directory becomes encrypted if a key is given.
 
-    StartError, with nothing changed, when the key is missing, wrong, or given for a directory that is not encrypted."""
+    Raise StartError, changing nothing, if the key is missing or wrong, or is given for an unencrypted directory.
+    """
     rekeyed.finish(directory)
     if (directory / directory_key.FILE).exists() or not source:
         unlock_to_read(directory, source)
@@ -61,17 +63,17 @@ def unlock(directory: Path, source: KeySource) -> None:
 
 
 def must_be_apart(directory: Path, source: KeySource) -> None:
-    """StartError when a key file is in the directory that it is to lock: who has one has the other."""
+    """Raise StartError if the key file is inside the directory that it protects, where stealing one would yield both."""
     if source.file and Path(source.file).expanduser().resolve().is_relative_to(directory.resolve()):
-        raise StartError(f"key file '{source.file}' is in the data directory", "keep it elsewhere, best on another disk")
+        raise StartError(f"key file '{source.file}' is in the data directory", "keep it elsewhere, preferably on another disk")
 
 
 def unlock_to_read(directory: Path, source: KeySource) -> None:
-    """The same for who changes nothing in a directory, which others may have open."""
+    """Load the key of a directory for read-only use; other processes may have it open."""
     name = os.path.realpath(directory)
     _keys.pop(name, None)
     if rekeyed.is_cut_short(directory):
-        raise StartError(f"a change of the key of '{directory}' was cut short", "start a server on it once, which completes it")
+        raise StartError(f"a key change of '{directory}' was interrupted", "start a server on it once, which completes it")
     if not (directory / directory_key.FILE).exists():
         if source:
             raise _not_encrypted(directory)
@@ -82,25 +84,25 @@ def unlock_to_read(directory: Path, source: KeySource) -> None:
 
 
 def use(directory: Path, key: DirectoryKey) -> None:
-    """For a directory that is being made."""
+    """Register the key of a directory that is being created."""
     _keys[os.path.realpath(directory)] = key
 
 
 def forget(directory: Path) -> None:
-    """The directory is closed, or about to go elsewhere."""
+    """Drop the key of a directory that is closed or about to be moved."""
     _keys.pop(os.path.realpath(directory), None)
 
 
 def _not_encrypted(directory: Path) -> StartError:
     return StartError(
         f"a key was given, and '{directory}' is not encrypted",
-        f"leave the key out, or encrypt what is there: faunadb encrypt --data {directory}",
+        f"omit the key, or encrypt the directory first: faunadb encrypt --data {directory}",
     )
 
 
 @contextmanager
 def scratch_directory(prefix: str, within: Path | None = None) -> Iterator[Path]:
-    """A temporary directory whose databases are encrypted with a key that nobody else has and nothing keeps."""
+    """Yield a temporary directory whose databases are encrypted with a random key that is never stored."""
     with tempfile.TemporaryDirectory(prefix=prefix, dir=within) as name:
         place = os.path.realpath(name)
         _keys[place] = DirectoryKey(os.urandom(32), b"")
@@ -111,10 +113,10 @@ def scratch_directory(prefix: str, within: Path | None = None) -> Iterator[Path]
 
 
 def hand_over() -> dict[str, DirectoryKey]:
-    """All keys, for a process that this one has started, by a pipe."""
+    """Return all keys, to be sent to a child process through a pipe."""
     return dict(_keys)
 
 
 def take_over(keys: dict[str, DirectoryKey]) -> None:
-    """What `hand_over` gave."""
+    """Register the keys that `hand_over` returned."""
     _keys.update(keys)

@@ -1,4 +1,4 @@
-"""Private keys in PEM form, which are encrypted in the way of PEM when the directory is that they are in."""
+"""PEM private keys, which use PEM's own encryption when their directory is encrypted."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ _ENCRYPTED: Final = b"-----BEGIN ENCRYPTED PRIVATE KEY-----"
 
 
 def pem(key: PrivateKeyTypes, path: Path) -> bytes:
-    """What is to be written to `path`."""
+    """Return the PEM content to write to `path`."""
     return encoded(key, keyring.key_of(path))
 
 
 def encoded(key: PrivateKeyTypes, directory: DirectoryKey | None) -> bytes:
-    """For the directory that has this key; None: one that is not encrypted."""
+    """Encode a private key for a directory with this key, or for an unencrypted one if `directory` is None."""
     protection: serialization.KeySerializationEncryption = serialization.NoEncryption()
     if directory is not None:
         protection = serialization.BestAvailableEncryption(directory.of_private_keys)
@@ -28,7 +28,7 @@ def encoded(key: PrivateKeyTypes, directory: DirectoryKey | None) -> bytes:
 
 
 def password_of(path: Path, data: bytes | None = None) -> bytes | None:
-    """What opens the private key in a file, whose content may be at hand; None when nothing has to be given."""
+    """Return the password of the private key in a file, or None if it needs none. `data` is the content, if already read."""
     key = keyring.key_of(path)
     if key is None or _ENCRYPTED not in (path.read_bytes() if data is None else data):
         return None

@@ -1,10 +1,10 @@
-"""Files that were written anew with another key, and how they take the place of those before, at one moment.
+"""Atomic replacement of a directory's files by copies that were rewritten with another key.
 
-    rekeying/   they are being written; those in use are as they were.  Who finds it there removes it
-    rekeyed/    all are written and synced: from this rename on they are the directory's.  Who finds it there moves them to their
-                places, which needs no key, before anything is opened
+    rekeying/   the new files while they are being written; the originals are unchanged. Recovery removes it
+    rekeyed/    the same directory, renamed once all files are synced; this rename is the commit point. Recovery moves the
+                files into place, which needs no key, before anything is opened
 
-`PLAIN` among them says that the directory is not encrypted any more.
+A `PLAIN` marker among the files means that the directory is no longer encrypted.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ PLAIN: Final = "PLAIN"
 
 
 def begin(directory: Path) -> Path:
-    """Where the new files go, each under the name that it is to have."""
+    """Create and return the directory for the new files, which are written there under their final names."""
     place = directory / UNFINISHED
     shutil.rmtree(place, ignore_errors=True)
     place.mkdir(mode=0o700)
@@ -31,7 +31,7 @@ def begin(directory: Path) -> Path:
 
 
 def commit(directory: Path) -> None:
-    """What is in `rekeying`, on disk, is the directory's from now on, whatever happens."""
+    """Commit the synced files in `rekeying`, so that they replace the originals even after a crash."""
     sync_directory(directory / UNFINISHED)
     os.rename(directory / UNFINISHED, directory / FINISHED)
     sync_directory(directory)
@@ -39,12 +39,12 @@ def commit(directory: Path) -> None:
 
 
 def is_cut_short(directory: Path) -> bool:
-    """Whether files are waiting to be moved to their places."""
+    """Return whether committed files have yet to be moved into place."""
     return (directory / FINISHED).exists()
 
 
 def finish(directory: Path) -> None:
-    """Complete what a process that was killed has left, or take it back.  The directory is this process's alone."""
+    """Complete or roll back an interrupted key change. The caller must hold the directory exclusively."""
     place = directory / FINISHED
     if place.exists():
         for new in sorted(place.iterdir()):

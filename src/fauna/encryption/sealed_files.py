@@ -1,8 +1,8 @@
-"""Temporary files that only the process can read that wrote them, as long as it runs.
+"""Encrypted temporary files, readable only by the process that wrote them and only while it runs.
 
-    file     chunks of 4,096 bytes of content, the last may be shorter; each is 12 bytes nonce, AES-256-GCM with a key of the file
-
-A chunk gets a new nonce each time it is written; its place in the file is its associated data.
+A file consists of chunks with 4,096 bytes of content each; the last may be shorter. A chunk is a 12-byte nonce and the
+AES-256-GCM ciphertext under a per-file key. It gets a new nonce each time it is written, and its position in the file is its
+associated data.
 """
 
 from __future__ import annotations
@@ -29,15 +29,15 @@ _BUFFER: Final = 1 << 18
 
 
 class Chunks:
-    """Bytes at places of an open file, which it owns.  One thread at a time."""
+    """Random access to an encrypted file, whose descriptor this object owns. It is not thread-safe."""
 
     def __init__(self, descriptor: int, cipher: AESGCM | None = None) -> None:
-        """cipher: that of another one on the same file; None: a new one."""
+        """Wrap a descriptor. `cipher` is that of another Chunks on the same file, or None for a new key."""
         self._descriptor = descriptor
         self._cipher = cipher or AESGCM(AESGCM.generate_key(256))
 
     def again(self) -> Chunks:
-        """The same file, closed by itself."""
+        """Return a duplicate for the same file, which is closed separately."""
         return Chunks(os.dup(self._descriptor), self._cipher)
 
     @property
@@ -46,7 +46,7 @@ class Chunks:
         return whole * _CHUNK + max(0, rest - _ADDED)
 
     def read(self, size: int, at: int) -> bytes:
-        """Less at the end of the file."""
+        """Read `size` bytes at offset `at`, or fewer at the end of the file."""
         first, skip = divmod(at, _CHUNK)
         count = (skip + size + _CHUNK - 1) // _CHUNK
         stored = os.pread(self._descriptor, count * _STORED, first * _STORED)
@@ -56,7 +56,7 @@ class Chunks:
         return b"".join(parts)[skip : skip + size]
 
     def write(self, data: bytes | memoryview, at: int) -> None:
-        """What is between the end of the file and `at` becomes zeros."""
+        """Write at offset `at`, filling any gap after the end of the file with zeros."""
         size = self.size
         if at > size:
             self.write(bytes(min(at - size, _CHUNK - size % _CHUNK)), size)
@@ -68,7 +68,7 @@ class Chunks:
         while left:
             piece = bytes(left[: _CHUNK - skip])
             left = left[len(piece) :]
-            if len(piece) < _CHUNK:  # a part of what is there
+            if len(piece) < _CHUNK:  # partial chunk: merge with the existing content
                 there = self.read(_CHUNK, number * _CHUNK)
                 piece = there[:skip] + piece + there[skip + len(piece) :]
             nonce = os.urandom(_NONCE)
@@ -81,7 +81,7 @@ class Chunks:
             whole, place = whole[written:], place + written
 
     def truncate(self, size: int) -> None:
-        """To a size that is not larger."""
+        """Shrink the file to `size`, which must not exceed the current size."""
         number, rest = divmod(size, _CHUNK)
         kept = self.read(rest, number * _CHUNK) if rest else b""
         os.ftruncate(self._descriptor, number * _STORED)
@@ -89,7 +89,7 @@ class Chunks:
             self.write(kept, number * _CHUNK)
 
     def close(self) -> None:
-        """Idempotent."""
+        """Close the file. Repeated calls do nothing."""
         if self._descriptor >= 0:
             os.close(self._descriptor)
             self._descriptor = -1
@@ -102,7 +102,7 @@ class Chunks:
 
 
 class SealedFile(io.RawIOBase):
-    """Chunks as a file with a place in it."""
+    """A file object with a current position, on top of `Chunks`."""
 
     def __init__(self, chunks: Chunks) -> None:
         super().__init__()
@@ -148,7 +148,7 @@ class SealedFile(io.RawIOBase):
 
 
 def temporary_file(prefix: str = "faunadb-", within: Path | None = None, *, buffered: bool = True) -> IO[bytes]:
-    """A file without a name, sealed when a data directory is encrypted that this process has open."""
+    """Return an anonymous temporary file, encrypted if this process has an encrypted data directory open."""
     buffering = _BUFFER if buffered else 0
     file: IO[bytes] = tempfile.TemporaryFile(prefix=prefix, dir=within, buffering=buffering)  # noqa: SIM115 (the caller closes it)
     if not keyring.is_sealing():

@@ -1,4 +1,4 @@
-"""What answering has taken, as the engine has counted it."""
+"""Statement and page cache counters that the storage engine reports."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from typing import Final, NamedTuple
 
 
 class StatementStats(NamedTuple):
-    """Of a statement, beyond finding rows by their keys.
+    """The work that a statement did beyond looking up rows by key.
 
-    rows_scanned  in tables and indexes that were read from one end
-    sorts         for ORDER BY, GROUP BY and windows
-    rows_indexed  for a join that has no index
-    spills        how often what was sorted or indexed did not fit into memory
+    rows_scanned  rows read in full scans of tables and indexes
+    sorts         sorts for ORDER BY, GROUP BY and windows
+    rows_indexed  rows put into automatic indexes for joins
+    spills        times that a sort or an automatic index did not fit into memory
     """
 
     rows_scanned: int = 0
@@ -27,14 +27,14 @@ SORTED: Final = StatementStats(sorts=1)
 
 
 class Paging(NamedTuple):
-    """Of a shard since it was opened.
+    """Page cache and WAL counters of a shard since it was opened.
 
-    pages_max, pages_cached  what its caches may hold, and hold
-    hits, misses             pages that were asked of them and were there, or had to be read
-    pages_logged             written to the write-ahead log
-    pages_flushed            moved from there into the file
-    pages_dirty              yet to be moved
-    commits, syncs           that have written to the log; how often it was put on disk
+    pages_max, pages_cached  capacity and current size of its caches
+    hits, misses             pages found in the caches, and pages that had to be read
+    pages_logged             pages written to the write-ahead log
+    pages_flushed            pages moved from the log into the database file
+    pages_dirty              pages yet to be moved
+    commits, syncs           commits that wrote to the log, and syncs of the log
     """
 
     page_bytes: int

@@ -1,4 +1,4 @@
-"""The answer to one statement, as a session gives it to whoever sends it on."""
+"""The result of one statement, as a session passes it to a front end."""
 
 from __future__ import annotations
 
@@ -15,21 +15,21 @@ def _nothing() -> None:
 
 
 OUT_PARAMETERS: Final = 1 << 12
-"""In a result's status: its row has what a procedure gives back to a prepared CALL (the protocol's SERVER_PS_OUT_PARAMS)."""
+"""The status flag of a result that holds the OUT parameters of a prepared CALL (the protocol's SERVER_PS_OUT_PARAMS)."""
 
 
 class Result:
-    """The answer to one statement.  Written out, and not as a dataclass, because one is made for each statement that runs.
+    """The result of one statement. It is not a dataclass, for speed: one is created for every statement.
 
     columns   None for a statement without a result set
-    rows      stored values; an iterator that may be long and may block: it is read in bounded batches, and
-              `close()` must be called when it is not read to its end
-    durable   not None: the client must not be told of success before this ticket is done
-    ready     `rows` is already in memory (a list iterator) and can be sent without leaving the loop
-    packets   the rows, written already, instead of `rows`
-    source    what writes them piece by piece, instead of `rows`
-    streamed_warnings  gives the count of warnings once `rows` or `source` has been read to its end
-    then      another result follows: to be called, as `execute` is, once this one has been sent
+    rows      an iterator of stored values that may be long and may block; read it in bounded batches, and call `close()` if
+              it is not read to its end
+    durable   if not None, a ticket that must be done before the client is told of success
+    ready     `rows` is already in memory (a list iterator) and can be sent without leaving the event loop
+    packets   the rows as encoded packets, instead of `rows`
+    source    a producer of encoded packets, instead of `rows`
+    streamed_warnings  returns the warning count once `rows` or `source` has been read to its end
+    then      set if another result follows; call it like `execute` once this one has been sent
     """
 
     __slots__ = (
@@ -63,7 +63,7 @@ class Result:
         self.then: Callable[..., Result] | None = None
 
     def after(self, affected_rows: int, insert_id: int = 0, info: str = "") -> Result:
-        """The same, of a statement that has changed something."""
+        """Set the outcome of a statement that changed rows, and return self."""
         self.affected_rows = affected_rows
         self.insert_id = insert_id
         self.info = info
@@ -72,7 +72,7 @@ class Result:
 
 @dataclass(frozen=True, slots=True)
 class LocalInfile:
-    """LOAD DATA LOCAL: the wire asks the client for `filename` and feeds its bytes to `load`."""
+    """A LOAD DATA LOCAL request: the front end asks the client for `filename` and feeds its bytes to `load`."""
 
     filename: str
     load: Callable[[Iterator[bytes]], Result]

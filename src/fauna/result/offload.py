@@ -1,4 +1,4 @@
-"""A client's socket in the hands of a thread in C, which answers it without the event loop."""
+"""Interfaces for offloading a client's socket to a C worker thread, which serves it without the event loop."""
 
 from __future__ import annotations
 
@@ -9,14 +9,16 @@ from fauna.operating_system import processors
 from fauna.result.packets import PacketQuery
 
 THREADS_MAX: Final = 16
-"""Of each kind, however many processors there are."""
+"""The maximum number of worker threads of each kind, regardless of the processor count."""
 
 
 class OffloadedSocket(NamedTuple):
-    """descriptor         nobody else reads, writes or closes it until the loan is taken back
-    tls                its `TlsRecords`, of which the same holds; None: its bytes are its packets
-    notifier               a `Notifier` of `fauna.native`'s, which is rung when the loan is over
-    payload_bytes_max  of a command
+    """A client socket that is handed to a worker thread.
+
+    descriptor         no other code may read, write or close it until the offload is taken back
+    tls                its `TlsRecords`, under the same restriction; None for an unencrypted connection
+    notifier           a `fauna.native` `Notifier` that is signalled when the offload ends
+    payload_bytes_max  the maximum size of a command
     """
 
     descriptor: int
@@ -26,9 +28,10 @@ class OffloadedSocket(NamedTuple):
 
 
 class OffloadedRead(NamedTuple):
-    """A prepared SELECT, or with a `template` the texts that fit it.
+    """A SELECT that a worker thread can serve: a prepared statement, or any text that matches `template`.
 
-    head, end  the packets before its rows and the one after them, whose id is set each time"""
+    head, end  the packets before the rows, and the packet after them, whose sequence id is set for each result
+    """
 
     statement_id: int
     template: bytes
@@ -38,40 +41,41 @@ class OffloadedRead(NamedTuple):
 
 
 class OffloadedCounts(NamedTuple):
-    """By reader threads: so many SELECTs, of which so many were prepared."""
+    """Counts of the SELECTs that worker threads served, in total and as prepared statements."""
 
     selects: int = 0
     prepared: int = 0
 
 
 class Offload(Protocol):
-    """Used in the event loop's thread alone."""
+    """An offload in progress. Only the event loop's thread may use it."""
 
     def is_over(self) -> bool:
-        """Whether something has come that the thread does not answer."""
+        """Return whether the thread has received something that it does not handle."""
         ...
 
     def take_back(self) -> tuple[bytes, bytes]:
-        """Once, over or not; it waits for a statement that runs.
+        """End the offload, whether or not it is over, waiting for any running statement. Call this only once.
 
-        The socket's bytes that are yet to be sent, and the packets' that are yet to be answered."""
+        Return the socket bytes that are yet to be sent, and the packet bytes that are yet to be processed.
+        """
         ...
 
 
 class ReadOffload(Offload, Protocol):
-    """To a reader thread."""
+    """An offload to a worker thread that serves reads."""
 
     def take_count(self) -> tuple[int, int, int]:
-        """What was `OffloadedCounts` since the last call, and the rows of the last one."""
+        """Return the `OffloadedCounts` fields since the last call, and the row count of the last SELECT."""
         ...
 
     def take_all_stats(self) -> list[tuple[int, int, int, int]]:
-        """Of each read since the last call: how many answers took an `StatementStats`, and the first fields of its sum."""
+        """Return, for each read since the last call, how many results had `StatementStats`, and the first fields of their sum."""
         ...
 
 
 class OffloadWorker(Protocol):
-    """A thread in C."""
+    """A worker thread in C that serves offloaded sockets."""
 
     def offloads(self) -> int: ...
 
@@ -80,12 +84,12 @@ _Worker = TypeVar("_Worker", bound=OffloadWorker)
 
 
 def threads_max() -> int:
-    """Of each kind: one for each processor."""
+    """Return the number of worker threads allowed of each kind: one per processor."""
     return min(processors(), THREADS_MAX)
 
 
 def least_busy(threads: list[_Worker], most: int, start: Callable[[], None]) -> _Worker | None:
-    """The one that has the fewest loans.  start: adds another to them if it can, which is asked only when all have a client."""
+    """Return the thread with the fewest offloads. If all have a client, first call `start`, which adds a thread if it can."""
     if len(threads) < most and all(thread.offloads() for thread in threads):
         start()
     return min(threads, key=lambda thread: thread.offloads(), default=None)

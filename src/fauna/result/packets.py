@@ -1,4 +1,4 @@
-"""Rows that are written where they are read, as the packets of the client/server protocol."""
+"""Result rows that are encoded as protocol packets directly where they are read."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from fauna.sqltypes import ResultColumn
 
 
 class PacketForm:
-    """How a client gets its rows.
+    """The encoding in which a client receives its rows.
 
-    format    a `Format` of `fauna.native`'s
-    sequence  the id of the first row's packet
-    sort      a `Sort`, or None: as they are read
+    format    a `fauna.native` `Format`
+    sequence  the sequence id of the first row's packet
+    sort      a `Sort`, or None to keep the order in which rows are read
     """
 
     __slots__ = ("format", "sequence", "sort")
@@ -25,20 +25,20 @@ class PacketForm:
 
 
 class PacketForms(Protocol):
-    """Of one client."""
+    """The provider of packet encodings for one client."""
 
     def packet_form(self, columns: tuple[ResultColumn, ...]) -> PacketForm | None:
-        """For a result with these columns, if the client's command is answered by it next; None: it takes rows."""
+        """Return the encoding for a result with these columns that is the next reply to the client, or None to ask for rows."""
         ...
 
 
 class PacketQuery:
-    """A query whose arguments are read from a COM_STMT_EXECUTE.
+    """A query whose arguments are read directly from a COM_STMT_EXECUTE packet.
 
-    types  of the parameters, two bytes for each, as that packet has them
-    codes  one letter for each: how its value is bound (`native/query.c`)
-    sql    what runs
-    reads  the rows that a run reads, from its packet
+    types  the parameter types, two bytes each, as in the packet
+    codes  one letter per parameter that says how its value is bound (`query.c` in `fauna.native`)
+    sql    the SQLite text to run
+    reads  derives from the packet which rows an execution reads
     """
 
     __slots__ = ("codes", "form", "reads", "sql", "types")
@@ -56,7 +56,7 @@ def _nothing(packet: bytes) -> Sequence[Any]:
 
 
 class Packets:
-    """All rows of a result: `count` packets, the first with the id `sequence`."""
+    """The encoded rows of a whole result: `count` packets, the first with the sequence id `sequence`."""
 
     __slots__ = ("count", "data", "sequence", "warnings")
 
@@ -68,11 +68,11 @@ class Packets:
 
 
 class PacketSource(Protocol):
-    """The rows of a long result, written as packets in pieces.
+    """A producer of the row packets of a long result, in pieces.
 
-    sequence  the id of the next packet
-    count     how many rows there have been
-    done      there are no more
+    sequence  the sequence id of the next packet
+    count     the number of rows so far
+    done      there are no more rows
     """
 
     sequence: int
@@ -80,9 +80,9 @@ class PacketSource(Protocol):
     done: bool
 
     def take(self, bytes_max: int) -> bytes:
-        """The next packets, of about so many bytes.  Errors may come in the middle."""
+        """Return the next packets, about `bytes_max` bytes of them. An error can occur in the middle of a result."""
         ...
 
     def close(self) -> None:
-        """The rest is not wanted."""
+        """Discard the remaining rows."""
         ...

@@ -1,6 +1,6 @@
-"""A query node: the front doors of a server, before a group of MariaDB servers that has the data.
+"""A query node: the front ends of a server, backed by a replica group of MariaDB servers that stores the data.
 
-Its own database has the accounts and no rows; it can be made anew at any time.
+The node's own database holds accounts but no rows, and can be rebuilt at any time.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ from fauna.wire.protocol import (
 )
 from fauna.wire.server import WireServer
 
-# Of a client's, those that say how the server is to answer.
+# The client capability flags that affect how the server replies.
 _TAKEN_ON = (
     CLIENT_FOUND_ROWS | CLIENT_IGNORE_SPACE | CLIENT_LOCAL_FILES | CLIENT_MULTI_RESULTS | CLIENT_PS_MULTI_RESULTS
     | CLIENT_SESSION_TRACK | CLIENT_DEPRECATE_EOF | MARIADB_CLIENT_STMT_BULK_OPERATIONS | MARIADB_CLIENT_EXTENDED_METADATA
@@ -65,12 +65,12 @@ WAIT_S = 30.0
 
 class _Backend(Backend):
     def change_source(self, user: str, host: str) -> VisibleChanges | None:
-        """The chain here has this node's accounts alone."""
+        """Return None: a query node's own chain holds only its accounts."""
         return None
 
 
 def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None) -> int:
-    """Serve until SIGTERM or SIGINT; 0 after a clean end."""
+    """Serve until SIGTERM or SIGINT; return 0 after a clean shutdown."""
     prepare_process(settings)
     with contextlib.closing(Ports.take(settings)) as ports:
         instance = Instance.open(settings.data, settings)
@@ -132,5 +132,5 @@ async def _serve(
     await pool.close()
     await replicas.close()
     await primary.close()
-    with contextlib.suppress(FaunaError):  # else the lease runs out
+    with contextlib.suppress(FaunaError):  # on failure the lease expires by itself
         await asyncio.to_thread(presence.end)

@@ -1,6 +1,6 @@
-"""A server: the MySQL protocol and HTTPS in front of an open node.
+"""A standalone server: the MySQL protocol and HTTPS front ends on an open instance.
 
-`serve(settings)` serves a database, `follow(settings, address)` a copy that follows another server.
+`serve(settings)` serves a database; `follow(settings, address)` serves a copy that follows another server.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ log = logging.getLogger("fauna")
 
 
 class Backend:
-    """The node as the front doors see it (`wire.backend`, `web.server`)."""
+    """The instance as the front ends see it (`wire.backend`, `web.server`)."""
 
     def __init__(self, instance: Instance) -> None:
         self._instance = instance
@@ -68,18 +68,21 @@ class Backend:
 
     @property
     def files_per_snapshot(self) -> int:
-        """Open files that a client's snapshot may need: of each shard the file and its log."""
+        """Return how many open files a client's snapshot may need: the database file and the WAL of each shard."""
         return 2 * len(self._instance.storage.shards)
 
     def look_up(self, user: str, host: str) -> Coroutine[Any, Any, None] | None:
-        """To be awaited before `account` is asked, where any account's host is a name: whose, its time does not tell."""
+        """Return a host name lookup to await before calling `account`, or None if none is needed.
+
+        The lookup is done if any account's host is a name, so its timing does not reveal which account that is.
+        """
         accounts = self._instance.accounts
         if host == LOCALHOST or not accounts.acl.names_hosts or accounts.host_names.is_known(host):
             return None
         return accounts.host_names.learn(host)
 
     def account(self, user: str, host: str) -> StoredAccount | None:
-        """None for one without a password too: nobody can prove that it is his.  Errors 3955 and 4150 for a blocked one."""
+        """Return the account, or None if it is unknown or has no password. Raise error 3955 or 4150 if it is blocked."""
         accounts = self._instance.accounts
         found = accounts.find(user, host)
         if found is None or not found.authentication_string:
@@ -91,7 +94,7 @@ class Backend:
         return found
 
     def open_session(self, client: ClientInfo) -> Session:
-        """The error for who may not come in now, though he has proved who he is."""
+        """Open a session for an authenticated client; raise an error if the account may not connect now."""
         try:
             account = self._proved(client)
             self._instance.sessions.admission.admit(account, client, self._instance.sessions.count_of(account.name))
@@ -103,13 +106,13 @@ class Backend:
         return session
 
     def must_admit(self, client: ClientInfo) -> None:
-        """The same of who wants no session."""
+        """Apply the admission checks to an authenticated client that needs no session."""
         refused = refusal(self._proved(client), client)
         if refused is not None:
             raise refused
 
     def must_read_changes(self, user: str, host: str, tables: Sequence[str]) -> None:
-        """Asked again and again while they are streamed."""
+        """Raise an error unless the user may read these tables' changes. It is called repeatedly during a stream."""
         acl = self._instance.accounts.acl
         account = self._instance.accounts.find(user, host)
         if account is None:
@@ -120,7 +123,7 @@ class Backend:
         must_hold(granted_privileges, required_for_stream(tables), Who(account.name, host))
 
     def _proved(self, client: ClientInfo) -> StoredAccount:
-        """Error 1045 when the account has gone since the client proved that it is his."""
+        """Return the client's account; raise error 1045 if it was dropped after the client authenticated."""
         accounts = self._instance.accounts
         found = accounts.acl.accounts.get(client.account) if client.account else accounts.find(client.user, client.host)
         if found is None:
@@ -128,11 +131,11 @@ class Backend:
         return found
 
     def came(self, user: str, host: str) -> None:
-        """Somebody reads a change stream over HTTPS."""
+        """Audit the connection of a client that reads a change stream over HTTPS."""
         self._instance.audit.connected(user, host, 0)
 
     def refused(self, user: str, host: str, problem: SqlError) -> None:
-        """Somebody could not log in."""
+        """Audit a failed login."""
         self._instance.audit.refused(user, host, problem.errno)
 
     def change_source(self, user: str, host: str) -> VisibleChanges | None:
@@ -141,9 +144,9 @@ class Backend:
 
 
 def serve(settings: Settings) -> int:
-    """Serve the MySQL protocol, and HTTPS, until SIGTERM or SIGINT; 0 after a clean end."""
+    """Serve the MySQL protocol and HTTPS until SIGTERM or SIGINT; return 0 after a clean shutdown."""
     prepare_process(settings)
-    # The ports come first: a start that failed for them would have made a password and shown it, once.
+    # Bind the ports first: otherwise a start that fails on a port would already have generated and shown the root password.
     with room_to_start(settings.data), contextlib.closing(Ports.take(settings)) as ports:
         instance = Instance.open(settings.data, settings)
         try:
@@ -156,8 +159,10 @@ def serve(settings: Settings) -> int:
 
 
 def follow(settings: Settings, address: Address) -> int:
-    """Follow the server at `address` until SIGTERM or SIGINT; 0 after a clean end.  StartError, with the directory as it was,
-    when it cannot be followed into that directory."""
+    """Follow the server at `address` until SIGTERM or SIGINT; return 0 after a clean shutdown.
+
+    Raise StartError, leaving the directory unchanged, if that server cannot be followed into it.
+    """
     from fauna.follow.start import begin
 
     prepare_process(settings)
@@ -177,17 +182,17 @@ def follow(settings: Settings, address: Address) -> int:
 
 
 def prepare_process(settings: Settings) -> None:
-    """Logging and limits, for a process that is a server."""
+    """Set up logging and resource limits for a server process."""
     start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s")
     raise_open_files_limit()
     give_back_large_blocks()
     allow_deep_calls()
-    # A thread that runs Python for long must not keep the event loop from the interpreter for its default 5 ms.
+    # A busy Python thread must not keep the GIL from the event loop for the default 5 ms.
     sys.setswitchinterval(0.0005)
 
 
 def serve_instance(instance: Instance, settings: Settings, ports: Ports) -> int:
-    """Serve an open node on `ports` until SIGTERM or SIGINT, and close it; 0 after a clean end, 1 when it had to end."""
+    """Serve an open instance on `ports` until SIGTERM or SIGINT, then close it. Return 0, or 1 if it had to stop by itself."""
     supervise_planning()
     failed: list[bool] = []
     try:
@@ -214,7 +219,7 @@ def first_start(instance: Instance, settings: Settings) -> None:
 
 
 async def _serve(instance: Instance, settings: Settings, ports: Ports, failed: list[bool]) -> None:
-    """failed: gets an entry when the node itself ends the server."""
+    """Run the front ends until shutdown. `failed` gets an entry if the instance itself stops the server."""
     from fauna.wire.server import WireServer
 
     backend = Backend(instance)
@@ -240,14 +245,14 @@ async def _serve(instance: Instance, settings: Settings, ports: Ports, failed: l
         instance.follower.stop_serving = stop_from_anywhere
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, data in {settings.data}", flush=True)
     await stopping.wait()
-    instance.storage.growth.close()  # who waits for blocks is answered now
+    instance.storage.growth.close()  # wake the clients that wait for new blocks
     await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))
 
 
 async def start_web(
     backend: Backend, settings: Settings, server: WireServer, port: Port, open_session: Callable[[ClientInfo], WebSession]
 ) -> WebServer:
-    """The second front door, with the keys and accounts of the first; imported only where it is used."""
+    """Start the HTTPS front end with the keys and accounts of the MySQL one. Its modules are imported only when needed."""
     from fauna.web.query import Queries
     from fauna.web.server import WebServer
 
@@ -262,7 +267,7 @@ async def start_web(
 
 
 def told_ports(host: str, server: WireServer, web: WebServer | None) -> str:
-    """Where a server listens."""
+    """Describe the addresses on which the server listens."""
     return f"{host}:{server.port}" + (f" and {_url(host, web.port)}" if web is not None else "")
 
 

@@ -1,10 +1,17 @@
-"""What the front doors have in common.
+"""Infrastructure that the front ends share. The protocols themselves are in `wire` and `web`.
 
-For      running a session's calls (`driver`): on an event loop that many clients share (`loop_driver`, `awaited_calls`,
-         `workers`, `wakeups`), or in the thread of a program that embeds the database (`blocking_calls`); the ports that servers
-         listen on (`ports`), writing to sockets (`socket_writers`), TLS over memory (`tls`), the process's memory (`memory`).
-Not for  protocols (`wire`, `web`).
+    driver.py          the base class that runs a session's calls
+    loop_driver.py     the driver for an event loop that many clients share
+    awaited_calls.py   the driver for asyncio tasks
+    blocking_calls.py  the driver for a program that embeds the database
+    workers.py         the worker thread pool
+    wakeups.py         callbacks from other threads to the event loop
+    offload.py         the registry of offloaded sockets
+    ports.py           listening ports
+    writer.py          writing to sockets
+    tls.py             TLS over memory buffers
+    memory.py          allocator and stack settings
 
 Invariants
-  - A port is bound before anything else of a start happens: a start that fails for its port has made and changed nothing.
+  - Ports are bound before anything else at startup, so a start that fails on a port has created and changed nothing.
 """

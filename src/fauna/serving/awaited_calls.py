@@ -1,4 +1,4 @@
-"""A session's calls for tasks on a server's event loop."""
+"""The session driver for asyncio tasks on a server's event loop."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from fauna.serving.loop_driver import LoopDriver, Workers
 
 
 class AwaitedCalls(LoopDriver):
-    """Each call gives a future, and is followed by the next one when that is done.
+    """A driver whose calls return futures. The next call may be made only when the previous future is done.
 
-    end  closes the session, in a worker thread; called once, when nothing uses it any more
+    end  closes the session in a worker thread; it is called once, when the session is no longer in use
     """
 
     def __init__(self, workers: Workers, interrupt: Callable[[], None], end: Callable[[], None]) -> None:
@@ -25,11 +25,11 @@ class AwaitedCalls(LoopDriver):
         self._coming: asyncio.Future[Any] = workers.loop.create_future()
 
     def result(self, execute: Callable[..., Result | LocalInfile]) -> asyncio.Future[Any]:
-        """What `execute(inline=…)` comes to, once its commit is on disk."""
+        """Return a future for the result of `execute(inline=…)`, which completes once the commit is durable."""
         return self._begun(self.run, execute, self._ran)
 
     def value(self, call: Callable[[], Any], *, quick: bool = False) -> asyncio.Future[Any]:
-        """What a call other than a statement comes to; quick: it need not go to a thread."""
+        """Return a future for a call other than a statement. A `quick` call need not run in a worker thread."""
         return self._begun(self.call if quick else self.work, call, self._done)
 
     def _begun(self, then: Callable[..., None], *args: Any) -> asyncio.Future[Any]:
@@ -38,13 +38,13 @@ class AwaitedCalls(LoopDriver):
         return coming
 
     def leave(self) -> None:
-        """Stop what runs, and end the session."""
+        """Interrupt any running call and end the session."""
         if self._left:
             return
         self._left = True
         self._coming.cancel()
         if self.working:
-            self._interrupt()  # the session ends when the thread gives it back
+            self._interrupt()  # the session ends when the worker thread returns
         else:
             self.abandoned()
 
@@ -61,7 +61,7 @@ class AwaitedCalls(LoopDriver):
             self._coming.set_result(value)
 
     def begin_wait(self) -> None:
-        """Whoever awaits the future does nothing else meanwhile."""
+        """Do nothing: the task that awaits the future is idle meanwhile."""
 
     def resume(self, then: Callable[..., None], *args: Any) -> None:
         if self._left:
@@ -79,4 +79,4 @@ class AwaitedCalls(LoopDriver):
         try:
             self.workers.submit(self._end)
         except SqlError:
-            self._end()  # the threads are gone: the server shuts down
+            self._end()  # the worker threads are gone: the server is shutting down

@@ -1,4 +1,4 @@
-"""A session's calls for a program that has the database in its own process."""
+"""The session driver for a program that embeds the database."""
 
 from __future__ import annotations
 
@@ -14,15 +14,17 @@ from fauna.sqltypes import MustWait, Ticket
 
 
 class BlockingCalls(Driver):
-    """A call returns when it is done.  It runs and waits in the thread that made it, with no use for an event loop: so it does
-    not matter whether the program has one, and Ctrl-C ends a wait."""
+    """A driver whose calls block until they are done.
+
+    A call runs and waits in the calling thread. It works with or without an event loop, and Ctrl-C interrupts a wait.
+    """
 
     def __init__(self) -> None:
         self._going_on: Callable[[], None] | None = None
         self._result: Result | LocalInfile | None = None
 
     def result(self, call: Callable[[], Result | LocalInfile]) -> Result | LocalInfile:
-        """What `call` comes to, once its commit is on disk."""
+        """Return the result of `call` once its commit is durable."""
         try:
             result = call()
         except MustWait as wait:
@@ -33,10 +35,10 @@ class BlockingCalls(Driver):
         return result
 
     def waited(self, ticket: Ticket, call: Callable[[], Result | LocalInfile]) -> Result | LocalInfile:
-        """What it comes to when it is called again, once the ticket is done."""
+        """Wait for the ticket, then repeat `call` and return its result."""
         self.wait_for(ticket, self.call, call, self._done)
         while self._going_on is not None:
-            # From here, not from `wait_for`: a statement that waits for a thousand locks would be a thousand calls deep.
+            # Loop here instead of recursing from `wait_for`, because a statement may wait for thousands of locks.
             going_on, self._going_on = self._going_on, None
             going_on()
         result, self._result = self._result, None
@@ -47,10 +49,10 @@ class BlockingCalls(Driver):
         self._result = result
 
     def work(self, call: Callable[[], Any], then: Callable[[Any], None]) -> None:
-        """Here it may take as long as it takes."""
+        """Run `call` in this thread, where it may take as long as it needs."""
         self.call(call, then)
 
     def wait_for(self, ticket: Ticket, then: Callable[..., None], *args: Any) -> None:
-        with contextlib.suppress(SqlError):  # the call that is made again is told
+        with contextlib.suppress(SqlError):  # the repeated call raises the error
             ticket.wait()
         self._going_on = partial(then, *args)

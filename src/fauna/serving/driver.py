@@ -1,14 +1,14 @@
-"""Runs a session's calls for whoever has them to make, and nothing of it twice.
+"""The session driver, which runs a session's calls to completion without executing any part twice.
 
-A call that is quick and need not wait is a plain call.  Four things make it go on later:
+A quick call that need not wait is a plain call. Four things make it continue later:
 
-    MustMove              the same call where it may take long: `work`
-    MustWait              the same call when the ticket is done: `wait_for`
-    Result.durable        the answer is told when the commit is on disk
-    rows not in memory    batch by batch, as the client takes them
+    MustMove              the call is repeated where it may take long: `work`
+    MustWait              the call is repeated when the ticket is done: `wait_for`
+    Result.durable        the result is reported when the commit is durable
+    rows not in memory    they are fetched in batches, as the client reads them
 
-How one waits is what differs.  A server's loop goes on with other clients: `loop_driver`, and for its tasks `awaited_calls`.  A
-program that has the database in its own process stands still: `blocking_calls`.
+Subclasses differ in how they wait. A server's event loop serves other clients meanwhile (`loop_driver`, and `awaited_calls`
+for tasks). A program that embeds the database blocks (`blocking_calls`).
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from fauna.sqltypes import MustMove, MustWait, Ticket
 
 
 class Driver:
-    """The calls of one session, one at a time."""
+    """The driver of one session, which runs one call at a time."""
 
     def run(self, execute: Callable[..., Any], then: Callable[[Any], None]) -> None:
-        """Run `execute(inline=…)` wherever it can run, then `then(result)`; its commit may not be on disk yet."""
+        """Run `execute(inline=…)` inline or in a worker, then call `then(result)`. The commit may not be durable yet."""
         try:
             result = execute(inline=True)
         except MustMove:
@@ -35,7 +35,7 @@ class Driver:
             then(result)
 
     def call(self, call: Callable[[], Any], then: Callable[[Any], None]) -> None:
-        """A call that does not ask where it runs: it may wait or move like a statement."""
+        """Run a call that has no `inline` argument. Like a statement, it may raise MustWait or MustMove."""
         try:
             value = call()
         except MustMove:
@@ -50,6 +50,7 @@ class Driver:
         raise NotImplementedError
 
     def wait_for(self, ticket: Ticket, then: Callable[..., None], *args: Any) -> None:
-        """`then(*args)` when the ticket is done, also when it has failed: who called is told by the call that is made again, and
-        that undoes the statement."""
+        """Call `then(*args)` when the ticket is done, even if it failed: the repeated call raises the error and undoes the
+        statement.
+        """
         raise NotImplementedError

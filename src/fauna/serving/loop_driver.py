@@ -1,4 +1,4 @@
-"""Drives a session's calls from an event loop that many clients share: long ones in worker threads, and waiting for none."""
+"""The session driver for a shared event loop: long calls run in worker threads, and the loop never blocks."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fauna.sqltypes import MustWait, Ticket
 
 
 class Workers(Protocol):
-    """The threads of a server, and the way back to its loop."""
+    """The worker threads of a server, and the means to call back into its event loop."""
 
     loop: asyncio.AbstractEventLoop
 
@@ -22,37 +22,40 @@ class Workers(Protocol):
         ...
 
     def post(self, callback: Callable[[], None]) -> None:
-        """Have the loop call `callback`; from any thread."""
+        """Schedule `callback` on the loop. This may be called from any thread."""
         ...
 
     def when_done(self, ticket: Ticket, callback: Callable[[], None]) -> None:
-        """Have the loop call `callback` when the ticket is done; from the loop."""
+        """Schedule `callback` on the loop for when the ticket is done. Call this from the loop."""
         ...
 
 
 class LoopDriver(Driver):
-    """working  a worker thread has the session: whoever wants to end it has to interrupt it, and is told by `abandoned`"""
+    """A driver that runs on an event loop.
+
+    working  a worker thread is using the session; to end it, interrupt it and wait for `abandoned`
+    """
 
     def __init__(self, workers: Workers) -> None:
         self.workers = workers
         self.working = False
 
-    # --- what whoever drives says ------------------------------------------------------------------------------------
+    # --- hooks for subclasses ---
 
     def begin_wait(self) -> None:
-        """The command goes on later: nothing else of this client's is to run meanwhile."""
+        """Mark the command as suspended, so that no other command of this client runs meanwhile."""
         raise NotImplementedError
 
     def resume(self, then: Callable[..., None], *args: Any) -> None:
-        """On the loop again: `then(*args)`, and what it raises is the command's failure."""
+        """Call `then(*args)` back on the loop; an exception from it fails the command."""
         raise NotImplementedError
 
     def lost(self) -> bool:
-        """Whether the client has gone."""
+        """Return whether the client has disconnected."""
         raise NotImplementedError
 
     def abandoned(self) -> None:
-        """The client had gone while a worker thread had the session; now it is ours again."""
+        """Handle a session that a worker thread has released after its client disconnected."""
         raise NotImplementedError
 
     # --- waiting -----------------------------------------------------------------------------------------------------

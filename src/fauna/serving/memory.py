@@ -1,4 +1,4 @@
-"""How the process takes memory from the system and gives it back."""
+"""Allocator and stack settings of the process."""
 
 from __future__ import annotations
 
@@ -11,25 +11,25 @@ from typing import Final
 
 LARGE_BYTES: Final = 1024 * 1024
 CALLS_MAX: Final = 10_000
-"""Python functions that may have called one another: what an expression 300 levels deep needs, and a chain of 450 operators."""
+"""The Python recursion limit: enough for an expression nested 300 levels deep, or a chain of 450 operators."""
 STACK_BYTES: Final = 64 * 1024 * 1024
-"""Of address space for each thread; only what is used of it is memory."""
+"""The stack size of each thread. It is address space; only the part in use takes memory."""
 
-_M_MMAP_THRESHOLD: Final = -3  # of glibc's malloc.h
+_M_MMAP_THRESHOLD: Final = -3  # from glibc's malloc.h
 
 
 def give_back_large_blocks() -> None:
-    """A block of a megabyte and more is the system's again once it is freed.
+    """Make malloc return blocks of a megabyte or more to the system when they are freed.
 
-    glibc does so at first, but raises the size from which on it does with every such block that is freed, to 32 MB: what large
-    values needed would then stay with the process, in holes that the next ones do not fit.
+    glibc does so at first, but raises its threshold with every such block that is freed, up to 32 MB. The memory of large
+    values would then stay with the process as fragments that later values do not fit.
     """
     with contextlib.suppress(OSError, AttributeError):  # another C library
         ctypes.CDLL(None).mallopt(_M_MMAP_THRESHOLD, LARGE_BYTES)
 
 
 def allow_deep_calls() -> None:
-    """Have room for statements that nest deeply, on this thread and on those that will be started."""
+    """Raise the recursion and stack limits for deeply nested statements, in this thread and in those started later."""
     sys.setrecursionlimit(max(sys.getrecursionlimit(), CALLS_MAX))
     threading.stack_size(STACK_BYTES)
     soft, hard = resource.getrlimit(resource.RLIMIT_STACK)

@@ -1,4 +1,4 @@
-"""The sockets that an event loop has lent to threads in C: it learns by a bell when one is its own again."""
+"""The registry of sockets that an event loop has offloaded to C worker threads."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ from fauna.result.offload import Offload
 
 
 class Offloads:
-    """Of one loop, and used in its thread alone.
+    """The offloads of one event loop. Only that loop's thread may use it.
 
-    notifier  what threads ring; None: nothing can be lent"""
+    notifier  signalled by a worker thread when an offload ends; None if offloading is unavailable
+    """
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
@@ -24,20 +25,20 @@ class Offloads:
             loop.add_reader(self.notifier.fileno(), self._rung)
 
     def add(self, offload: Offload, is_over: Callable[[], None]) -> None:
-        """is_over: called when it is, unless it is removed before."""
+        """Register an offload. `is_over` is called when it ends, unless it is removed first."""
         self._open[offload] = is_over
 
     def remove(self, offload: Offload) -> None:
         del self._open[offload]
 
     def _rung(self) -> None:
-        self.notifier.acknowledge()  # first: what ends from here on rings again
+        self.notifier.acknowledge()  # first, so that an offload ending after this signals again
         for offload in [each for each in self._open if each.is_over()]:
-            if offload in self._open:  # the command of one before it may have ended this connection
+            if offload in self._open:  # an earlier callback may have closed this connection
                 self._open[offload]()
 
     def close(self) -> None:
-        """All have been taken back."""
+        """Stop watching the notifier. All offloads must have been taken back."""
         if self.notifier is not None:
             self._loop.remove_reader(self.notifier.fileno())
             self.notifier = None

@@ -1,4 +1,4 @@
-"""The ports of a server: taken first, listened on when there is something to answer with."""
+"""The ports of a server, which are bound at startup and listened on once the server is ready."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from fauna.errors import StartError
 from fauna.settings import Settings
 
 MYSQL_HINT: Final = "choose another port with --port"
-HTTPS_HINT: Final = "choose another port with --http-port, or none with --http off"
+HTTPS_HINT: Final = "choose another port with --http-port, or disable HTTPS with --http off"
 
 
 class Port:
-    """A port of `host` that is ours: nobody else gets it, and nobody is let in before `listen`.  StartError when it is taken.
+    """A bound port, which accepts no clients before `listen`. The constructor raises StartError if it is in use.
 
-    number  also when 0 was asked for
+    number  the actual port number, also when 0 was requested
     """
 
     def __init__(self, host: str, port: int, purpose: str = "", hint: str = MYSQL_HINT) -> None:
@@ -43,12 +43,12 @@ class Port:
         bound.bind(address)
 
     async def listen(self, accept: Callable[[], asyncio.BaseProtocol], backlog: int) -> None:
-        """Let clients in; `accept` makes the protocol of each."""
+        """Start accepting clients; `accept` creates the protocol object for each."""
         loop = asyncio.get_running_loop()
         self._servers = [await loop.create_server(accept, sock=bound, backlog=backlog) for bound in self._sockets]
 
     def close(self) -> None:
-        """Let nobody in any more, and the port go; again is no error."""
+        """Stop accepting clients and release the port. Repeated calls do nothing."""
         for server in self._servers:
             server.close()
         for bound in self._sockets:
@@ -57,7 +57,7 @@ class Port:
 
 @dataclass(frozen=True, slots=True)
 class Ports:
-    """Those of one server; https is None when it is switched off."""
+    """The ports of one server; `https` is None if HTTPS is disabled."""
 
     mysql: Port
     https: Port | None

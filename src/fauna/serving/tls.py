@@ -24,7 +24,7 @@ _SHORT: Final = {
 
 
 def _shown(name: Any) -> str:
-    """A distinguished name as OpenSSL writes it in one line."""
+    """Format a distinguished name in OpenSSL's one-line form."""
     return "".join([f"/{_SHORT.get(key, key)}={value}" for part in name for key, value in part])
 
 
@@ -44,7 +44,7 @@ class TlsLayer:
         self.established = False
 
     def receive(self, data: bytes) -> bytes | None:
-        """The plain bytes in `data`; None when the client has closed TLS.  Raises ssl.SSLError for what is no TLS."""
+        """Return the plaintext in `data`, or None if the client has closed TLS. Raise ssl.SSLError for invalid TLS data."""
         self._in.write(data)
         if not self.established:
             try:
@@ -72,13 +72,15 @@ class TlsLayer:
         return self._out.read()
 
     def pending(self) -> bytes:
-        """Records to be sent that `receive` made: handshake messages and alerts."""
+        """Return the records that `receive` produced for sending: handshake messages and alerts."""
         return self._out.read() if self._out.pending else b""
 
     def close(self) -> bytes:
-        """The record that tells the client this is the end, and no cut; nothing can be encrypted after it."""
+        """Return the close_notify record, which tells the client that nothing was truncated. Nothing can be encrypted after
+        it.
+        """
         if self.established:
-            with contextlib.suppress(ssl.SSLError):  # it wants the client's own end, which nobody waits for
+            with contextlib.suppress(ssl.SSLError):  # unwrap expects the client's close_notify, which we do not wait for
                 self._object.unwrap()
         return self.pending()
 
@@ -87,10 +89,10 @@ class TlsLayer:
         return cipher[0] if cipher else ""
 
     def certificate(self) -> tuple[str, str] | None:
-        """Subject and issuer of the client's own, if it has shown one that was checked."""
+        """Return the subject and issuer of the client's certificate, if it presented one that was verified."""
         found = self._object.getpeercert()
         return (_shown(found["subject"]), _shown(found["issuer"])) if found else None
 
     def version(self) -> str:
-        """As `TLSv1.3`."""
+        """Return the protocol version, such as `TLSv1.3`."""
         return self._object.version() or ""

@@ -1,4 +1,4 @@
-"""How other threads reach an event loop."""
+"""Wake-ups of an event loop from other threads."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ log = logging.getLogger("fauna")
 
 
 class Wakeups:
-    """Callbacks handed to the loop from any thread; those that come together cost one wake-up (group commit).
+    """A queue of callbacks for the loop, posted from any thread. Those posted together cost one wake-up (group commit).
 
-    It is made in the loop's thread.  What syncs commits in C rings a bell that the loop watches: no other thread then takes the
-    interpreter's lock from it.
+    Create it in the loop's thread. The C code that syncs commits signals a notifier that the loop watches, so that no other
+    thread has to take the GIL from the loop.
     """
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
@@ -48,14 +48,14 @@ class Wakeups:
                 self._posted.clear()
 
     def when_done(self, ticket: Ticket, callback: Callable[[], None]) -> None:
-        """From the loop."""
+        """Schedule `callback` for when the ticket is done. Call this from the loop."""
         if self._notifier is not None and ticket.rings(self._notifier):
             self._syncing.append((ticket, callback))
         else:
             ticket.on_done(partial(self.post, callback))
 
     def _rung(self) -> None:
-        self._notifier.acknowledge()  # first: what is synced from here on rings again
+        self._notifier.acknowledge()  # first, so that a sync after this signals again
         tickets, self._syncing = self._syncing, []
         for ticket, callback in tickets:
             if ticket.done():

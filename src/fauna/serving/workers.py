@@ -1,4 +1,4 @@
-"""The threads of a server, and the way back from them to its event loop."""
+"""The worker thread pool of a server, and its callbacks into the event loop."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ from fauna.serving.wakeups import Wakeups
 
 
 class Workers:
-    """Threads for the statements of all clients, whichever door they came in by."""
+    """The threads that run statements for the clients of all front ends."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, threads: int, name: str = "fauna-worker") -> None:
         self.loop = loop
         self._wakeups = Wakeups(loop)
         self.post = self._wakeups.post
-        """Have the loop call something; from any thread."""
+        """The function that schedules a callback on the loop, from any thread."""
         self.when_done = self._wakeups.when_done
-        """The same when a ticket is done; from the loop."""
+        """The function that schedules a callback for when a ticket is done; call it from the loop."""
         self._threads = ThreadPoolExecutor(threads, name)
 
     def submit(self, work: Callable[..., None], *args: Any) -> None:
-        """Run `work` in a thread; it posts its own outcome.  Error 1053 when the server shuts down."""
+        """Run `work` in a thread; it posts its own outcome. Raise error 1053 if the server is shutting down."""
         submit(self._threads, work, *args)
 
     def close(self) -> None:
-        """Wait for what runs.  Blocks."""
+        """Block until the running work has finished."""
         self._threads.shutdown()
 
 

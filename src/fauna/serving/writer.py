@@ -1,4 +1,4 @@
-"""What an event loop writes to its sockets by: while it is busy with several, a thread in C sends for it (`native/sender.c`)."""
+"""Socket writers for an event loop. While the loop is busy with several sockets, a C thread (`sender.c`) sends for it."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from fauna.operating_system import processors
 
 
 class SocketWriter(Protocol):
-    """Stands in the place of a transport, to which nobody else writes."""
+    """A replacement for a transport's `write`. No other code may write to that transport."""
 
     @property
     def write(self) -> Callable[[bytes], None]: ...
 
     def flush(self) -> None:
-        """What has been written is sent, or with the transport."""
+        """Make sure that everything written has been sent or handed to the transport."""
 
     def release(self) -> None:
-        """Before the transport is closed, and at the latest in `connection_lost`: the socket is the transport's alone."""
+        """Return the socket to the transport. Call this before closing the transport, at the latest in `connection_lost`."""
 
 
 class _Direct:
@@ -32,7 +32,7 @@ class _Direct:
 
 
 class SocketWriters:
-    """Of one loop, and used in its thread alone."""
+    """The socket writers of one event loop. Only that loop's thread may use them."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
@@ -43,7 +43,7 @@ class SocketWriters:
             loop.add_reader(self._sender.fileno(), self._sender.rung)
 
     def of(self, transport: asyncio.Transport) -> SocketWriter:
-        """For a transport whose bytes are those of its socket."""
+        """Return a writer for a transport that passes bytes to its socket unchanged."""
         socket = transport.get_extra_info("socket") if self._sender is not None else None
         socket_writer: SocketWriter = (
             self._sender.socket_writer(transport, socket.fileno()) if socket is not None else _Direct(transport)
@@ -51,7 +51,7 @@ class SocketWriters:
         return socket_writer
 
     def close(self) -> None:
-        """The thread ends; outlets go on without it."""
+        """Stop the sender thread; the writers keep working without it."""
         if self._sender is not None:
             self._loop.remove_reader(self._sender.fileno())
             self._sender.close()

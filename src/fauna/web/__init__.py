@@ -1,36 +1,35 @@
-"""The second front door: HTTPS, beside the MySQL port and in the same event loop.
+"""The HTTPS front end, which runs in the same event loop as the MySQL port.
 
-For      whether the server lives, the stream of changes, and SQL for programs without a MySQL driver.
-Not for  anything a statement means, and not the MySQL protocol; from `wire` it takes the certificate, the
-         check of accounts, and TLS.
+It offers a health check, the change stream, and SQL for programs without a MySQL driver. It does not interpret statements. It
+takes the certificate and the authenticator from `wire`.
 
-    server.py         listening, the limit on connections, the sweep for time-outs, an orderly stop
-    connection.py     one socket: TLS records to requests, responses to TLS records, flow control
+    server.py         listener, connection limit, timeout sweep and graceful shutdown
+    connection.py     one socket: TLS, HTTP parsing and flow control
     messages.py       requests, responses and errors as values
-    routes.py         what is answered at which address
-    login.py          HTTP Basic with the MySQL port's accounts
-    changes.py        what a change stream reads from: `ChangeSource`, `ChangeReader`, `ChangeEvent`
+    routes.py         routing table
+    login.py          HTTP Basic authentication with the MySQL port's accounts
+    changes.py        interfaces of a change source: `ChangeSource`, `ChangeReader`, `ChangeEvent`
     change_stream.py  GET /changes: server-sent events
     query.py          POST /query: SQL with parameters in, JSON lines out
 
 Invariants
-- Never without TLS, also on loopback.
-- One request at a time for each client; it is whole, and bounded, before it is looked at.  A long one may come only after the
-  login.
-- A query's session ends with its answer, and with its client.
-- What a client does not take is not made: at most one batch of changes is under way on each stream, and its reader holds nothing
+- TLS is always required, even on loopback.
+- Each client has one request at a time, which is bounded and read completely before it is handled. A long body is accepted
+  only after authentication.
+- A query's session ends with its response, or when its client disconnects.
+- Output is produced only as the client reads it: each stream has at most one batch in flight, and its reader holds nothing
   that a writer waits for.
-- Every connection has a deadline, or a request that is being answered.
-- Nothing blocks the event loop: passwords are hashed, and changes are read, in threads whose number is bounded.
-- No exception leaves a callback.  What is neither an HttpError nor an SqlError is logged and told as 500 without details.
+- Every connection has either a deadline or a request in progress.
+- Nothing blocks the event loop: password hashing and reading changes run in a bounded number of threads.
+- No exception escapes a callback. Anything other than HttpError or SqlError is logged and reported as 500 without details.
 
 Example
-    server = WebServer(node, settings, wire_server.keys, wire_server.authenticator)
+    server = WebServer(backend, settings, wire_server.keys, wire_server.authenticator)
     await server.start()
     $ curl --cacert DATA/server-cert.pem https://127.0.0.1:8443/health
     {"status": "ok"}
 
 Known limits
 - HTTP/1.1 only.
-- A stream that ends while its reader waits is noticed within a quarter of a second.
+- The end of a stream whose reader is waiting is noticed within a quarter of a second.
 """

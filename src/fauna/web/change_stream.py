@@ -1,4 +1,4 @@
-"""GET /changes: changes as server-sent events, as fast as they come and no faster than the client takes them.
+"""GET /changes: the change stream as server-sent events, paced by the client.
 
 https://html.spec.whatwg.org/multipage/server-sent-events.html
 """
@@ -24,35 +24,35 @@ EVENTS_MAX: Final = 100  # in one batch
 TABLES_MAX: Final = 64
 POSITION_CHARACTERS_MAX: Final = 256
 RETRY_MS: Final = 2000  # how long a browser waits before it connects again
-# A reader is used by one thread at a time, so the end of a stream cannot wake its wait: it is looked for this often.
+# A reader is used by one thread at a time, so ending a stream cannot interrupt its wait. The reader polls at this interval.
 END_NOTICED_S: Final = 0.25
 
 _LINE_END: Final = re.compile(r"\r\n|\r|\n")
 
 
 class Channel(Protocol):
-    """The way to the client of a response that is made while it is sent."""
+    """The output channel of a streamed response."""
 
     @property
     def ending(self) -> asyncio.Event:
-        """Set when the client has gone or the server shuts down: the response is to end."""
+        """Return the event that is set when the client disconnects or the server shuts down; the response must end then."""
         ...
 
     def watch(self) -> None:
-        """Notice from now on when the client goes, though nothing is sent yet."""
+        """Start watching for a disconnect, although nothing has been sent yet."""
         ...
 
     async def begin(self, response: Response, *, last: bool = True) -> None:
-        """Send the head of a response whose body follows; last: it has no end, so no other one can come after it."""
+        """Send the response head. `last` means that the body is endless, so no other response can follow it."""
         ...
 
     async def send(self, data: bytes) -> None:
-        """Send a piece of the body; returns when it is on its way, so that nothing piles up here.  ClientGone when it cannot."""
+        """Send a piece of the body and wait until it is on its way. Raise ClientGone if it cannot be sent."""
         ...
 
 
 class ChangeStreams:
-    """All change streams of one server: at most `streams_max`, and as many threads."""
+    """The change streams of one server: at most `streams_max`, with as many threads."""
 
     def __init__(
         self, source: Callable[[str, str], ChangeSource | None], streams_max: int, *, heartbeat_s: float = HEARTBEAT_S
@@ -64,9 +64,11 @@ class ChangeStreams:
         self.open = 0
 
     async def serve(self, request: Request, channel: Channel, user: str, must_read: Callable[[Sequence[str]], None]) -> None:
-        """Stream changes until the client goes or the server ends.  HttpError or SqlError when the stream cannot begin.
+        """Stream changes until the client disconnects or the server stops. Raise HttpError or SqlError if the stream cannot
+        start.
 
-        must_read: SqlError when its user may not read these tables, or not any more"""
+        must_read  raises SqlError if the user may not, or may no longer, read these tables
+        """
         position, tables = read_position(request), read_tables(request)
         must_read(tables)
         source = self._source(user, request.peer_host)
@@ -79,8 +81,8 @@ class ChangeStreams:
         try:
             await self._run(feed, channel)
         finally:
-            feed.end()  # first, so that its thread is free for the closing
-            # Not awaited, for this may be the end of a task that is cancelled: the place is free when the reader is closed.
+            feed.end()  # first, to free its thread for the close
+            # Not awaited, because this task may be cancelled. The stream's slot is released once the reader is closed.
             closed = asyncio.get_running_loop().run_in_executor(self._threads, feed.close)
             closed.add_done_callback(self._closed)
 
@@ -104,15 +106,15 @@ class ChangeStreams:
 
     def _closed(self, closed: asyncio.Future[None]) -> None:
         self.open -= 1
-        closed.result()  # what a reader's close raises is a fault of ours: the loop reports it
+        closed.result()  # an exception from close is a bug: let the loop report it
 
     def close(self) -> None:
-        """Wait until every reader is closed.  Blocks; the streams must have ended."""
+        """Block until every reader is closed. The streams must have ended."""
         self._threads.shutdown()
 
 
 class _Feed:
-    """A reader, made and used in threads; what comes out is text for the client."""
+    """A change reader that is opened and used in worker threads and produces the bytes for the client."""
 
     def __init__(self, open_reader: Callable[[], ChangeReader], must_read: Callable[[], None], heartbeat_s: float) -> None:
         self._open_reader = open_reader
@@ -121,23 +123,25 @@ class _Feed:
         self._reader: ChangeReader | None = None
         self._using = threading.Lock()
         self._ended = threading.Event()
-        self._told = ""  # the position that the client knows
+        self._told = ""  # the last position sent to the client
 
     def open(self) -> bytes:
-        """Open the reader.  What the client is sent first: from where it may go on if it is cut off before any change."""
+        """Open the reader and return the first output: the position from which the client can resume before any change
+        arrives.
+        """
         with self._using:
             self._reader = reader = self._open_reader()
             return f"retry: {RETRY_MS}\n".encode() + self._heartbeat(reader)
 
     def next(self) -> bytes:
-        """The next batch of changes, or a heartbeat when there have been none for that long."""
+        """Return the next batch of changes, or a heartbeat if none arrives within the heartbeat interval."""
         with self._using:
             reader = self._reader
             assert reader is not None
             deadline = time.monotonic() + self._heartbeat_s
             while not self._ended.is_set():
                 events = reader.fetch(EVENTS_MAX)
-                self._must_read()  # after the events were there: they are of a time when it could be lost
+                self._must_read()  # checked after the fetch: the privilege may have been revoked before these events
                 if events:
                     self._told = events[-1].position
                     return b"".join(map(change_event, events))
@@ -148,7 +152,7 @@ class _Feed:
             return self._heartbeat(reader)
 
     def _heartbeat(self, reader: ChangeReader) -> bytes:
-        """A comment; with the position when it has moved, which a browser keeps without making it an event."""
+        """Return a comment line, plus the position if it has advanced; a browser records that without firing an event."""
         position = reader.position
         if position == self._told:
             return b":\n\n"
@@ -156,7 +160,7 @@ class _Feed:
         return f":\nid: {_checked(position)}\n\n".encode()
 
     def end(self) -> None:
-        """Let `next` return soon.  From any thread."""
+        """Make `next` return soon. This may be called from any thread."""
         self._ended.set()
 
     def close(self) -> None:
@@ -168,7 +172,7 @@ class _Feed:
 
 
 def _seen(coming: asyncio.Future[bytes]) -> None:
-    """What goes wrong while a stream ends is nobody's any more; unseen, the loop would report it."""
+    """Retrieve and ignore an exception raised while a stream ends, which the loop would otherwise report."""
     if not coming.cancelled():
         coming.exception()
 
@@ -178,13 +182,13 @@ def change_event(event: ChangeEvent) -> bytes:
 
 
 def event_of(name: str, data: str) -> bytes:
-    """A server-sent event; a line end inside the data begins another data line, as the format wants."""
+    """Encode a server-sent event. Each line of the data becomes its own data line, as the format requires."""
     lines = "".join(f"data: {line}\n" for line in _LINE_END.split(data))
     return f"event: {name}\n{lines}\n".encode()
 
 
 def _checked(position: str) -> str:
-    """A source that gave more than one word would write fields of its own into the stream."""
+    """Assert that a position is a single word; otherwise a source could inject fields into the stream."""
     assert _is_position(position), position
     return position
 
@@ -194,18 +198,18 @@ def _is_position(text: str) -> bool:
 
 
 def read_position(request: Request) -> str | None:
-    """Where to begin: Last-Event-ID, which a browser sends when it connects again, before ?from=, which it then repeats."""
+    """Return the start position. Last-Event-ID overrides ?from=, because a reconnecting browser sends both."""
     given = request.parameters.get("from", [])
     if len(given) > 1:
         raise bad_request("from is given more than once")
     position = request.headers.get("last-event-id") or (given[0] if given else None)
     if position is not None and not _is_position(position):
-        raise bad_request("the position to begin at cannot be read")
+        raise bad_request("the start position is invalid")
     return position
 
 
 def read_tables(request: Request) -> Sequence[str]:
-    """The tables asked for with ?table=database.table; none means all."""
+    """Return the tables requested with ?table=database.table; an empty list means all."""
     unknown = sorted(request.parameters.keys() - {"from", "table"})
     if unknown:
         raise bad_request(f"unknown parameter '{unknown[0]}'; known are from and table")

@@ -1,7 +1,7 @@
-"""What a change stream reads from; the web knows no more of the source than this.
+"""Interfaces of the source that a change stream reads from.
 
-All calls block and are made in worker threads.  Those on one reader are never made at the same time, but may come from
-different threads.  Any of them may raise an SqlError, which the client is told.
+All calls block and run in worker threads. Calls on one reader are never concurrent, but may come from different threads. Any
+of them may raise SqlError, which is reported to the client.
 """
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ from typing import Protocol
 
 
 class ChangeEvent(Protocol):
-    """One change.
+    """A change event.
 
-    position  where in the stream it stands: opening there gives what comes after it.  Printable ASCII, at most
+    position  its place in the stream; opening a reader there returns the events after it. Printable ASCII, at most
               POSITION_CHARACTERS_MAX characters
     json      the change as a JSON document
     """
@@ -25,17 +25,17 @@ class ChangeEvent(Protocol):
 
 
 class ChangeReader(Protocol):
-    """One place in the stream, moving forward."""
+    """A forward-only cursor on the change stream."""
 
     @property
     def position(self) -> str:
-        """How far it has come, also past changes that were filtered out: opening there gives what `fetch` has yet to give."""
+        """Return the current position, past any filtered-out changes. A reader opened there continues where this one is."""
         ...
 
     def fetch(self, limit: int) -> Sequence[ChangeEvent]:
-        """The next changes, in order and durable: at most `limit`, fewer when they are large.
+        """Return the next durable changes in order: at most `limit`, and fewer if they are large.
 
-        It does bounded work: none may come back although there are more, when `wait` returns at once.
+        The work per call is bounded, so the result may be empty although more changes exist; `wait` then returns at once.
         """
         ...
 
@@ -44,16 +44,16 @@ class ChangeReader(Protocol):
         ...
 
     def close(self) -> None:
-        """Let go of everything; no call follows."""
+        """Release all resources. No call may follow."""
         ...
 
 
 class ChangeSource(Protocol):
-    """Where change streams come from: the chain."""
+    """The source of change streams: the chain."""
 
     def open(self, position: str | None, tables: Sequence[str]) -> ChangeReader:
-        """A reader behind `position`, or of what happens from now on; of the `tables` ('database.table'), or of all.
+        """Open a reader after `position` (None for now) on the given `tables` ('database.table'; empty for all).
 
-        SqlError for a position that is none, or is no longer kept, and for a table that does not exist.
+        Raise SqlError for a position that is invalid or no longer retained, and for a table that does not exist.
         """
         ...

@@ -1,6 +1,6 @@
-"""One client's socket: TLS records to requests, responses to TLS records, bounds on both.
+"""An HTTPS connection: decoding of requests, encoding of responses, and limits on both.
 
-h11 reads and writes HTTP/1.1; a task is made for each request, which is answered before the next one is looked at.
+h11 reads and writes HTTP/1.1. Each request gets a task, and its response is sent before the next request is read.
 """
 
 from __future__ import annotations
@@ -30,8 +30,8 @@ log = logging.getLogger("fauna")
 
 HEAD_BYTES_MAX: Final = 16 * 1024
 BODY_BYTES_MAX: Final = 64 * 1024
-PIECE_BYTES: Final = 64 * 1024  # of a body, taken by the client before the next is encrypted
-LINGER_S: Final = 2.0  # how long what a refused client still sends is read, so that it can read the refusal
+PIECE_BYTES: Final = 64 * 1024  # the client must read this much of a body before more is encrypted
+LINGER_S: Final = 2.0  # how long input from a refused client is drained, so that it can read the refusal
 
 _ALWAYS: Final = (("Cache-Control", "no-store"), ("X-Content-Type-Options", "nosniff"))
 
@@ -41,7 +41,7 @@ class ClientGone(FaunaError):
 
 
 class Server(Protocol):
-    """What a connection needs of the server (`server.WebServer`)."""
+    """The interface that a connection needs from the server (`server.WebServer`)."""
 
     settings: Settings
     keys: Keys
@@ -54,9 +54,9 @@ class Server(Protocol):
 
 
 class Connection(asyncio.Protocol):
-    """The protocol object of one socket, and the `Channel` of a response that is made while it is sent.
+    """The protocol object of one socket, and the `Channel` of its streamed responses.
 
-    ending  set when the client has gone or the server shuts down
+    ending  set when the client disconnects or the server shuts down
     """
 
     def __init__(self, server: Server) -> None:
@@ -68,19 +68,19 @@ class Connection(asyncio.Protocol):
         self._body = bytearray()
         self._body_bytes_max = BODY_BYTES_MAX
         self._task: asyncio.Task[None] | None = None
-        self._streaming = False  # a response has begun that is made while it is sent
-        self._last = False  # nothing can follow the request that is being answered
-        self._closed = False  # nothing is read or sent any more, except what is under way
+        self._streaming = False  # a streamed response has begun
+        self._last = False  # no request can follow the current one
+        self._closed = False  # nothing more is read or sent, except pending output
         self._lost = False
-        self._writable: asyncio.Future[None] | None = None  # while the client does not take what was written
-        self._deadline: float | None = None  # for a whole request, while one is waited for; later for the end
+        self._writable: asyncio.Future[None] | None = None  # set while writing is paused
+        self._deadline: float | None = None  # for receiving a whole request; later for closing
         self._peer_host = ""
 
     # --- the socket ------------------------------------------------------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
-        self._transport.set_write_buffer_limits(high=0)  # so that a piece is gone before the next is made
+        self._transport.set_write_buffer_limits(high=0)  # so that a piece is sent before the next is produced
         self._peer_host = host_of(self._transport)
         if not self._server.admit(self):
             self.abort()
@@ -104,10 +104,10 @@ class Connection(asyncio.Protocol):
             if self._task is None:
                 self._advance()
             else:
-                self._transport.pause_reading()  # the next request is looked at when this one is answered
+                self._transport.pause_reading()  # the next request is read after this response
 
     def eof_received(self) -> None:
-        """The transport closes itself."""
+        """Signal the end of the connection; the transport closes itself."""
         self.ending.set()
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -134,11 +134,14 @@ class Connection(asyncio.Protocol):
         if data:
             self._transport.write(self._tls.encrypt(data))
 
-    # --- the end ---------------------------------------------------------------------------------------------------
+    # --- closing ---
 
     def close(self, *, linger: bool = False) -> None:
-        """Send what is under way, say goodbye and close.  `linger`: read on for a moment, or the client, still sending, would get
-        a reset instead of the answer."""
+        """Send pending output and close_notify, then close.
+
+        With `linger`, drain the input for a moment; otherwise a client that is still sending would get a reset instead of the
+        response.
+        """
         if self._closed:
             return
         self._closed = True
@@ -147,7 +150,7 @@ class Connection(asyncio.Protocol):
             goodbye = self._tls.close()
             if goodbye:
                 self._transport.write(goodbye)
-        # What the client does not take is not waited for longer than this.
+        # Limit the wait for a client that does not read.
         self._deadline = self._server.loop.time() + (LINGER_S if linger else self._server.settings.net_write_timeout)
         if linger:
             self._transport.resume_reading()
@@ -161,7 +164,7 @@ class Connection(asyncio.Protocol):
         self._transport.abort()
 
     def finish(self) -> None:
-        """The server shuts down: end after the request that is being answered; a stream ends now."""
+        """Close after the current request because the server is shutting down. A stream ends immediately."""
         self.ending.set()
         if self._task is None:
             self.close()
@@ -184,7 +187,7 @@ class Connection(asyncio.Protocol):
         self._deadline = self._server.loop.time() + self._server.settings.connect_timeout
 
     def _advance(self) -> None:
-        """Read on in what has come in, until a request is whole or more is needed."""
+        """Parse the received data until a request is complete or more data is needed."""
         try:
             while self._task is None and not self._closed:
                 event = self._http.next_event()
@@ -205,9 +208,9 @@ class Connection(asyncio.Protocol):
         if isinstance(event, h11.Request):
             self._head = event
             if event.http_version not in (b"1.0", b"1.1"):
-                raise HttpError(505, error("UNKNOWN_ERROR", "only HTTP/1.1 and HTTP/1.0 are spoken here"))
+                raise HttpError(505, error("UNKNOWN_ERROR", "only HTTP/1.1 and HTTP/1.0 are supported"))
             if len(event.target) + sum(len(name) + len(value) for name, value in event.headers) > HEAD_BYTES_MAX:
-                raise _head_too_long()  # h11 bounds only what has not come in whole
+                raise _head_too_long()  # h11 limits only a head that is still incomplete
             self._body_bytes_max = BODY_BYTES_MAX
             length = int(next((value for name, value in event.headers if name == b"content-length"), b"0"))
             if length > BODY_BYTES_MAX or any(name == b"transfer-encoding" for name, _ in event.headers):
@@ -228,7 +231,7 @@ class Connection(asyncio.Protocol):
             raise HttpError(413, error("UNKNOWN_ERROR", f"the body is longer than {self._body_bytes_max} bytes"))
 
     async def _admit(self, length: int) -> None:
-        """Let a body come that is long, or may become so, if the head says who sends it and where one is wanted."""
+        """Allow a long body, or one of unknown length, if the request is authenticated and its route accepts one."""
         try:
             if await self._server.app.admit(self._request()):
                 self._body_bytes_max = self._server.settings.max_allowed_packet
@@ -247,15 +250,15 @@ class Connection(asyncio.Protocol):
             self._advance()
 
     def _refuse(self, problem: HttpError | SqlError) -> None:
-        """Answer what is not a request, and close."""
+        """Send an error response for an invalid request, and close."""
         if self._http.our_state in (h11.IDLE, h11.SEND_RESPONSE):
             self._write(self._encoded(error_response(problem), last=True))
         self.close(linger=True)
 
-    # --- the answer goes out ---------------------------------------------------------------------------------------
+    # --- sending the response ---
 
     async def _answer(self) -> None:
-        """Answer the request that has come in, and go on with the next one."""
+        """Respond to the current request, then continue with the next one."""
         try:
             response = await self._response()
             if response is None:
@@ -281,7 +284,7 @@ class Connection(asyncio.Protocol):
         self._advance()
 
     async def _response(self) -> Response | None:
-        """What the handler returns, or what it raises as a response; a stream that has begun cannot take its head back."""
+        """Return the handler's response, or turn its exception into one unless a streamed response has already begun."""
         try:
             return await self._server.app.answer(self._request(), self)
         except (HttpError, SqlError) as problem:
@@ -294,7 +297,7 @@ class Connection(asyncio.Protocol):
             if self._streaming:
                 raise
             log.exception("a request could not be answered")
-            return error_response(error("UNKNOWN_ERROR", "internal error; the server's log says more"))
+            return error_response(error("UNKNOWN_ERROR", "internal error; see the server's log"))
 
     def _request(self) -> Request:
         head = self._head
@@ -326,7 +329,7 @@ class Connection(asyncio.Protocol):
         await self.send(head, framed=True)
 
     async def send(self, data: bytes, *, framed: bool = False) -> None:
-        """`framed`: as it is, not as a piece of the body.  The client has `net_write_timeout` for each PIECE_BYTES."""
+        """Send body data, or already `framed` bytes. The client has `net_write_timeout` to read each PIECE_BYTES."""
         for start in range(0, len(data), PIECE_BYTES):
             piece = data[start : start + PIECE_BYTES]
             if self._closed:

@@ -1,4 +1,4 @@
-"""Who sends a request: HTTP Basic (RFC 7617) over TLS, with the accounts of the MySQL port."""
+"""HTTP Basic authentication (RFC 7617) over TLS, with the accounts of the MySQL port."""
 
 from __future__ import annotations
 
@@ -16,16 +16,19 @@ from fauna.session.client_info import ClientInfo
 from fauna.web.messages import HttpError, Request
 from fauna.wire.auth import Authenticator
 
-VERIFY_THREADS: Final = 1  # password hashing is CPU: more threads would only take the loop's turn
+VERIFY_THREADS: Final = 1  # hashing is CPU-bound: more threads would only compete with the loop
 WAITING_MAX: Final = 32  # logins whose password is still to be hashed
 _CHALLENGE: Final = ("WWW-Authenticate", 'Basic realm="FaunaDB", charset="UTF-8"')
 
 
 class Admission(Protocol):
-    """look_up     what is to be awaited before an account is asked for
-    must_admit  SqlError for who may not come in now, though he has proved who he is
-    must_read_changes  SqlError for who may not read these tables now; none: all of them
-    came, refused  somebody reads what no session does, or could not log in, and is told this"""
+    """The admission checks and audit hooks that the HTTPS front end needs.
+
+    look_up            returns a lookup to await before an account is requested
+    must_admit         raises SqlError if an authenticated client may not connect now
+    must_read_changes  raises SqlError if the user may not read these tables now (all tables if none is given)
+    came, refused      audit a client that reads without a session, and a failed login
+    """
 
     def look_up(self, user: str, host: str) -> Coroutine[Any, Any, None] | None: ...
     def must_admit(self, client: ClientInfo) -> None: ...
@@ -35,7 +38,7 @@ class Admission(Protocol):
 
 
 class Logins:
-    """Checks the credentials of requests.  For an account whose password was right before it costs no hashing and no thread."""
+    """The credential check for requests. A password that was verified before needs no hashing and no thread."""
 
     def __init__(self, authenticator: Authenticator, admission: Admission) -> None:
         self.admission = admission
@@ -44,7 +47,9 @@ class Logins:
         self._waiting = 0
 
     async def user(self, request: Request) -> str:
-        """The user who sent `request`.  HttpError 401 for wrong or no credentials, 503 when too many wait to be checked."""
+        """Return the authenticated user. Raise HttpError 401 for wrong or missing credentials, 503 if too many logins are
+        queued.
+        """
         credentials = read_credentials(request.headers.get("authorization", ""))
         if credentials is None:
             raise _denied("", request.peer_host, "NO")
@@ -79,7 +84,7 @@ class Logins:
         return user
 
     def came(self, user: str, request: Request) -> None:
-        """He reads what no session does."""
+        """Audit the connection of a user who reads without a session."""
         self.admission.came(user, request.peer_host)
 
     def _refused(self, user: str, host: str, password_sent: str) -> HttpError:
@@ -103,12 +108,12 @@ class Logins:
         self._waiting -= 1
 
     def close(self) -> None:
-        """Wait for the checks that run.  Blocks."""
+        """Block until the running checks have finished."""
         self._threads.shutdown(cancel_futures=True)
 
 
 def read_credentials(header: str) -> tuple[str, str] | None:
-    """User and password of an Authorization header; None when it is not a readable Basic one."""
+    """Return the user and password of an Authorization header, or None if it is not valid Basic authentication."""
     scheme, _, encoded = header.partition(" ")
     if scheme.lower() != "basic":
         return None
@@ -120,5 +125,5 @@ def read_credentials(header: str) -> tuple[str, str] | None:
 
 
 def _denied(user: str, host: str, password_sent: str) -> HttpError:
-    """The same whether the user exists or not."""
+    """Return the 401 error, which is identical whether or not the user exists."""
     return HttpError(401, error("ACCESS_DENIED", user, host, password_sent), _CHALLENGE)

@@ -13,7 +13,7 @@ from fauna.session.client_info import Certificate
 
 PARAMETERS_MAX: Final = 100
 
-# What an SqlError is in HTTP's words; the others are the request's fault.
+# HTTP statuses by MySQL error number. Any other error is a bad request.
 _STATUSES: Final = {
     1040: 503, 1044: 403, 1045: 401, 1049: 404, 1053: 503, 1105: 500, 1142: 403, 1146: 404, 1159: 408, 1205: 503, 1213: 503,
     1235: 501,
@@ -22,13 +22,13 @@ _STATUSES: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """One request, whole.
+    """A complete HTTP request.
 
-    path        as sent, without the query; '/changes'
-    parameters  of the query, each with its values in order
-    headers     names in lower case; values of a repeated one joined with ', '
-    peer_host   'localhost' for a loopback address, else the numeric address
-    tls_certificate   the client's own, which has been checked
+    path        as sent, without the query string, such as '/changes'
+    parameters  the query parameters, each with its values in order
+    headers     names in lower case; the values of a repeated header are joined with ', '
+    peer_host   'localhost' for a loopback address, otherwise the numeric address
+    tls_certificate   the client's verified certificate
     """
 
     method: str
@@ -50,7 +50,7 @@ class Response:
 
 
 class HttpError(FaunaError):
-    """A request that is answered with an error: HTTP's status, and MySQL's number for what was wrong."""
+    """An error response: an HTTP status and the MySQL error that describes the problem."""
 
     def __init__(self, status: int, problem: SqlError, *headers: tuple[str, str]) -> None:
         super().__init__(f"{status}: {problem}")
@@ -72,19 +72,19 @@ def error_object(problem: SqlError) -> dict[str, dict[str, object]]:
 
 
 def error_response(problem: HttpError | SqlError) -> Response:
-    """{"error": {"errno": …, "sqlstate": …, "message": …}} with the status that fits."""
+    """Return {"error": {"errno": …, "sqlstate": …, "message": …}} with the matching status."""
     if isinstance(problem, SqlError):
         problem = HttpError(_STATUSES.get(problem.errno, 400), problem)
     return json_response(problem.status, error_object(problem.problem), *problem.headers)
 
 
 def read_request(method: bytes, target: bytes, headers: Iterable[tuple[bytes, bytes]], body: bytes, peer_host: str) -> Request:
-    """The request in what the parser found; HttpError 400 for a target that cannot be read."""
+    """Build a Request from the parser's output; raise HttpError 400 for an invalid target."""
     try:
         parts = urlsplit(target.decode("ascii"))
         parameters = parse_qs(parts.query, keep_blank_values=True, max_num_fields=PARAMETERS_MAX, errors="strict")
-    except ValueError:  # UnicodeDecodeError is one
-        raise bad_request("the request's address cannot be read") from None
+    except ValueError:  # includes UnicodeDecodeError
+        raise bad_request("the request URL is invalid") from None
     together: dict[str, str] = {}
     for raw_name, raw_value in headers:
         name, value = raw_name.decode("latin-1").lower(), raw_value.decode("latin-1")

@@ -1,6 +1,6 @@
-"""POST /query: SQL with parameters in, JSON lines out, as fast as the client takes them.
+"""POST /query: SQL with parameters in, JSON lines out, paced by the client.
 
-Each request has a session of its own, which ends with the answer: what it leaves open is rolled back.
+Each request has its own session, which ends with the response. A transaction left open is rolled back.
 """
 
 from __future__ import annotations
@@ -32,13 +32,13 @@ from fauna.wire.backend import Prepared
 
 BATCH_ROWS: Final = 500
 BATCH_CHARACTERS: Final = 256 * 1024
-QUICK_CHARACTERS_MAX: Final = 4096  # of a text that is prepared on the event loop
+QUICK_CHARACTERS_MAX: Final = 4096  # longest text that is prepared on the event loop
 _KNOWN: Final = ("sql", "params", "database")
-_FORM: Final = 'the body is to be JSON: {"sql": "SELECT ?", "params": [1], "database": "shop"}'
+_FORM: Final = 'the body must be JSON: {"sql": "SELECT ?", "params": [1], "database": "shop"}'
 
 
 class Session(Protocol):
-    """What is asked of one: see `wire.backend.Session`."""
+    """The part of `wire.backend.Session` that queries use."""
 
     def use(self, database: str) -> None: ...
     def execute(self, text: str, *, inline: bool) -> Result | LocalInfile: ...
@@ -56,10 +56,10 @@ class Query:
 
 
 class Queries:
-    """Runs what is asked for.
+    """The handler of POST /query.
 
-    open_session   as for a client of the MySQL port
-    connection_id  a number that no other session has
+    open_session   opens a session, as for a client of the MySQL port
+    connection_id  returns an id that no other session has
     """
 
     def __init__(self, open_session: Callable[[ClientInfo], Session], connection_id: Callable[[], int], workers: Workers) -> None:
@@ -68,7 +68,7 @@ class Queries:
         self._workers = workers
 
     async def serve(self, user: str, request: Request, channel: Channel) -> None:
-        """Answer until the last row is sent or the client has gone.  HttpError or SqlError for what fails before the first."""
+        """Stream results until the last row or a disconnect. Raise HttpError or SqlError for a failure before the first row."""
         query = await asyncio.to_thread(read_query, request) if len(request.body) > BATCH_CHARACTERS else read_query(request)
         ended = channel.ending
         client = ClientInfo(
@@ -126,9 +126,9 @@ async def _execution(session: Session, calls: AwaitedCalls, query: Query) -> Cal
 
 
 class _Lines:
-    """One result as lines: its columns, its rows, and how it ended.  `next` is called in threads.
+    """An encoder of one result as JSON lines: the columns, the rows and the outcome. `next` is called in worker threads.
 
-    ended  the last line has been given
+    ended  the last line has been returned
     """
 
     def __init__(self, result: Result) -> None:
@@ -140,7 +140,7 @@ class _Lines:
         self._head = _line({"columns": [_described(column) for column in result.columns]}) if result.columns is not None else ""
 
     def next(self) -> bytes:
-        """The next batch; an error of a row comes when the rows before it have been given."""
+        """Return the next batch. An error in a row is reported after the rows before it."""
         result = self._result
         lines, size, count, full = [self._head], 0, 0, False
         self._head = ""
@@ -191,7 +191,7 @@ _SPACE_OR_STRING: Final = re.compile(r'\s+|("(?:[^"\\]++|\\.)*+")')
 
 
 def _document(value: Any) -> Any:
-    """A JSON column's value as part of the line, without the white space between its tokens; the text of one that is no JSON."""
+    """Return a JSON column's value for embedding, without white space between tokens; invalid JSON becomes a string."""
     try:
         json.loads(value, parse_int=str, parse_float=str, parse_constant=_no_constant)
     except (ValueError, RecursionError):
@@ -207,9 +207,9 @@ def _line_with_documents(values: list[Any]) -> str:
 
 
 def read_query(request: Request) -> Query:
-    """What is asked for; HttpError 400 for what cannot be read."""
+    """Parse the request body; raise HttpError 400 if it is invalid."""
     if request.parameters:
-        raise bad_request(f"there are no parameters in the address here; {_FORM}")
+        raise bad_request(f"/query takes no URL parameters; {_FORM}")
     try:
         asked = json.loads(request.body, parse_float=Decimal, parse_constant=_no_constant)
     except (ValueError, RecursionError):
@@ -237,5 +237,5 @@ def _bound(params: Sequence[Any]) -> Iterator[tuple[SqlType, Stored]]:
             except binascii.Error:
                 raise bad_request(f"parameter {number} is not base64") from None
         elif isinstance(value, (dict, list)):
-            raise bad_request(f'parameter {number} is to be null, true, false, a number, a text or {{"base64": "…"}}')
+            raise bad_request(f'parameter {number} must be null, true, false, a number, a string or {{"base64": "…"}}')
         yield bind(value)

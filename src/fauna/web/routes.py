@@ -1,4 +1,4 @@
-"""What is answered at which address."""
+"""HTTP routing table."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _READ: Final = ("GET", "HEAD")
 
 
 class App:
-    """Answers requests.  A handler returns a response, or None when it has sent one through the channel."""
+    """The request router. A handler returns a response, or None if it has streamed one through the channel."""
 
     def __init__(self, logins: Logins, streams: ChangeStreams, queries: Queries | None = None) -> None:
         self._logins = logins
@@ -32,17 +32,17 @@ class App:
             self._routes["/query"] = (("POST",), self._query)
 
     async def answer(self, request: Request, channel: Channel) -> Response | None:
-        """HttpError or SqlError for what cannot be answered."""
+        """Route a request to its handler; raise HttpError or SqlError if it fails."""
         if request.path not in self._routes:
             raise HttpError(404, error("UNKNOWN_ERROR", "there is nothing at this address"))
         methods, handler = self._routes[request.path]
         if request.method not in methods:
             allowed = ", ".join(methods)
-            raise HttpError(405, error("UNKNOWN_ERROR", f"the method here is {allowed}"), ("Allow", allowed))
+            raise HttpError(405, error("UNKNOWN_ERROR", f"method not allowed; use {allowed}"), ("Allow", allowed))
         return await handler(request, channel)
 
     async def _health(self, request: Request, channel: Channel) -> Response:
-        """Without a login, and so without anything that one could learn."""
+        """Report that the server is up. This needs no login, so it reveals nothing else."""
         return json_response(200, {"status": "ok"})
 
     async def _changes(self, request: Request, channel: Channel) -> None:
@@ -57,7 +57,7 @@ class App:
         await self._queries.serve(await self._logins.user(request), request, channel)
 
     async def admit(self, request: Request) -> bool:
-        """Whether a long body may follow this head: only of who has logged in, where one is wanted.  HttpError as `answer`."""
+        """Return whether a long body may follow: only for POST /query, after authentication. Raise HttpError as `answer` does."""
         if request.path != "/query" or self._queries is None:
             return False
         must_not_be_of_another_site(request)
@@ -66,8 +66,10 @@ class App:
 
 
 def must_not_be_of_another_site(request: Request) -> None:
-    """HttpError 403.  A browser sends the password that it knows with whatever any page has it send here; it also says that
-    the page is another site's."""
+    """Raise HttpError 403 for a cross-site request (CSRF protection).
+
+    A browser attaches stored credentials to requests from any page, but also reports when the page belongs to another site.
+    """
     site, origin = request.headers.get("sec-fetch-site"), request.headers.get("origin")
     if site is None and origin is not None and origin.partition("://")[2] != request.headers.get("host"):
         site = "cross-site"

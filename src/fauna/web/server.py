@@ -1,4 +1,4 @@
-"""Listening: accepts clients, bounds them, sweeps time-outs, shuts down in order."""
+"""The HTTPS listener: connection limit, timeout sweep and graceful shutdown."""
 
 from __future__ import annotations
 
@@ -25,10 +25,12 @@ SWEEP_S: Final = 1.0
 
 
 class Backend(Admission, Protocol):
-    """The server behind the web."""
+    """The interface that the HTTPS front end needs from the server."""
 
     def change_source(self, user: str, host: str) -> ChangeSource | None:
-        """Where changes are read, as this user may see them; None: nowhere.  Called on the event loop, and must not block."""
+        """Return the changes visible to this user, or None if there is no source. This runs on the event loop and must not
+        block.
+        """
         ...
 
 
@@ -36,12 +38,12 @@ class WebServer:
     """The HTTPS port of one server.
 
         server = WebServer(backend, settings, keys, authenticator)
-        await server.start()                    # raises StartError when the port cannot be had
-        ...                                     # server.port is the port, also when 0 was asked for
+        await server.start()                    # raises StartError if the port cannot be bound
+        ...                                     # server.port is the actual port, also when 0 was requested
         await server.shutdown(grace_s=2)
 
-    keys, authenticator  the MySQL port's: one certificate, one set of accounts
-    queries              what runs SQL, if anything does
+    keys, authenticator  shared with the MySQL port: one certificate, one set of accounts
+    queries              the handler of POST /query, if any
     """
 
     def __init__(
@@ -67,7 +69,7 @@ class WebServer:
         return len(self._connections)
 
     async def start(self, port: Port | None = None) -> None:
-        """Listen, on `port` when it has been taken already.  Returns once clients are accepted."""
+        """Start listening, on `port` if it is already bound. Return once clients are accepted."""
         self.loop = asyncio.get_running_loop()
         self._listening = port or Port(self.settings.host, self.settings.http_port, " for HTTPS", HTTPS_HINT)
         await self._listening.listen(lambda: Connection(self), BACKLOG)
@@ -105,7 +107,7 @@ class WebServer:
     # --- for its connections ---------------------------------------------------------------------------------------
 
     def admit(self, connection: Connection) -> bool:
-        """Count a new connection in; False for one too many, which is not kept."""
+        """Register a new connection; return False if it exceeds the limit."""
         if self._shutting_down or len(self._connections) >= self.settings.http_connections_max:
             return False
         self._connections.add(connection)
@@ -128,6 +130,6 @@ class WebServer:
             try:
                 connection.sweep(now)
             except Exception:  # noqa: BLE001 (logged)
-                log.exception("a connection could not be swept")
+                log.exception("the timeout check of a connection failed")
                 connection.abort()
         self._sweep_timer = self.loop.call_later(SWEEP_S, self._sweep)

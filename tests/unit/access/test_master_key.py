@@ -36,7 +36,7 @@ def test_random_bytes_are_taken_as_they_are(tmp_path: Path) -> None:
         ("", "short", "", "has 5 bytes: 32 random bytes"),
         ("", "", "no-such-program x", "cannot be run: No such file"),
         ("", "", "sh -c 'echo sealed >&2; echo secret; exit 3'", "exit code 3: sealed"),
-        ("", "", "echo 'open", "cannot be read"),
+        ("", "", "echo 'open", "cannot be parsed"),
         ("a", "b", "", "exclude each other"),
     ],
 )

@@ -35,7 +35,7 @@ def test_a_file_a_command_and_the_environment_give_the_same(tmp_path: Path) -> N
         (KeySource(file="/dev/null"), "is empty"),
         (KeySource(file="/dev/zero"), "more than 4,096 bytes"),
         (KeySource(command="/nowhere/program"), "cannot be run: No such file"),
-        (KeySource(command="'"), "cannot be read: No closing quotation"),
+        (KeySource(command="'"), "cannot be parsed: No closing quotation"),
         (KeySource(command=f"'{sys.executable}' -c 'import sys; print(\"hidden\"); sys.exit(\"vault is sealed\")'"),
          "exit code 1: vault is sealed"),
     ],
@@ -53,7 +53,7 @@ def test_a_directory_opens_with_its_key_alone(tmp_path: Path) -> None:
     connection.close()
     before = {path.name: path.read_bytes() for path in tmp_path.iterdir()}
     assert b"secret" not in b"".join(before.values()) and b"a key" not in b"".join(before.values())
-    for wrong, problem in ((NO_KEY, "is encrypted .give its key"), (KeySource(text="another"), "the key is not that of")):
+    for wrong, problem in ((NO_KEY, "is encrypted .give its key"), (KeySource(text="another"), "wrong key for")):
         with pytest.raises(StartError, match=problem):
             keyring.unlock(tmp_path, wrong)
         with pytest.raises(apsw.NotADBError):
@@ -66,7 +66,9 @@ def test_a_directory_opens_with_its_key_alone(tmp_path: Path) -> None:
 
 def test_a_plain_directory_is_refused_with_a_key(tmp_path: Path) -> None:
     connect(tmp_path / "a.db").execute("CREATE TABLE t (a)")
-    with pytest.raises(StartError, match="is not encrypted .leave the key out, or encrypt what is there: faunadb encrypt --data"):
+    with pytest.raises(
+        StartError, match="is not encrypted .omit the key, or encrypt the directory first: faunadb encrypt --data"
+    ):
         keyring.unlock(tmp_path, KEY)
     keyring.unlock(tmp_path, NO_KEY)
     assert [path.name for path in tmp_path.iterdir()] == ["a.db"]

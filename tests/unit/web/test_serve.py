@@ -102,7 +102,7 @@ def test_a_port_in_use_stops_the_start_with_one_line(tmp_path: Path) -> None:
     message = f"faunadb: cannot listen on 127.0.0.1:{port} for HTTPS: "
     assert ended.stderr.startswith(message)
     assert ended.stderr.count("\n") == 1
-    assert "(choose another port with --http-port, or none with --http off)" in ended.stderr
+    assert "(choose another port with --http-port, or disable HTTPS with --http off)" in ended.stderr
 
 
 def test_https_can_be_switched_off() -> None:

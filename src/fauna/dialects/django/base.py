@@ -1,4 +1,4 @@
-"""What Django imports: the connection, `DatabaseWrapper`."""
+"""The module that Django imports for the connection class, `DatabaseWrapper`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fauna.dialects.django.cursor import DjangoCursor, literal
 
 _MYSQL_ONLY: Final = ("conv", "charset", "client_flag", "init_command")
 _kept: Final[dict[Path, Connection]] = {}
-"""One connection for each directory, so that it stays open between requests, of which each has a connection of its own."""
+"""An extra connection per directory, which keeps the database open between requests (each request has its own connection)."""
 
 
 class DatabaseSchemaEditor(mysql_backend.base.DatabaseSchemaEditor):
@@ -29,7 +29,7 @@ class DatabaseSchemaEditor(mysql_backend.base.DatabaseSchemaEditor):
 
 class DatabaseOperations(mysql_backend.base.DatabaseOperations):
     def binary_placeholder_sql(self, value: Any, *compiler: Any) -> Any:
-        """Bytes are bound as such, without MySQL's introducer _binary.  The arguments and the result differ by Django version."""
+        """Bind bytes without MySQL's _binary introducer. The arguments and the result differ by Django version."""
         return BaseDatabaseOperations.binary_placeholder_sql(self, value, *compiler)
 
 
@@ -40,12 +40,12 @@ class DatabaseWrapper(mysql_backend.base.DatabaseWrapper):
 
     @property
     def creation_class(self) -> Any:
-        """What makes test databases."""
+        """Return the class that creates test databases."""
         return mysql_backend.base.DatabaseCreation if self.settings_dict["HOST"] else DirectoryCreation
 
     def get_connection_params(self) -> dict[str, Any]:
-        """The arguments of `fauna.connect`."""
-        given = super().get_connection_params()  # which reads the isolation level, too
+        """Return the arguments for `fauna.connect`."""
+        given = super().get_connection_params()  # this also reads the isolation level
         options = {name: value for name, value in self.settings_dict["OPTIONS"].items() if name != "isolation_level"}
         if not self.settings_dict["HOST"]:
             given = {"path": _directory(self.settings_dict, self.alias), "database": MAIN, **options}
@@ -76,8 +76,8 @@ class DatabaseWrapper(mysql_backend.base.DatabaseWrapper):
 
 def _directory(settings: dict[str, Any], alias: str) -> Path:
     if not settings["NAME"]:
-        raise ImproperlyConfigured("NAME is the directory with the data, or with HOST the database on that server")
+        raise ImproperlyConfigured("NAME is required: the data directory, or the database name if HOST is set")
     if settings["USER"] or settings["PASSWORD"]:
         raise ImproperlyConfigured("USER and PASSWORD are for a server, whose HOST is missing; without one NAME is a directory")
-    # In memory all threads have the same, until the process ends.
+    # An in-memory database is shared by all threads until the process ends.
     return Path(f"{NAME}{alias}" if str(settings["NAME"]) == NAME else settings["NAME"])

@@ -1,4 +1,4 @@
-"""Test databases of an embedded one: directories, in memory unless TEST has a NAME; for parallel tests copies of them."""
+"""Test databases for an embedded database: in memory unless TEST has a NAME, and copied for parallel tests."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class DirectoryCreation(BaseDatabaseCreation):
                 return
             shutil.rmtree(target)
         self.connection.close()
-        close_directory(source)  # what is copied must be whole
+        close_directory(source)  # so that the copy is consistent
         shutil.copytree(source, target)
 
     def _destroy_test_db(self, test_database_name: str, verbosity: int) -> None:
@@ -49,6 +49,6 @@ class DirectoryCreation(BaseDatabaseCreation):
         shutil.rmtree(test_database_name, ignore_errors=True)
 
     def test_db_signature(self) -> tuple[Any, ...]:
-        """Two aliases of the same directory have one test database, unless TEST says otherwise."""
+        """Return a signature by which aliases of one directory share a test database, unless TEST says otherwise."""
         settings = self.connection.settings_dict
         return settings["ENGINE"], str(settings["NAME"]), settings["TEST"]["NAME"], settings["OPTIONS"].get("database")

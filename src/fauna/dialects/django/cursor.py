@@ -1,4 +1,4 @@
-"""A cursor that gives Django what it gets from mysqlclient."""
+"""A cursor that behaves as Django expects of mysqlclient."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _DAY: Final = timedelta(days=1)
 
 
 class DjangoCursor(Cursor):
-    """Rows come in tuples, a TIME is a time of day, and the last statement can be read with its values in it."""
+    """A cursor that returns rows as tuples and TIME as a time of day, and can show its last statement with the values."""
 
     def __init__(self, connection: Connection) -> None:
         super().__init__(connection)
@@ -39,7 +39,7 @@ class DjangoCursor(Cursor):
 
     @property
     def _executed(self) -> str:
-        """For `connection.queries` and the debug log, which show it; it is never run."""
+        """Return the last statement with its values, for `connection.queries` and the debug log. This text is never run."""
         sql, parameters = self._last
         if parameters is None:
             return sql
@@ -49,12 +49,12 @@ class DjangoCursor(Cursor):
 
 
 def literal(value: Any) -> str:
-    """As it is written in SQL."""
+    """Return a value as a SQL literal."""
     text: str = converters.escape_item(value, "utf8mb4", converters.encoders)
     return text
 
 
 def _time(value: Any) -> Any:
-    """What is no time of day stays what it is."""
+    """Convert a timedelta within one day to a time of day; return other values unchanged."""
     inside = isinstance(value, timedelta) and timedelta() <= value < _DAY
     return (datetime.min + value).time() if inside else value

@@ -1,7 +1,7 @@
-"""Django's MySQL back end with our driver where it imports MySQLdb.
+"""Django's MySQL backend, with our driver substituted for MySQLdb.
 
-Its modules are run a second time, for us alone: a project may use `django.db.backends.mysql` beside this back end, or have no
-mysqlclient, without which that cannot be imported.
+Its modules are loaded a second time as private copies: a project may also use `django.db.backends.mysql`, or may lack
+mysqlclient, without which that backend cannot be imported.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ _PACKAGE: Final = "django.db.backends.mysql"
 
 
 class _Driver:
-    """`fauna`, with what Django asks of the module MySQLdb beside PEP 249."""
+    """A stand-in for MySQLdb: the `fauna` module plus the attributes that Django needs beyond PEP 249."""
 
-    version_info = (2, 2, 7, "final", 0)  # of the mysqlclient whose calls are known here
+    version_info = (2, 2, 7, "final", 0)  # the mysqlclient version whose interface is emulated
     __version__ = "2.2.7"
     constants = SimpleNamespace(CLIENT=CLIENT, FIELD_TYPE=FIELD_TYPE)
     converters = SimpleNamespace(conversions=converters.conversions)
@@ -35,7 +35,7 @@ DRIVER: Final[Any] = _Driver()
 
 
 def _module(name: str, ours: dict[str, ModuleType]) -> ModuleType:
-    """A module of Django's back end; `ours` are those that it is to import instead of Django's."""
+    """Load a private copy of a module of Django's backend, making it import `ours` instead of the originals."""
 
     def imported(
         asked: str, globals_: Any = None, locals_: Any = None, names: tuple[str, ...] | None = (), level: int = 0

@@ -282,7 +282,7 @@ def test_masked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert seen("SELECT id FROM t WHERE s = 'x' OR m > 4") == []
     assert seen("SELECT id FROM t WHERE m = 5") == [(1,)]
     for statement, problem in (
-        ("UPDATE t SET s = '<secret>'", "1366.*what is shown in place of a secret"),
+        ("UPDATE t SET s = '<secret>'", "1366.*mask that is shown in place of a secret"),
         ("INSERT INTO t SELECT id + 1, s, m FROM t", "1143.*DECRYPT"), ("UPDATE t SET m = m + 1", "1143.*DECRYPT"),
         ("CREATE TABLE u AS SELECT m FROM t", "1143.*DECRYPT"), ("ALTER TABLE t MODIFY s TEXT", "1227.*DECRYPT"),
     ):  # fmt: skip
@@ -412,6 +412,8 @@ def test_what_becomes_plain_is_told(db: Database) -> None:
     ):  # fmt: skip
         db.execute(statement)
         told = [row[2] for row in db.query("SHOW WARNINGS")]
-        assert told == ["Column 'p' is not ENCRYPTED, and gets what the ENCRYPTED column 't.s' holds, in plain text"], statement
+        assert told == ["Column 'p' is not ENCRYPTED, but receives the values of the ENCRYPTED column 't.s' in plain text"], (
+            statement
+        )
     db.execute("UPDATE t SET s = concat(s, p), p = s IS NULL")
     assert not db.query("SHOW WARNINGS")

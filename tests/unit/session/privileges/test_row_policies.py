@@ -238,7 +238,7 @@ def test_change_streams_and_histories(as_: As) -> None:
     assert events(eve) == []
     run_on(root, "GRANT SELECT ON fauna.* TO ann")
     assert len(events(root)) == 9
-    with pytest.raises(SqlError, match="row policies of table `d`.`notes` hold"):
+    with pytest.raises(SqlError, match="subject to row policies on table `d`.`notes`"):
         rows(ann, "SELECT * FROM fauna.changes")
     assert [row[0] for row in rows(ann, "CALL fauna.history('notes', 3)")] == ["UPDATE"]
     assert [row[0] for row in rows(ann, "CALL fauna.history('notes', 2)")] == ["DELETE", "INSERT"]
@@ -249,7 +249,7 @@ def test_change_streams_and_histories(as_: As) -> None:
 @pytest.mark.parametrize("text", ["FLASHBACK TABLE notes TO TIMESTAMP NOW(6)", "CALL fauna.verify('notes')"])
 def test_what_works_on_all_rows(as_: As, text: str) -> None:
     run_on(as_("root"), "GRANT DELETE HISTORY ON d.* TO ann")
-    with pytest.raises(SqlError, match="row policies of table `d`.`notes` hold"):
+    with pytest.raises(SqlError, match="subject to row policies on table `d`.`notes`"):
         run_on(as_("ann"), text)
     run_on(as_("root"), text)
 
