@@ -19,6 +19,7 @@ from fauna.parser import Parsed, ast, parse
 from fauna.parser.long_literals import Charset, LongText, take_out
 from fauna.parser.multi_statements import split_statements
 from fauna.parser.normalize import Normalized, normalize
+from fauna.parser.privilege_words import DECRYPT
 from fauna.plan.parameters import ConstantRefused
 from fauna.plan.plan import CachedPlan, Plan
 from fauna.plan.query import QueryPlan
@@ -47,7 +48,6 @@ from fauna.session.long_planning import LONG_CHARACTERS, preparing, scanned
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
 from fauna.session.privileges.check import must_hold
-from fauna.session.privileges.decrypt import may_decrypt
 from fauna.session.privileges.restrictions import must_be_free, must_go_on
 from fauna.session.routines import functions
 from fauna.session.sequences import NoValuesLeft
@@ -561,3 +561,11 @@ class Session(State):
 
 def _values_of(params: Params) -> list[Stored]:
     return [value for _, value in params]
+
+
+def may_decrypt(session: State, database: str = "", table: str = "", column: str = "") -> bool:
+    """Whether who runs the statement has the DECRYPT right on the column; without names, on everything."""
+    granted_privileges = session.security.granted_privileges
+    return granted_privileges is None or not granted_privileges.lacks(
+        RequiredPrivilege(DECRYPT, database, table, (column,) if column else None)
+    )

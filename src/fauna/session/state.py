@@ -6,7 +6,7 @@ Each family of statements is a module of functions that are handed this.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
@@ -23,7 +23,6 @@ from fauna.parser.lexer import AS_SENT
 from fauna.plan.context import DateModes, SessionCalls, SizeLimits, StatementContext, this_thread
 from fauna.plan.plan import Plan
 from fauna.result import LocalInfile, Result
-from fauna.session.accounts.loaded_dump import LoadedDump
 from fauna.session.as_of import DEFAULT
 from fauna.session.call.unfinished_calls import UnfinishedCalls
 from fauna.session.client_info import ClientInfo
@@ -68,6 +67,20 @@ class NamedStatements(Protocol):
     def must_named(self, name: str, command: str) -> PreparedStatement: ...
     def once(self, text: str) -> PreparedStatement: ...
     def drop(self, name: str) -> None: ...
+
+
+class LoadedDump:
+    """The parts of a dump that a session keeps until a later statement of the dump needs them.
+
+    columns     the columns of the `mysql` tables, as the dump defined them
+    procedures  the routines of databases that do not exist yet, by database
+    """
+
+    __slots__ = ("columns", "procedures")
+
+    def __init__(self) -> None:
+        self.columns: dict[str, tuple[str, ...]] = {}
+        self.procedures: dict[str, list[Mapping[str, Any]]] = {}
 
 
 class State:

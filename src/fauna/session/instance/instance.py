@@ -27,7 +27,9 @@ from fauna.chain.checkpoints import Checkpoints
 from fauna.changes import chain_rows
 from fauna.clock import HybridClock, SystemClock
 from fauna.errors import SqlError, StartError
+from fauna.execute.auto_increment import AutoIncrement
 from fauna.execute.engine import configure, open_directory, scratches, shard_opener, without_tables
+from fauna.execute.row_ids import RowIds
 from fauna.execute.scatter_gather import QueryResources
 from fauna.follow.inbox import followed, is_follower
 from fauna.link.address import Address
@@ -37,11 +39,11 @@ from fauna.resharding.mover import Mover
 from fauna.session.audit.trail import Trail
 from fauna.session.events.runs import EventRuns
 from fauna.session.instance.chain_services import ChainServices
-from fauna.session.instance.id_allocators import Numbers
 from fauna.session.instance.process_list import Sessions
 from fauna.session.instance.table_locks import TableLocks
 from fauna.session.instance.verifier import Verifier
 from fauna.session.plan_cache import PlanCache
+from fauna.session.sequences import Sequences
 from fauna.session.status.current_names import CurrentNames
 from fauna.session.variables import GlobalVariables
 from fauna.settings import Settings
@@ -60,6 +62,15 @@ if TYPE_CHECKING:
     from fauna.follow.follower import Follower
 
 SHARD_READERS = 8  # threads that read shards for queries over several
+
+
+class Numbers:
+    """The allocators of AUTO_INCREMENT values, hidden row ids and sequence values, shared by all sessions."""
+
+    def __init__(self, storage: Storage) -> None:
+        self.auto_increments = AutoIncrement()
+        self.row_ids = RowIds(lambda: storage.shards)
+        self.sequences: Sequences = Sequences(storage.shards[0], lambda: storage.catalog)
 
 
 class Instance:

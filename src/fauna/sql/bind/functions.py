@@ -84,7 +84,6 @@ from fauna.sql.bind.unify import chosen_type, unified, unified_unrounded
 from fauna.sql.bind.varying_fraction import with_varying_fraction
 from fauna.sql.bind.volatile import evaluated_once
 from fauna.sql.bind.years import as_plain_number
-from fauna.sql.bind.zero_dates import without_zero_dates
 from fauna.sql.collation_clause import resolve
 from fauna.sql.convert import Mode, spec
 from fauna.sql.convert.rounding import ROUNDED_KINDS
@@ -895,3 +894,12 @@ def window_function(binder: Binder, node: ast.Call) -> Typed:
         value = shown(args[0])
         return Op(value.type, True, name, (value, to_integer(args[1])), Window(name))
     raise unsupported(f"{name} as a window function")
+
+
+def without_zero_dates(context: BindContext, result: Typed, sources: Sequence[Typed]) -> Typed:
+    """Return `result`, made from `sources`, or NULL where NO_ZERO_DATE or NO_ZERO_IN_DATE forbids a converted date."""
+    modes = context.scope.sql_mode
+    flags = int("NO_ZERO_DATE" in modes), int("NO_ZERO_IN_DATE" in modes)
+    if not any(flags) or result.type.kind not in DATETIMES or all(node.type.kind in TEMPORAL for node in sources):
+        return result
+    return Op(result.type, True, "ALLOWED DATE", (result,), Ours("allowed_date", flags))
