@@ -1,4 +1,4 @@
-"""The Python SDK for programs with an event loop: `from fauna import aio`.
+"""The Python SDK for asyncio: `from fauna import aio`.
 
     async with aio.connect(path="./shop-data", database="shop") as db:      # the arguments of database.connect
         for row in await db.query("SELECT * FROM orders WHERE user_id = %s", (7,)):
@@ -9,8 +9,8 @@
     pool = aio.pool(path="./shop-data", database="shop")                    # one connection for each task
     async with pool.connection() as db: ...
 
-The calls are those of `fauna.database`, awaited: a statement runs in a thread of its connection, and the loop goes on.  When a
-task is cancelled its statement is stopped.
+The calls are awaitable versions of those in `fauna.database`. A statement runs in its connection's thread, so the event loop
+is not blocked. Cancelling a task interrupts its statement.
 """
 
 from __future__ import annotations
@@ -33,21 +33,21 @@ __all__ = ["AsOf", "Database", "Pool", "Stream", "Transaction", "connect", "pool
 
 Returned = TypeVar("Returned")
 
-STREAMED_ROWS: Final = 100  # that are fetched at a time
+STREAMED_ROWS: Final = 100  # rows fetched at a time
 
 
 def connect(uri: str | None = None, **options: Any) -> Connecting:
-    """A connection; the arguments are those of `database.connect`.  `await` it, or use it in `async with`, which closes it."""
+    """Connect with the arguments of `database.connect`. Await the result, or use it in `async with`, which closes it."""
     return Connecting(uri, options)
 
 
 def pool(uri: str | None = None, *, size: int = 10, wait_s: float = 30.0, **options: Any) -> Pool:
-    """At most `size` connections for many tasks; the other arguments are those of `database.connect`."""
+    """Return a pool of at most `size` connections for tasks; the other arguments are those of `database.connect`."""
     return Pool(uri, size, wait_s, options)
 
 
 class Connecting:
-    """What `connect` returns."""
+    """A pending connection from `connect`: an awaitable and an async context manager."""
 
     def __init__(self, uri: str | None, options: dict[str, Any]) -> None:
         self._uri = uri
@@ -77,9 +77,9 @@ class Connecting:
 
 
 class Stream:
-    """Rows read from the database as they are asked for, in bounded memory: `async for row in db.stream(…)`.
+    """A streamed result, whose rows are read on demand in bounded memory: `async for row in db.stream(…)`.
 
-    The connection is busy until all are read or `close` is called, which `async with` does.
+    The connection is busy until all rows are read or `close` is called, which `async with` does.
     """
 
     def __init__(self, worker: WorkerThread, begin: Callable[[], database.Stream]) -> None:
@@ -105,7 +105,7 @@ class Stream:
         return list(islice(self._stream, STREAMED_ROWS))
 
     async def close(self) -> None:
-        """End it.  What is left of a procedure is run all the same, and the error it may end in is raised."""
+        """Close the stream. The rest of a procedure still runs, and any error from it is raised."""
         self._fetched = []
         if self._stream is not None:
             await self._worker.run(self._stream.close)
@@ -120,7 +120,7 @@ class Stream:
 
 
 class _Queries:
-    """What a connection and a transaction on it have in common."""
+    """The query methods that connections and transactions share."""
 
     _blocking: database.Database | database.Transaction
     _worker: WorkerThread
@@ -147,13 +147,13 @@ class Transaction(_Queries):
 
     @asynccontextmanager
     async def savepoint(self) -> AsyncIterator[Transaction]:
-        """A part of the transaction that is undone by itself when it raises."""
+        """Open a savepoint; only this part of the transaction is rolled back if the block raises."""
         async with _entered(self._worker, self._blocking.savepoint()):
             yield self
 
 
 class AsOf:
-    """The past, from `db.as_of(…)`: reads only."""
+    """A read-only view of the database at a past time, from `db.as_of(…)`."""
 
     def __init__(self, blocking: database.AsOf, worker: WorkerThread) -> None:
         self._blocking = blocking
@@ -164,8 +164,11 @@ class AsOf:
 
 
 class Database(_Queries):
-    """One connection.  Its statements run one after the other, whichever task they come from; so tasks that have transactions
-    want connections of their own, from a pool."""
+    """An asynchronous connection.
+
+    Its statements run one at a time, whichever task issues them, so tasks that use transactions need their own connections
+    from a pool.
+    """
 
     def __init__(self, blocking: database.Database, worker: WorkerThread) -> None:
         self._blocking: database.Database = blocking
@@ -174,12 +177,12 @@ class Database(_Queries):
 
     @asynccontextmanager
     async def transaction(self, isolation: str | None = None, *, read_only: bool = False) -> AsyncIterator[Transaction]:
-        """A transaction: committed when the block ends, rolled back when it raises or its task is cancelled."""
+        """Open a transaction that commits when the block ends, and rolls back if it raises or its task is cancelled."""
         try:
             async with _entered(self._worker, self._blocking.transaction(isolation, read_only=read_only)) as blocking:
                 yield Transaction(blocking, self._worker)
         except asyncio.CancelledError:
-            await self._worker.run(self._roll_back)  # it may have been cancelled when the transaction had just begun
+            await self._worker.run(self._roll_back)  # the cancellation may have come just after the transaction began
             raise
 
     def _roll_back(self) -> None:
@@ -189,7 +192,7 @@ class Database(_Queries):
     async def run(
         self, work: Callable[[Transaction], Awaitable[Returned]], *, attempts: int = 5, isolation: str | None = None
     ) -> Returned:
-        """Run `await work(tx)` in a transaction, again from its start when it ends in a retryable error."""
+        """Run `await work(tx)` in a transaction, retrying from the start after a retryable error."""
         for attempt in range(1, attempts + 1):
             try:
                 async with self.transaction(isolation) as tx:
@@ -221,7 +224,7 @@ class Database(_Queries):
         return self._blocking.open
 
     async def close(self) -> None:
-        """Close; what is not committed is rolled back.  Again is no error."""
+        """Close the connection and roll back any open transaction. Repeated calls do nothing."""
         if self._blocking.open:
             await self._worker.run(self._blocking.close)
         self._worker.end()
@@ -237,7 +240,7 @@ class Database(_Queries):
 
 @asynccontextmanager
 async def _entered(worker: WorkerThread, manager: Any) -> AsyncIterator[Any]:
-    """`with manager`, whose two calls may wait."""
+    """Enter and exit a blocking context manager in the worker thread."""
     entered = await worker.run(manager.__enter__)
     try:
         yield entered
@@ -248,25 +251,26 @@ async def _entered(worker: WorkerThread, manager: Any) -> AsyncIterator[Any]:
 
 
 class Pool:
-    """For the tasks of one event loop.  Connections are opened when they are needed, and kept."""
+    """A connection pool for the tasks of one event loop. Connections are opened on demand and reused."""
 
     def __init__(self, uri: str | None, size: int, wait_s: float, options: dict[str, Any]) -> None:
         if size < 1:
-            raise InterfaceError(0, f"size= is 1 or more, not {size}")
+            raise InterfaceError(0, f"size= must be 1 or more, not {size}")
         self._in_memory = str(options.get("path")) == NAME
         self._uri = uri
         self._options = {**options, "path": new_name()} if self._in_memory else options
         self._wait_s = wait_s
         self._free: list[Database] = []
         self._places = asyncio.Semaphore(size)
-        self._keeper: Database | None = None  # of a database in memory: with the last connection it would be gone
+        self._keeper: Database | None = None  # keeps an in-memory database alive
         self._closed = False
 
     @asynccontextmanager
     async def connection(self) -> AsyncIterator[Database]:
-        """One that no other task has until the block ends; OperationalError when all are in use for too long.
+        """Check out a connection for the block; raise OperationalError if none becomes free in time.
 
-        What it has set stays set; a transaction that is open at the end is rolled back."""
+        Session settings persist afterwards; a transaction left open is rolled back.
+        """
         if self._closed:
             raise InterfaceError(0, "the pool is closed")
         try:
@@ -300,7 +304,7 @@ class Pool:
         await connection.close()
 
     async def close(self) -> None:
-        """Close those that are free, and the others when they come back."""
+        """Close the idle connections now, and the others when they are returned."""
         self._closed = True
         while self._free:
             await self._free.pop().close()

@@ -11,22 +11,25 @@ from fauna.link.interface import Link
 
 _AT_ONCE: Final = 500
 WAIT_MS: Final = 2_000
-"""How long one request waits for events before there is another."""
+"""The time that one request waits for events before it is repeated."""
 
 
 class ChangeEvent(dict[str, Any]):
-    """One event, in Debezium's envelope.  position: give it to `changes(from_=...)` to go on after this event; text: the event as
-    it was sent, in JSON."""
+    """A change event in Debezium's envelope format.
+
+    position  pass it to `changes(from_=...)` to resume after this event
+    text      the event as it was sent, in JSON
+    """
 
     position: str
     text: str
 
 
 class ChangeStream:
-    """What `db.changes(...)` gives: events, in the order in which they were committed.
+    """The iterator that `db.changes(...)` returns: events in commit order.
 
-    Between two events the connection is free for other statements.  At least once: who keeps `position` with what it has done
-    with an event, in one transaction of its own, has each event exactly once.
+    The connection is free for other statements between events. Delivery is at least once. For exactly-once processing, store
+    `position` in the same transaction as the effects of the event.
     """
 
     def __init__(self, link: Link, from_: str | datetime | None, tables: Sequence[str], *, follow: bool) -> None:
@@ -36,7 +39,7 @@ class ChangeStream:
         self._batch: Iterator[ChangeEvent] = iter(())
         self._at_end = False
         self.position = str(from_) if from_ is not None else "now" if follow else "start"
-        """Behind the event that was taken last, and what was filtered out after it."""
+        """The position after the last event taken, and after any filtered-out events that follow it."""
         self._fetched = self.position
 
     def __iter__(self) -> ChangeStream:
@@ -52,7 +55,7 @@ class ChangeStream:
             self._batch = iter(self.fetch(WAIT_MS if self._follow and self._at_end else 0))
 
     def fetch(self, wait_ms: int = 0) -> list[ChangeEvent]:
-        """The next events, for who takes many at a time; `wait_ms`: wait so long for one.  None: there are no more for now."""
+        """Return the next batch of events, waiting up to `wait_ms` for one. The list is empty if there are none for now."""
         answer = self._link.run("CALL fauna.changes(%s, %s, %s, %s)", (self._fetched, _AT_ONCE, wait_ms, self._tables))
         assert answer.shape is not None
         events = [_event(position, text) for position, text in answer.rows if text is not None]

@@ -1,4 +1,4 @@
-"""Files as they are stored and sent: gzip, bzip2, xz, zstd, and a zip archive of one file.  Told by their first bytes."""
+"""Transparent decompression of gzip, bzip2, xz, zstd and single-file zip archives, detected by their first bytes."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ import zstandard
 from fauna.link.exceptions import InterfaceError
 
 HEAD_BYTES: Final = 1 << 16
-LAYERS_MAX: Final = 3  # a packed file in a packed file; one that holds itself has no end
-# What a frame of zstd can make of so many bytes, 128 KiB of each four, is the memory that a step may take.
+LAYERS_MAX: Final = 3  # nested compression; a file that contains itself would never end
+# Input per step, which bounds memory: zstd can expand every four bytes to 128 KiB.
 _ZSTD_STEP_BYTES: Final = 1024
 _ZIP: Final = b"PK\x03\x04"
 _DAMAGED: Final = (OSError, EOFError, lzma.LZMAError, zlib.error, zstandard.ZstdError, zipfile.BadZipFile, NotImplementedError)
 
 
 class _ZstdFile(io.RawIOBase):
-    """What the frames of `file` hold; EOFError when the last one is cut off, which zstandard's own reader passes over."""
+    """A zstd reader that raises EOFError if the last frame is truncated, which zstandard's own reader ignores."""
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file
@@ -56,7 +56,7 @@ class _ZstdFile(io.RawIOBase):
 
 
 class _UnownedReader(io.RawIOBase):
-    """Reads `file`, as soon as there is something, and does not close it."""
+    """A reader that returns data from `file` as soon as any is available, and does not close it."""
 
     def __init__(self, file: Any) -> None:
         self._file = file
@@ -103,9 +103,10 @@ _FORMS: Final[dict[bytes, Callable[[IO[bytes]], Any]]] = {
 
 
 def unpacked(file: BinaryIO, name: str) -> io.BufferedReader:
-    """`file`, or what is packed in it, with `HEAD_BYTES` of it to peek at.  It stays the caller's to close.
+    """Return a reader of `file`, decompressed if necessary, with `HEAD_BYTES` available to peek. The caller still closes
+    `file`.
 
-    Read it within `reading(name)`, which turns what is wrong with a packed file into an InterfaceError.
+    Read it inside `reading(name)`, which turns decompression errors into InterfaceError.
     """
     content = _buffered(file)
     for _ in range(LAYERS_MAX + 1):
@@ -117,7 +118,7 @@ def unpacked(file: BinaryIO, name: str) -> io.BufferedReader:
             content = _buffered(form(content))
         except InterfaceError as problem:
             raise InterfaceError(0, f"{name}: {problem.message}") from None
-    raise InterfaceError(0, f"{name}: it is packed more than {LAYERS_MAX} times over")
+    raise InterfaceError(0, f"{name}: it is compressed more than {LAYERS_MAX} times over")
 
 
 def _buffered(file: Any) -> io.BufferedReader:
@@ -126,10 +127,10 @@ def _buffered(file: Any) -> io.BufferedReader:
 
 @contextmanager
 def reading(name: str) -> Iterator[None]:
-    """InterfaceError for a packed file that is damaged or cut off."""
+    """Raise InterfaceError for a compressed file that is damaged or truncated."""
     try:
         yield
     except _DAMAGED as problem:
         if isinstance(problem, OSError) and problem.errno is not None:
-            raise  # the file itself
+            raise  # an I/O error, not damaged content
         raise InterfaceError(0, f"{name}: it cannot be unpacked to its end: {problem}") from None

@@ -1,4 +1,4 @@
-"""How the shell prints results for a spreadsheet: RFC 4180, and no cell that it would run."""
+"""CSV output of the shell: RFC 4180, with spreadsheet formulas escaped."""
 
 from __future__ import annotations
 
@@ -11,14 +11,15 @@ from fauna.link.interface import Shape
 
 _UNSEEN: Final = r"[\s\x00-\x1f\x7f\ufeff\u200b-\u200f\u202a-\u202e\u2060-\u2069]"
 _FORMULA: Final = re.compile(rf"{_UNSEEN}*[=+\-@＝＋－＠]|[\t\r\n\x00]")
-"""How a text begins that a spreadsheet may take for a formula."""
+"""The prefixes that make a spreadsheet treat text as a formula."""
 _QUOTED: Final = re.compile(r'[",\s\x00-\x1f;]|\A\Z')
 
 
 def comma_separated(shape: Shape, rows: Iterable[Sequence[Any]], *, header: bool = True) -> Iterator[str]:
-    """A line for each row, or more where a value has some; NULL is an empty cell, an empty text is "".
+    """Yield the CSV record of each row. NULL is an empty cell, and an empty string is "".
 
-    A text that would be a formula has an apostrophe in front, as one types it into a spreadsheet; numbers are as they are."""
+    Text that looks like a formula gets a leading apostrophe, as when typed into a spreadsheet. Numbers are unchanged.
+    """
     numbers = [column.type_code in NUMBER_CODES for column in shape.columns]
     if header:
         yield ",".join([_cell(name) for name in shape.names])

@@ -58,8 +58,8 @@ __all__ = [
 Returned = TypeVar("Returned")
 
 ISOLATIONS: Final = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
-MAIN: Final = "main"  # the database where a framework names only the directory
-RETRY_PAUSE_S: Final = 0.01  # doubled at each attempt, and spread at random so that rivals do not meet again
+MAIN: Final = "main"  # the default database when a framework names only the directory
+RETRY_PAUSE_S: Final = 0.01  # doubled at each attempt, with jitter so that competing clients do not collide again
 RETRY_PAUSE_MAX_S: Final = 1.0
 
 
@@ -75,21 +75,23 @@ def connect(
     settings: Settings | None = None,
     **options: Any,
 ) -> Database:
-    """A connection: to the server that `uri` or `host` … name, or with `path` to an embedded database in that directory.
+    """Connect to the server given by `uri` or `host` …, or open the embedded database in the directory `path`.
 
-    What is given by name wins over the same in `uri`.  Embedded, the database `database` is made when it does not
-    exist yet.  `options` for a server: tls, tls_ca, tls_cert, tls_key, connect_timeout, read_timeout, local_infile, found_rows,
-    multi_statements (see `address.Address`); for embedded: local_infile, found_rows, multi_statements,
-    and of an encrypted directory encrypt_key_file, encrypt_key_command or encrypt_key.
+    Keyword arguments override the same parts of `uri`. In embedded mode, `database` is created if it does not exist.
+
+    `options` for a server: tls, tls_ca, tls_cert, tls_key, connect_timeout, read_timeout, local_infile, found_rows,
+    multi_statements (see `fauna.link.address.Address`). For an embedded database: local_infile, found_rows, multi_statements
+    and, if the directory is encrypted, encrypt_key_file, encrypt_key_command or encrypt_key.
     """
     given = {"host": host, "port": port, "user": user, "password": password}
     return Database(open_link(uri, path, given, database, settings, options))
 
 
 def pool(uri: str | None = None, *, size: int = 10, wait_s: float = 30.0, **options: Any) -> Pool[Database]:
-    """At most `size` connections for many threads; the other arguments are those of `connect`.
+    """Return a pool of at most `size` connections for threads; the other arguments are those of `connect`.
 
-    With path=":memory:" they all have the same database, until the pool is closed."""
+    With path=":memory:" all connections share one database until the pool is closed.
+    """
     if str(options.get("path")) != NAME:
         return Pool(lambda: connect(uri, **options), size, wait_s)
     options["path"] = new_name()
@@ -105,7 +107,7 @@ def open_link(
     settings: Settings | None,
     options: dict[str, Any],
 ) -> Link:
-    """The link that these arguments of `connect` ask for."""
+    """Open the link that these `connect` arguments specify."""
     if path is not None:
         wrong = [name for name, value in {"uri": uri, **given}.items() if value is not None]
         if wrong:
@@ -122,26 +124,26 @@ def _open_embedded(path: str | Path, database: str | None, settings: Settings | 
     from fauna.client import embedded_link
 
     if not isinstance(path, (str, Path)) or "\0" in str(path):
-        raise InterfaceError(0, f"path= is the name of a directory, not {path!r}")
+        raise InterfaceError(0, f"path= must be the name of a directory, not {path!r}")
     if database is not None and not isinstance(database, str):
-        raise InterfaceError(0, f"database= is text, not {database!r}")
+        raise InterfaceError(0, f"database= must be text, not {database!r}")
     if settings is not None and not isinstance(settings, Settings):
-        raise InterfaceError(0, f"settings= is a fauna.settings.Settings, not {settings!r}")
+        raise InterfaceError(0, f"settings= must be a fauna.settings.Settings, not {settings!r}")
     flags = {name: flag(options.pop(name, None) or False) for name in ("local_infile", "multi_statements", "found_rows")}
     key = {name: options.pop(name, None) for name in KEYS}
     if settings is not None and any(value is not None for value in key.values()):
-        raise InterfaceError(0, "settings= has the key of the directory too: give it there")
+        raise InterfaceError(0, "with settings=, give the directory's encryption key in the settings too")
     refuse(options)
     for name, value in flags.items():
         if value not in (0, 1):
-            raise InterfaceError(0, f"{name}= is true or false, not {value!r}")
+            raise InterfaceError(0, f"{name}= must be true or false, not {value!r}")
     return embedded_link.open_link(Path(path), database, settings or with_key(Path(path), key), **flags)
 
 
 class Stream:
-    """Rows read from the database as they are asked for, in bounded memory; close it or read it to its end.
+    """A streamed result, whose rows are read on demand in bounded memory.
 
-    Until then the connection is busy.
+    The connection is busy until the stream is closed or read to its end.
     """
 
     def __init__(self, answer: Answer) -> None:
@@ -160,7 +162,7 @@ class Stream:
         raise StopIteration
 
     def close(self) -> None:
-        """End it.  The rest of a procedure is run all the same, and the error it may end in is raised."""
+        """Close the stream. The rest of a procedure still runs, and any error from it is raised."""
         self._answer.close()
         self._answer.must_end_well()
 
@@ -175,25 +177,25 @@ class Stream:
 
 
 class _Queries:
-    """What a connection and a transaction on it have in common."""
+    """The query methods that connections and transactions share."""
 
     _link: Link
 
     def query(self, sql: str, params: Any = None) -> Rows:
-        """Run one statement and return its rows, all of them; of several results (CALL) the first one's.
+        """Run one statement and return all its rows; if it has several results (CALL), those of the first.
 
         `params` are bound to `%s` (a sequence) or `%(name)s` (a mapping); a list among them fills `IN %s`.
         """
         return rows_of(self._link.run(sql, params))
 
     def execute(self, sql: str, params: Any = None) -> int:
-        """Run one statement for its effect; returns the rows affected, of a CALL by all that the procedure did."""
+        """Run one statement and return the number of affected rows; for a CALL, those of the whole procedure."""
         return self._link.run(sql, params).must_end_well().affected_rows
 
     def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
-        """Run one statement for each row of parameters, all or none; returns the rows affected in all.
+        """Run a statement for each row of parameters, all or nothing, and return the total number of affected rows.
 
-        INSERT … VALUES (…) is sent as statements of many rows each.
+        INSERT … VALUES (…) is sent as multi-row statements.
         """
         return run_many(self._link, sql, rows).affected_rows
 
@@ -211,7 +213,7 @@ class Transaction(_Queries):
 
     @contextmanager
     def savepoint(self) -> Iterator[Transaction]:
-        """A part of the transaction that is undone by itself when it raises."""
+        """Open a savepoint; only this part of the transaction is rolled back if the block raises."""
         self._savepoints += 1
         name = f"fauna_{self._savepoints}"
         self.execute(f"SAVEPOINT {name}")
@@ -228,22 +230,22 @@ _MOMENT: Final = "system_versioning_asof"
 
 
 class AsOf:
-    """The past, from `db.as_of(…)`: reads only.  Names are those of then."""
+    """A read-only view of the database at a past time, from `db.as_of(…)`. Names are resolved as they were then."""
 
     def __init__(self, link: Link, moment: str | datetime | date) -> None:
         self._link = link
         self._form, self._value = _moment(moment)
 
     def query(self, sql: str, params: Any = None) -> Rows:
-        """As `Database.query`, of that time; for SELECT statements."""
+        """Run a SELECT like `Database.query`, as of this view's time."""
         return rows_of(self._link.run(*self._arranged(_select(sql), params)))
 
     def stream(self, sql: str, params: Any = None) -> Stream:
-        """As `Database.stream`, of that time."""
+        """Run a SELECT like `Database.stream`, as of this view's time."""
         return Stream(self._link.run(*self._arranged(_select(sql), params), stream=True))
 
     def _arranged(self, sql: str, params: Any) -> tuple[str, Any]:
-        """With parameters the time is one of them: the statement is the same for all times."""
+        """Add the time to a statement. If it has parameters, the time becomes one too, so the text is the same for all times."""
         if params is None:
             value = self._value
             return self._text(f"'{value}'" if isinstance(value, str) else f"{value:.6f}", sql), None
@@ -257,7 +259,7 @@ class AsOf:
 
 
 def _moment(moment: str | datetime | date) -> tuple[str, str | Decimal]:
-    """How it stands in a statement, and its value."""
+    """Return the SQL template for a point in time, and its value."""
     if isinstance(moment, datetime) and moment.tzinfo is not None:
         passed = moment - datetime(1970, 1, 1, tzinfo=UTC)
         return "FROM_UNIXTIME({})", Decimal(passed // timedelta(microseconds=1)).scaleb(-6)
@@ -268,7 +270,7 @@ def _moment(moment: str | datetime | date) -> tuple[str, str | Decimal]:
 
 
 def _select(sql: str) -> str:
-    """The past can only be read: a statement that writes would write to the present."""
+    """Refuse anything but a query, because a write would change the present data."""
     first = sql.lstrip(" \t\r\n(").split(None, 1)
     if not first or first[0].upper() not in ("SELECT", "WITH", "VALUES", "TABLE"):
         raise ProgrammingError(0, "as_of(…) is for SELECT statements")
@@ -282,13 +284,13 @@ def _must_be_faunadb(link: Link, what: str) -> None:
 
 
 class Shards:
-    """`db.shards`: how the data is spread."""
+    """Information on the data's distribution over shards: `db.shards`."""
 
     def __init__(self, link: Link) -> None:
         self._link = link
 
     def config(self) -> list[dict[str, Any]]:
-        """One dict for each shard: its number, engine, hash slots, rows, bytes and commits (the table fauna.shards)."""
+        """Return a dict per shard with its number, engine, hash slots, rows, bytes and commits (the table fauna.shards)."""
         _must_be_faunadb(self._link, "shards.config()")
         answer = self._link.run("SELECT * FROM fauna.shards ORDER BY shard")
         assert answer.shape is not None
@@ -296,7 +298,7 @@ class Shards:
 
 
 class Database(_Queries):
-    """One connection; see the module's text."""
+    """A connection; see the module docstring."""
 
     def __init__(self, link: Link) -> None:
         self._link = link
@@ -305,14 +307,14 @@ class Database(_Queries):
     def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
         if self._link.in_transaction:
             return super().execute_many(sql, rows)
-        with self.transaction() as tx:  # many statements, and none of them alone
+        with self.transaction() as tx:  # makes the statements atomic
             return tx.execute_many(sql, rows)
 
     # ── transactions ───────────────────────────────────────────────────────────────────────────────────────────
 
     @contextmanager
     def transaction(self, isolation: str | None = None, *, read_only: bool = False) -> Iterator[Transaction]:
-        """A transaction: committed when the block ends, rolled back when it raises.
+        """Open a transaction that commits when the block ends, and rolls back if it raises.
 
         `isolation` is READ COMMITTED, REPEATABLE READ (the default) or SERIALIZABLE.
         """
@@ -341,9 +343,9 @@ class Database(_Queries):
                 self._link.close()
 
     def run(self, work: Callable[[Transaction], Returned], *, attempts: int = 5, isolation: str | None = None) -> Returned:
-        """Run `work(tx)` in a transaction, again from its start when it ends in a retryable error; its return value.
+        """Run `work(tx)` in a transaction and return its value, retrying from the start after a retryable error.
 
-        `work` must do nothing outside the database that may not happen twice.
+        `work` must have no effects outside the database that are unsafe to repeat.
         """
         for attempt in range(1, attempts + 1):
             try:
@@ -359,28 +361,31 @@ class Database(_Queries):
     def in_transaction(self) -> bool:
         return self._link.in_transaction
 
-    # ── what was ───────────────────────────────────────────────────────────────────────────────────────────────────
+    # ── history ──
 
     def changes(self, from_: str | datetime | None = None, tables: Iterable[str] = (), *, follow: bool = False) -> ChangeStream:
-        """What has been committed, event by event, each a dict in Debezium's envelope with a `.position`.
+        """Iterate over committed changes. Each event is a dict in Debezium's envelope format with a `.position`.
 
-        from_    where to begin: behind a position that an event had; at a block 'shard:height', or a time; 'start' or 'now'.
-                 Without it: at the start, or with `follow` now.
-        tables   those alone, as 'database.table' (or 'table', of the connection's database)
-        follow   wait for more at the end, for ever; without it the iterator ends there
+        from_    where to start: after an event's position, at a block 'shard:height', at a time, 'start' or 'now'. The
+                 default is 'start', or 'now' with `follow`
+        tables   only these tables, as 'database.table' (or 'table' in the connection's database)
+        follow   keep waiting for new changes instead of ending after the last one
         """
         return ChangeStream(self._link, from_, [self._qualified(table) for table in tables], follow=follow)
 
     def history(self, table: str, *key: Any) -> Rows:
-        """The versions of the row with that primary key, newest first: op, row_start, row_end (None: it is current), transaction,
-        user, and the columns.  A row that was deleted has a version `DELETE`, which says by whom."""
+        """Return the versions of the row with this primary key, newest first.
+
+        Each has op, row_start, row_end (None for the current version), transaction, user and the table's columns. A deleted
+        row has a `DELETE` version that names the user who deleted it.
+        """
         marks = ", ".join(["%s"] * (1 + len(key)))
         return rows_of(self._link.run(f"CALL fauna.history({marks})", (table, *key)))
 
     def as_of(self, moment: str | datetime | date) -> AsOf:
-        """The database as it was: `db.as_of("2026-11-01").query("SELECT …")`.
+        """Return a view of the database at a past time: `db.as_of("2026-11-01").query("SELECT …")`.
 
-        moment   a time in the session's time zone as text or without a zone of its own, or a datetime that has one
+        moment   text or a naive datetime in the session's time zone, or a datetime with a time zone
         """
         return AsOf(self._link, moment)
 
@@ -393,18 +398,21 @@ class Database(_Queries):
         return f"{database}.{table}"
 
     def verify(self, table: str | None = None) -> Rows:
-        """Check that what is stored, of all tables or of one, is what was sealed: rows whose `state` is 'finding' say what is
-        not, those with 'ok' on which shards everything is.  Others go on writing."""
+        """Check one table or all tables against the hash chain, without blocking writers.
+
+        Result rows whose `state` is 'finding' describe differences; those with 'ok' name the shards that have none.
+        """
         _must_be_faunadb(self._link, "verify()")
         return self.query("CALL fauna.verify(%s)", (table,))
 
     def create_function(
         self, name: str, function: Callable[..., Any] | None, *, arguments: Sequence[object] | None = None, returns: object = None
     ) -> None:
-        """Have SQL call a function of this program, in a database that it embeds: SELECT name(column) FROM …
+        """Register a Python function that SQL can call in an embedded database: SELECT name(column) FROM …
 
-        Types are those that it is annotated with, or `arguments` and `returns`: Python's, or SQL's as text ("DECIMAL(10,2)").
-        All connections to the directory have it, for as long as it is open here.  None takes it away."""
+        The types come from its annotations, or from `arguments` and `returns`, as Python types or SQL text ("DECIMAL(10,2)").
+        All connections to the directory can use it while the directory is open in this process. Pass None to remove it.
+        """
         create = getattr(self._link, "create_function", None)
         if create is None:
             raise not_supported("create_function() on a server: CREATE FUNCTION makes one there")
@@ -413,11 +421,11 @@ class Database(_Queries):
     # ── the connection ─────────────────────────────────────────────────────────────────────────────────────────
 
     def ping(self) -> None:
-        """Raise when the server does not answer."""
+        """Raise an error if the server does not respond."""
         self._link.ping()
 
     def interrupt(self) -> None:
-        """Stop the running statement, with error 1317; from another thread."""
+        """Stop the running statement with error 1317. Call this from another thread."""
         self._link.interrupt()
 
     @property
@@ -425,7 +433,7 @@ class Database(_Queries):
         return self._link.open
 
     def close(self) -> None:
-        """Close; what is not committed is rolled back.  Again is no error."""
+        """Close the connection and roll back any open transaction. Repeated calls do nothing."""
         self._link.close()
 
     def __enter__(self) -> Database:
@@ -436,7 +444,7 @@ class Database(_Queries):
 
 
 def pause_s(attempt: int) -> float:
-    """Before the next attempt at a transaction."""
+    """Return the backoff delay before the next attempt of a transaction."""
     pause: float = min(RETRY_PAUSE_S * 2 ** (attempt - 1), RETRY_PAUSE_MAX_S)
     return pause * random.uniform(0.5, 1.5)
 
@@ -445,5 +453,5 @@ def _isolation(given: str) -> str:
     # Compared with the known names rather than passed on: it goes into statement text.
     name = " ".join(given.upper().replace("-", " ").replace("_", " ").split())
     if name not in ISOLATIONS:
-        raise ProgrammingError(0, f"isolation is one of {', '.join(ISOLATIONS)}, not {given!r}")
+        raise ProgrammingError(0, f"isolation must be one of {', '.join(ISOLATIONS)}, not {given!r}")
     return name

@@ -52,11 +52,11 @@ class TypeObject(frozenset[int]):
 
     @classmethod
     def of(cls, *others: frozenset[int]) -> TypeObject:
-        """Equal to whatever one of the others is equal to."""
+        """Return a type object that equals every type code of the given ones."""
         return cls(frozenset().union(*others))
 
 
-STRING: Final = TypeObject((6, 15, 245, 247, 248, 253, 254))  # also what is NULL in every row, and JSON where it has a code
+STRING: Final = TypeObject((6, 15, 245, 247, 248, 253, 254))  # also all-NULL columns, and JSON where it has its own code
 BINARY: Final = TypeObject((16, 242, 249, 250, 251, 252, 255))  # also BIT, whose values are bytes
 NUMBER: Final = TypeObject((0, 1, 2, 3, 4, 5, 8, 9, 13, 246))
 DATE: Final = TypeObject((10, 14))
@@ -100,7 +100,7 @@ def connect(
     settings: Settings | None = None,
     **options: Any,
 ) -> Connection:
-    """A PEP 249 connection; the arguments are those of `database.connect`, and `autocommit`."""
+    """Open a PEP 249 connection. The arguments are those of `database.connect`, plus `autocommit`."""
     given = {"host": host, "port": port, "user": user, "password": password}
     try:
         link = open_link(uri, path, given, database, settings, options)
@@ -114,7 +114,7 @@ def connect(
 
 
 class Connection:
-    """A connection; one thread at a time."""
+    """A PEP 249 connection, for one thread at a time."""
 
     # PEP 249's optional extension: the exceptions as attributes, for code that has only the connection.
     Warning = exceptions.Warning
@@ -130,28 +130,28 @@ class Connection:
 
     def __init__(self, link: Link, *, autocommit: bool = False) -> None:
         self._link: Link | None = link
-        self.unread: Answer | None = None  # of a statement with several results, which may end in an error
-        self.end_stream: Callable[[], None] | None = None  # of the cursor whose rows are being read
+        self.unread: Answer | None = None  # unread results of a statement, which may end in an error
+        self.end_stream: Callable[[], None] | None = None  # closes the open streaming cursor
         self._autocommit = True
         if autocommit is not True:
             self.autocommit = bool(autocommit) if autocommit is None else autocommit
 
     @property
     def link(self) -> Link:
-        """The open link; InterfaceError when the connection is closed."""
+        """Return the open link; raise InterfaceError if the connection is closed."""
         if self._link is None:
             raise InterfaceError(0, "the connection is closed")
         return self._link
 
     @property
     def autocommit(self) -> bool:
-        """Whether each statement commits by itself."""
+        """Return whether each statement commits by itself."""
         return self._autocommit
 
     @autocommit.setter
     def autocommit(self, on: bool) -> None:
         if on not in (0, 1):
-            raise InterfaceError(0, f"autocommit is True or False, not {on!r}")
+            raise InterfaceError(0, f"autocommit must be True or False, not {on!r}")
         self.link.run(f"SET autocommit = {int(on)}")
         self._autocommit = bool(on)
 
@@ -160,11 +160,11 @@ class Connection:
         return self._link is not None and self._link.open
 
     def character_set_name(self) -> str:
-        """In which text travels, as MySQL's drivers tell it (an extension)."""
+        """Return the connection's character set, as MySQL's drivers do (an extension)."""
         return "utf8mb4"
 
     def cursor(self, kind: type[Cursor] | None = None) -> Cursor:
-        """kind: `fauna.StreamCursor` for results that are too large to be held."""
+        """Return a new cursor. Pass `fauna.StreamCursor` as `kind` for results too large to hold in memory."""
         return (kind or Cursor)(self)
 
     def begin(self) -> None:
@@ -187,17 +187,17 @@ class Connection:
             self.end_stream()
 
     def settle(self) -> None:
-        """Raise the error in which the last statement (a CALL) ended, when no cursor has gone on as far as that."""
+        """Raise the error that ended the last statement (a CALL), if no cursor has read that far."""
         answer, self.unread = self.unread, None
         if answer is not None:
             answer.must_end_well()
 
     def ping(self) -> None:
-        """Raise when the server does not answer."""
+        """Raise an error if the server does not respond."""
         self.link.ping()
 
     def close(self) -> None:
-        """Close; what is not committed is rolled back.  Every later call raises; a second close does not."""
+        """Close the connection and roll back any open transaction. Every later call except `close` raises an error."""
         if self._link is not None:
             self._link.close()
             self._link = None
@@ -215,7 +215,7 @@ class Connection:
 
 
 class Cursor:
-    """A cursor.  Its rows are read in full when the statement is executed, so cursors do not disturb each other."""
+    """A buffered cursor. It reads all rows when the statement is executed, so cursors do not interfere with each other."""
 
     arraysize = 1
 
@@ -226,8 +226,8 @@ class Cursor:
         self.lastrowid: int | None = None
         self.rownumber = 0
         self.warning_count = 0
-        self._first: Answer | None = None  # of the results of the last statement
-        self._answer: Answer | None = None  # the one that can be fetched now
+        self._first: Answer | None = None  # the first result of the last statement
+        self._answer: Answer | None = None  # the result that is being fetched
         self._rows: list[tuple[Any, ...]] | None = None
         self._closed = False
 
@@ -242,7 +242,7 @@ class Cursor:
         return self
 
     def executemany(self, operation: str, seq_of_parameters: Iterable[Any]) -> Cursor:
-        """Run one statement for each row of parameters; INSERT … VALUES goes in statements of many rows."""
+        """Run a statement for each row of parameters; INSERT … VALUES is sent as multi-row statements."""
         self._begin(run_many(self._free_link(), operation, seq_of_parameters))
         return self
 
@@ -256,7 +256,7 @@ class Cursor:
         return called.parameters
 
     def nextset(self) -> bool | None:
-        """Go on to the next result of the statement; None when there is none."""
+        """Advance to the statement's next result; return None if there is none."""
         self._link()
         if self._answer is None:
             return None
@@ -327,19 +327,19 @@ class Cursor:
     def _fetchable(self) -> list[tuple[Any, ...]]:
         self._link()
         if self._rows is None:
-            raise ProgrammingError(0, "no rows to fetch: the last statement answered none, or none was executed")
+            raise ProgrammingError(0, "no rows to fetch: the last statement returned no result set, or none was executed")
         return self._rows
 
     # ── the rest ───────────────────────────────────────────────────────────────────────────────────────────────
 
     def setinputsizes(self, sizes: Sequence[Any]) -> None:
-        """Does nothing, as PEP 249 allows."""
+        """Do nothing, as PEP 249 allows."""
 
     def setoutputsize(self, size: int, column: int | None = None) -> None:
-        """Does nothing, as PEP 249 allows."""
+        """Do nothing, as PEP 249 allows."""
 
     def close(self) -> None:
-        """Close; a statement that ended in an error which `nextset` has not come to raises it here."""
+        """Close the cursor, raising any error of the last statement that `nextset` has not reached."""
         unread = self._first is not None and self._first is self.connection.unread
         self._forget()
         if unread:

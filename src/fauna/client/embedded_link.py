@@ -1,8 +1,8 @@
-"""A link to a session in this process: no server, no protocol, one directory.
+"""The embedded link: a connection to a session in this process, without a server or a protocol.
 
-One process at a time opens a directory; the second gets a StartError.  Within a process the connections to one
-directory share one open node, which is closed when the last of them is (or when Python exits).  A connection that the program
-has lost without closing it is closed when another one is opened.
+Only one process at a time can open a directory; a second gets a StartError. Within a process, the connections to one
+directory share one instance, which closes with the last of them (or when Python exits). A connection that was
+garbage-collected without being closed is closed when another one is opened.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ UNKNOWN_DATABASE: Final = 1049
 
 @dataclass(slots=True)
 class _Shared:
-    """An open node.  memory: its directory, if that goes with it."""
+    """An instance shared by connections. `memory` is the directory of an in-memory database, removed with the instance."""
 
     instance: Instance
     memory: MemoryDirectory | None
@@ -86,7 +86,7 @@ def _open(path: Path, settings: Settings) -> _Shared:
 
 
 def _shared_by_a_server(path: Path, problem: InUse) -> StartError:
-    """What whoever runs a program twice, or in several worker processes, needs to know."""
+    """Return the error for a directory in use, with advice for programs that run twice or in several worker processes."""
     return StartError(
         problem.message,
         "one process at a time opens a directory; to share it, connect to that process if it is a server, or run in its place: "
@@ -112,7 +112,7 @@ def _release(path: Path) -> None:
 
 
 def close_directory(path: Path) -> None:
-    """Close all connections to the database there, whoever has them."""
+    """Close all connections of this process to the database in `path`."""
     key = _key_of(path)
     for link in [*_links, *_lost]:
         if link.key == key:
@@ -126,7 +126,7 @@ def _close_all() -> None:
 
 
 def _forget_in_child() -> None:
-    # SQLite's files must not be used on both sides of a fork: the child's connections are dead, the parent's go on.
+    # SQLite's files must not be used on both sides of a fork: the child's connections are abandoned, the parent's continue.
     for shared in _nodes.values():
         if shared.memory is not None:
             shared.memory.remove()
@@ -139,7 +139,7 @@ os.register_at_fork(after_in_child=_forget_in_child)
 
 
 class EmbeddedLink:
-    """One session on an embedded database."""
+    """A link to one session of an embedded database."""
 
     def __init__(
         self, path: Path, database: str | None, settings: Settings, *,
@@ -173,10 +173,10 @@ class EmbeddedLink:
             raise
 
     def _use(self, database: str, statements: EmbeddedStatements) -> None:
-        """Choose the database, making it when it does not exist.
+        """Select the database, creating it if it does not exist.
 
-        As a file is made when SQLite opens it: a program that brings its database along needs no setup step.  It is
-        looked for first, because making one needs the write lock, which another connection may hold.
+        As with SQLite's files, an embedding program then needs no setup step. Existence is checked first, because creating a
+        database needs the write lock, which another connection may hold.
         """
         try:
             self._session.use(database)
@@ -210,7 +210,7 @@ class EmbeddedLink:
     def create_function(
         self, name: str, call: Callable[..., Any] | None, arguments: Sequence[object] | None, returns: object
     ) -> None:
-        """Have statements of all connections to the directory call it; call: None takes it away."""
+        """Register a function for all connections to the directory, or remove it if `call` is None."""
         from fauna.session.routines.python_functions import defined
 
         session = self._session
@@ -226,7 +226,7 @@ class EmbeddedLink:
             raise from_sql_error(problem) from None
         except ValueError as problem:
             raise InterfaceError(0, str(problem)) from None
-        session.instance.sessions.refresh_privileges()  # which has them plan anew
+        session.instance.sessions.refresh_privileges()  # this also invalidates their plans
 
     @property
     def in_transaction(self) -> bool:
@@ -250,8 +250,10 @@ class EmbeddedLink:
         self._session, self._statements, self._held = None, None, False
 
     def close(self) -> None:
-        """Roll back what is open and let go of the directory; again is no error.  A procedure whose rows are being read is run to
-        its end first."""
+        """Roll back any open transaction and release the directory. Repeated calls do nothing.
+
+        A procedure whose rows are being read runs to its end first.
+        """
         if self._statements is not None:
             self._statements.end_stream()
         session, self._session = self._session, None
@@ -263,13 +265,13 @@ class EmbeddedLink:
             _release(self.key)
 
     def __del__(self) -> None:
-        # Nothing is closed from here: the interpreter may call it in the middle of anything, also of what would be waited for.
+        # Close nothing here: the interpreter may call this at any point, even inside code that closing would wait for.
         if self._held:
             _lost.append(self)
 
 
 def _key_of(path: Path) -> Path:
-    """By which connections to the same database find each other."""
+    """Return the key under which connections to the same database share an instance."""
     if is_memory(path):
         return Path(new_name()) if str(path) == NAME else path
     return path.expanduser().resolve()
@@ -279,7 +281,7 @@ def open_link(
     path: Path, database: str | None, settings: Settings, *,
     local_infile: bool = False, multi_statements: bool = False, found_rows: bool = False,
 ) -> EmbeddedLink:  # fmt: skip
-    """A link to the embedded database in `path`; StartError when it cannot be opened."""
+    """Open a link to the embedded database in `path`; raise StartError if it cannot be opened."""
     try:
         return EmbeddedLink(
             path, database, settings, local_infile=local_infile, multi_statements=multi_statements, found_rows=found_rows

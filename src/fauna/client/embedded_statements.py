@@ -1,4 +1,4 @@
-"""Statements of a program that has the database in its own process: its values in, its values out."""
+"""Statement execution for embedded connections, with conversion from and to Python values."""
 
 from __future__ import annotations
 
@@ -32,7 +32,9 @@ _Read = Callable[[Result, bool, Iterator[Answer] | None], Answer]
 
 @dataclass(frozen=True, slots=True)
 class _Decoding:
-    """What is kept for a tuple of result columns, found again by identity: a cached plan always answers the same tuple."""
+    """The cached decoder for a tuple of result columns. It is keyed by identity, since a cached plan always returns the same
+    tuple.
+    """
 
     columns: tuple[ResultColumn, ...]
     shape: Shape
@@ -40,21 +42,21 @@ class _Decoding:
 
 
 class EmbeddedStatements:
-    """Of one session.  end_stream: ends the streamed result that is open, if one is."""
+    """The statement runner of one embedded session. `end_stream` closes the open streamed result, if any."""
 
     def __init__(self, session: Session, *, local_infile: bool, multi_statements: bool) -> None:
         self._session = session
         self._guard = Guard()
         self._decodings: dict[int, _Decoding] = {}
-        self._inserts: dict[str, KeyedWrite] = {}  # by text, of rows that can be written as they are given
-        self._selects: dict[str, CachedSelect] = {}  # likewise
+        self._inserts: dict[str, KeyedWrite] = {}  # fast-path INSERTs, by statement text
+        self._selects: dict[str, CachedSelect] = {}  # fast-path SELECTs, by statement text
         self._local_infile = local_infile
         self._multi_statements = multi_statements
         self._calls = BlockingCalls()
         self.end_stream: Callable[[], None] = _nothing
 
     def run(self, sql: str, params: Any, stream: bool, as_text: bool) -> Answer:
-        """As `Link.run`."""
+        """Implement `Link.run`."""
         session = self._session
         guard = self._guard
         guard.enter()
@@ -90,7 +92,7 @@ class EmbeddedStatements:
             guard.leave()
 
     def _keep_insert(self, sql: str, statement: PreparedStatement) -> None:
-        """After a run without rows: the next one may need no more than the values."""
+        """Cache the fast path of a statement that returned no rows, if it has one."""
         kept = cached_insert(self._session, statement)
         if kept is not None:
             if len(self._inserts) >= INSERTS_MAX:
@@ -98,7 +100,7 @@ class EmbeddedStatements:
             self._inserts[sql] = kept
 
     def _inserted_again(self, sql: str, params: Any) -> Answer | None:
-        """None: it is not done."""
+        """Run a cached INSERT on the fast path; return None if the fast path does not apply."""
         kept = self._inserts.get(sql)
         done = insert_again(self._session, kept, params) if kept is not None else None
         if done is None:
@@ -114,7 +116,7 @@ class EmbeddedStatements:
             self._selects[sql] = kept
 
     def _selected_again(self, kept: CachedSelect, params: Any) -> Answer | None:
-        """None: it is not done."""
+        """Run a cached SELECT on the fast path; return None if the fast path does not apply."""
         rows: Any = select_again(self._session, kept, params) if type(params) is tuple or type(params) is list else None
         if rows is None:
             return None
@@ -151,7 +153,7 @@ class EmbeddedStatements:
             raise from_sql_error(problem) from None
 
     def execute(self, sql: str) -> Result:
-        """A text without parameters: its literals are lifted, so that texts which differ only in those share a plan."""
+        """Run a text without parameters. It is normalized, so texts that differ only in literals share a plan."""
         session = self._session
         return self._result(lambda: session.execute(sql, inline=False))
 
@@ -199,7 +201,7 @@ class EmbeddedStatements:
     def _streamed(
         self, result: Result, shape: Shape, rows: Iterator[tuple[Any, ...]], following: Iterator[Answer] | None
     ) -> Answer:
-        """The rows one by one.  When they have ended or are closed, what follows is run; after an error nothing does."""
+        """Return a streamed result. Later results run once its rows are exhausted or closed, but not after an error."""
         self._guard.streaming = True
 
         def close() -> None:
@@ -235,13 +237,13 @@ def _nothing() -> None: ...
 
 
 def _printed(rows: Iterator[Row], printers: list[Callable[[Any], Any]]) -> Iterator[tuple[Any, ...]]:
-    """Each value as the server prints it."""
+    """Yield the rows with each value formatted as the server prints it."""
     for row in rows:
         yield tuple([None if value is None else text(value) for value, text in zip(row, printers, strict=True)])
 
 
 def _reading(rows: Iterator[tuple[Any, ...]], close: Callable[[], None], fail: Callable[[], None]) -> Iterator[tuple[Any, ...]]:
-    """`rows`, with the session's errors as ours, and `close` called when they end; before it `fail` when they end in an error."""
+    """Yield `rows`, translating the session's errors. Call `close` at the end, preceded by `fail` after an error."""
     try:
         yield from rows
     except GeneratorExit:

@@ -1,4 +1,4 @@
-"""The SDK's exceptions, by the name that programs may know them by; new ones take them from `fauna`."""
+"""A legacy import path for the SDK's exceptions; new code imports them from `fauna`."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ _PLACEHOLDER: Final = re.compile(r"%\((?:[^)]*)\)s|%s|\?")
 
 
 def run_many(link: Link, sql: str, rows: Iterable[Any]) -> Answer:
-    """Run `sql` for each row of parameters; the answer's counts are the sums, its insert id the last one."""
+    """Run `sql` for each row of parameters. The result has the summed counts and the last insert id."""
     form = _multi_row_form(sql)
     rows = iter(rows)
     total = Answer(None, [], 0, 0, 0)
@@ -41,7 +41,7 @@ def run_many(link: Link, sql: str, rows: Iterable[Any]) -> Answer:
 
 
 def _batch(rows: Iterator[Any], statement: Statement, size: int) -> tuple[int, list[Any]]:
-    """How many rows the next statement takes, and their values in order; 0 at the end."""
+    """Return the row count and the flattened values for the next statement; the count is 0 at the end."""
     count = data_bytes = 0
     values: list[Any] = []
     for row in islice(rows, size):
@@ -61,7 +61,7 @@ def _add(total: Answer, answer: Answer) -> None:
 
 
 def _multi_row_form(sql: str) -> tuple[str, str, str] | None:
-    """(INSERT … VALUES, the group, what follows) when more groups may be added, else None."""
+    """Split an INSERT into (head, value group, tail) if more groups can be added; otherwise return None."""
     match = _VALUES.match(sql)
     if match is None:
         return None
@@ -72,7 +72,7 @@ def _multi_row_form(sql: str) -> tuple[str, str, str] | None:
 
 
 def _is_one_group(text: str) -> bool:
-    """Whether `text` is one balanced (…), quotes left out of account only when there are none."""
+    """Return whether `text` is a single balanced (…). Text that contains quotes is rejected."""
     if "'" in text or '"' in text or "`" in text:
         return False
     depth = 0

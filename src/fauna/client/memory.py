@@ -1,7 +1,7 @@
-"""Databases in memory, `path=":memory:"`: a private directory that is gone once nobody has it open.
+"""Databases in memory (`path=":memory:"`): private directories that are removed when their last connection closes.
 
-The engine reads a shard through several connections, and so needs files.  Where the system has a file system in memory they
-are there: a database is made in a third of the time, and no commit waits for a disk.
+The engine reads a shard through several connections, so it needs files. They are placed on an in-memory file system if there
+is one: creating a database then takes a third of the time, and no commit waits for a disk.
 """
 
 from __future__ import annotations
@@ -22,24 +22,24 @@ NAME: Final = ":memory:"
 _PREFIX: Final = "faunadb-memory-"
 _IN_MEMORY: Final = Path("/dev/shm")
 _ROOM_BYTES: Final = 512 << 20  # containers often have 64 MB there: too little to count on
-_NEW_S: Final = 60  # a directory as young as this may be one that its maker is about to lock
+_NEW_S: Final = 60  # a younger directory may be about to be locked by its creator
 
 _swept = False
 _numbers = itertools.count(1)
 
 
 def is_memory(path: str | Path) -> bool:
-    """`:memory:` is a database of its own for each connection, `:memory:NAME` one for all that give the same name."""
+    """Return whether `path` names an in-memory database: `:memory:` (private) or `:memory:NAME` (shared by name)."""
     return str(path).startswith(NAME)
 
 
 def new_name() -> str:
-    """One that nobody else has, for connections that are to share a database."""
+    """Return a unique name for an in-memory database that several connections share."""
     return f"{NAME}/{next(_numbers)}"
 
 
 class MemoryDirectory:
-    """An empty directory for this user alone.  It is locked, by which others see that it is in use."""
+    """An empty directory that only this user can access. It is locked to show other processes that it is in use."""
 
     def __init__(self) -> None:
         root = _root()
@@ -57,7 +57,7 @@ class MemoryDirectory:
         self.remove()
 
     def remove(self) -> None:
-        """Again is no error.  After a fork the child leaves it to its parent."""
+        """Remove the directory. Repeated calls do nothing, and a forked child leaves the removal to its parent."""
         if self not in _made:
             return
         _made.discard(self)
@@ -69,7 +69,7 @@ class MemoryDirectory:
 _made: Final[set[MemoryDirectory]] = set()
 
 
-@atexit.register  # before the databases in them are opened, and so called after they are closed
+@atexit.register  # registered before the databases open, so it runs after they close
 def _remove_all() -> None:
     for directory in list(_made):
         directory.remove()
@@ -84,7 +84,7 @@ def _root() -> Path:
 
 
 def _sweep(root: Path) -> None:
-    """Remove what processes have left that were killed; once in a process."""
+    """Remove the directories that killed processes left behind, once per process."""
     global _swept
     if _swept:
         return

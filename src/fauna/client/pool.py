@@ -17,7 +17,7 @@ from fauna.link.exceptions import Error, InterfaceError, OperationalError
 
 
 class Connection(Protocol):
-    """What a pool asks of one."""
+    """The interface that a pool needs from a connection."""
 
     @property
     def open(self) -> bool: ...
@@ -31,12 +31,12 @@ Pooled = TypeVar("Pooled", bound=Connection)
 
 
 class Pool(Generic[Pooled]):
-    """Safe to use from any thread.  Connections are opened when they are needed, and kept."""
+    """A thread-safe connection pool. Connections are opened on demand and reused."""
 
     def __init__(self, connect: Callable[[], Pooled], size: int, wait_s: float, closed: Callable[[], None] | None = None) -> None:
-        """closed: called when the pool is"""
+        """Create the pool. `closed` is called when the pool is closed."""
         if size < 1:
-            raise InterfaceError(0, f"size= is 1 or more, not {size}")
+            raise InterfaceError(0, f"size= must be 1 or more, not {size}")
         self._connect = connect
         self._wait_s = wait_s
         self._free: list[Pooled] = []
@@ -46,9 +46,10 @@ class Pool(Generic[Pooled]):
 
     @contextmanager
     def connection(self) -> Iterator[Pooled]:
-        """One that nobody else has until the block ends; OperationalError when all are in use for too long.
+        """Check out a connection for the block; raise OperationalError if none becomes free in time.
 
-        What it has set stays set; a transaction that is open at the end is rolled back."""
+        Session settings persist afterwards; a transaction left open is rolled back.
+        """
         if self._closed:
             raise InterfaceError(0, "the pool is closed")
         if not self._places.acquire(timeout=self._wait_s):
@@ -72,7 +73,7 @@ class Pool(Generic[Pooled]):
         connection.close()
 
     def close(self) -> None:
-        """Close those that are free, and the others when they come back."""
+        """Close the idle connections now, and the others when they are returned."""
         self._closed = True
         while self._free:
             self._free.pop().close()

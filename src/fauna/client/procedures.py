@@ -1,4 +1,4 @@
-"""Calling a procedure with values, and what it puts into its OUT and INOUT parameters."""
+"""Stored procedure calls, including the values of OUT and INOUT parameters."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _OUT: Final = (
 
 
 class Called(NamedTuple):
-    """answer: the first result; parameters: a copy of those given, with what came out."""
+    """The outcome of a call: the first result, and a copy of the parameters with their OUT values."""
 
     answer: Answer
     parameters: Sequence[Any]
@@ -26,10 +26,10 @@ class Called(NamedTuple):
 def call(link: Link, name: str, parameters: Sequence[Any]) -> Called:
     """Call the procedure `name`, or `database.name`, each plain or between backticks."""
     if isinstance(parameters, (str, bytes)) or not isinstance(parameters, Sequence):
-        raise ProgrammingError(0, f"the parameters of a procedure are a sequence, not {type(parameters).__name__}")
+        raise ProgrammingError(0, f"the parameters of a procedure must be a sequence, not {type(parameters).__name__}")
     match = _NAME.fullmatch(name) if isinstance(name, str) else None
     if match is None:
-        raise ProgrammingError(0, f"{name!r} is no name of a procedure")
+        raise ProgrammingError(0, f"{name!r} is not a valid procedure name")
     schema, procedure = (part and _plain(part) for part in match.groups())
     quoted = ".".join(f"`{part.replace('`', '``')}`" for part in (schema, procedure) if part)
     marks = ", ".join(["%s"] * len(parameters))
@@ -50,7 +50,7 @@ def _plain(name: str) -> str:
 
 
 def _without_out(first: Answer) -> tuple[Answer, Answer | None]:
-    """The results without the one that holds the OUT parameters, and that one."""
+    """Separate the result that holds the OUT parameters from the other results."""
     if first.out:
         assert isinstance(first.following, Answer)  # the OK of the CALL is always last
         return first.following, first

@@ -1,18 +1,18 @@
-"""Fixtures for pytest, there as soon as the package is installed: a fresh database for each test, in milliseconds.
+"""Fixtures for pytest that give each test a fresh database in milliseconds. Installing the package registers them.
 
     def test_order(faunadb):                      # a connection, as from database.connect
         faunadb.execute("CREATE TABLE orders (id INT PRIMARY KEY)")
 
     def test_application(faunadb_url):            # for create_engine
-    def test_program(faunadb_path):               # for whatever takes a directory
+    def test_program(faunadb_path):               # for code that takes a directory
 
-What all tests begin with is said once, in conftest.py: SQL, or a function that is given a connection.
+Define the initial schema once, in conftest.py, as SQL or as a function that receives a connection.
 
     @pytest.fixture(scope="session")
     def faunadb_schema():
         return Path("schema.sql").read_text()
 
-Each test gets a copy of the directory that this was run in, so it costs no more than an empty one.
+Each test gets a copy of the directory in which the schema was created, so it costs no more than an empty one.
 """
 
 from __future__ import annotations
@@ -31,13 +31,13 @@ if TYPE_CHECKING:
 
 @pytest.fixture(scope="session")
 def faunadb_schema() -> str | Callable[[Database], object] | None:
-    """What every test finds in its database; to be overridden."""
+    """Return the initial schema of every test database. Override this fixture."""
     return None
 
 
 @pytest.fixture(scope="session")
 def _faunadb_copies(faunadb_schema: str | Callable[[Database], object] | None) -> Iterator[Iterator[Path]]:
-    """New directories, each with the schema."""
+    """Provide an iterator of new directories, each with the schema."""
     from fauna.client import database
     from fauna.client.memory import MemoryDirectory
 
@@ -53,7 +53,7 @@ def _faunadb_copies(faunadb_schema: str | Callable[[Database], object] | None) -
 
 @pytest.fixture
 def faunadb_path(_faunadb_copies: Iterator[Path]) -> Iterator[Path]:
-    """The directory of a database that is this test's alone.  Connections that it leaves open are closed."""
+    """Provide the directory of this test's own database. Connections left open are closed afterwards."""
     from fauna.client.embedded_link import close_directory
 
     path = next(_faunadb_copies)
@@ -64,13 +64,13 @@ def faunadb_path(_faunadb_copies: Iterator[Path]) -> Iterator[Path]:
 
 @pytest.fixture
 def faunadb_url(faunadb_path: Path) -> str:
-    """For SQLAlchemy's create_engine."""
+    """Provide the URL of this test's own database, for SQLAlchemy's create_engine."""
     return f"faunadb:///{faunadb_path}"
 
 
 @pytest.fixture
 def faunadb(faunadb_path: Path) -> Iterator[Database]:
-    """A connection to a database that is this test's alone."""
+    """Provide a connection to this test's own database."""
     from fauna.client import database
 
     with database.connect(path=faunadb_path, database=database.MAIN) as db:

@@ -1,18 +1,18 @@
-"""A file of SQL as lines of bytes for `fauna.client.statements.Splitter`, whatever it is packed or written in.
+"""A reader of SQL files as lines of bytes for `fauna.client.statements.Splitter`, in any compression or encoding.
 
     with open("dump.sql.gz", "rb") as file:
         for line in sql_lines(file, "dump.sql.gz"):
             for piece in splitter.feed(line):
                 link.run_bytes(piece.sql)
 
-`file` may be a pipe, also one that somebody writes statement by statement to: a line is given as soon as it is there.  It may
-be packed with gzip, bzip2, xz or zstd, or in a zip archive of one file.  Text in UTF-8, or in any character set that has
-ASCII in it, is given as its bytes are, binary values between quotes included, but without a byte-order mark.  UTF-16 and
-UTF-32 become the character set that the file's own SET NAMES has named, or UTF-8.  Lines of old Macs, which end in a carriage
-return alone, end in a line feed.
+`file` may be a pipe, even one that is written a statement at a time: each line is yielded as soon as it arrives. The input
+may be compressed with gzip, bzip2, xz or zstd, or be a single-file zip archive. Text in UTF-8 or another ASCII-compatible
+character set is passed through unchanged, including binary values in quotes, but without a byte-order mark. UTF-16 and UTF-32
+are converted to the character set in the file's own SET NAMES, or to UTF-8. The carriage returns that end lines in old Mac
+files become line feeds.
 
-InterfaceError, before anything is given, for what is no SQL text; for a damaged file when its damage is reached.  Memory: one
-line, which is never longer than a statement may be.
+Input that is not SQL text raises InterfaceError before anything is yielded; a damaged file raises it when the damage is
+reached. Memory use is one line, which cannot exceed the maximum statement length.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from fauna.link.exceptions import InterfaceError
 
 LINE_BYTES_MAX: Final = 1 << 30  # the largest max_allowed_packet
 _UTF8_MARK: Final = codecs.BOM_UTF8
-# UTF-32's marks begin as UTF-16's do.
+# UTF-32's byte-order marks begin like UTF-16's.
 WIDE_MARKS: Final = (
     (codecs.BOM_UTF32_LE, "utf-32"), (codecs.BOM_UTF32_BE, "utf-32"),
     (codecs.BOM_UTF16_LE, "utf-16"), (codecs.BOM_UTF16_BE, "utf-16"),
@@ -42,16 +42,16 @@ _NO_SQL: Final = {
     b"%PDF": "it is a PDF document",
     b"\xd0\xcf\x11\xe0": "it is a document of an office program",
 }
-# Only before these does it matter where a line ends; elsewhere a carriage return may be in a value.
+# Line endings matter only for these constructs; elsewhere a carriage return may be part of a value.
 _MAC: Final = re.compile(rb"(?:^|\r)(?:--[ \r]|#|delimiter )[^\r]*\r", re.IGNORECASE)
 _SET_NAMES: Final = re.compile(r"\s*(?:/\*M?!\d*\s*)?SET\s+NAMES\s+['\"]?(\w+)", re.IGNORECASE)
 
 
 def sql_lines(file: BinaryIO, name: str, encoding: str | None = None) -> Iterator[bytes]:
-    """The lines of `file`; see the module's text.
+    """Yield the lines of `file`; see the module docstring.
 
-    name      what messages call it
-    encoding  Python's name of the character set that it is in, whatever its SET NAMES says
+    name      the file's name in messages
+    encoding  the Python name of the file's character set, overriding its SET NAMES
     """
     with reading(name):
         content = unpacked(file, name)
@@ -69,7 +69,7 @@ def sql_lines(file: BinaryIO, name: str, encoding: str | None = None) -> Iterato
 
 
 def _wide_encoding(head: bytes) -> str | None:
-    """Of text whose characters have two bytes or four, with a mark or without."""
+    """Return the encoding of UTF-16 or UTF-32 text, with or without a byte-order mark."""
     for mark, encoding in WIDE_MARKS:
         if head.startswith(mark):
             return encoding
@@ -114,6 +114,6 @@ def _recoded(content: io.BufferedReader, encoding: str, name: str) -> Iterator[b
 
 
 def _codec(charset: str) -> tuple[str, str]:
-    """The character set that SET NAMES has named, and Python's name of it."""
+    """Return the character set that SET NAMES named, and its Python codec."""
     known = charset_by_name(charset.lower()) if charset.lower() not in ("default", "binary") else None
     return (charset, known.encoding or "utf-8") if known is not None else ("utf8mb4", "utf-8")

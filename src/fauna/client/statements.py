@@ -1,9 +1,9 @@
-"""Splitting a script into statements.
+"""The statement splitter for SQL scripts.
 
-A statement ends at the delimiter (`;`, or what DELIMITER set), at `\\g`, or at `\\G` (show it vertically); quotes and
-comments are respected.  The splitter is fed lines of bytes, which it gives back as they are, and remembers where it is, so that
-a file of any size streams through.  Of their character set it knows one thing: in some sets a later byte of a character
-may look like a quote or a backslash.
+A statement ends at the delimiter (`;`, or the one set by DELIMITER), at `\\g`, or at `\\G` (vertical output); quotes and
+comments are respected. The splitter is fed lines of bytes, returns them unchanged and keeps its state between lines, so a
+file of any size can stream through. The character set matters only because, in some sets, a trailing byte of a character can
+look like a quote or a backslash.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ Run = Callable[[bytes, int], int]
 
 @dataclass(frozen=True, slots=True)
 class Piece:
-    """One statement, the line it began on, and whether it asked for the vertical form.
+    """A statement, the line on which it began, and whether it requested vertical output.
 
-    unended  the input ended before a delimiter came
+    unended  the input ended before a delimiter
     """
 
     sql: bytes
@@ -43,15 +43,15 @@ class Piece:
 
     @property
     def text(self) -> str:
-        """To be looked at, not to be sent."""
+        """Return the statement as text, for inspection only: the decoding is lossy."""
         return self.sql.decode("utf-8", "replace")
 
 
 class Splitter:
-    """Feed it lines; it gives back the statements that they complete.
+    """An incremental splitter that takes lines and yields the statements that they complete.
 
-    charset            of what comes next
-    backslash_escapes  whether a backslash in a string hides what follows (not with sql_mode NO_BACKSLASH_ESCAPES)
+    charset            the character set of the following input
+    backslash_escapes  whether a backslash in a string escapes the next character (false with NO_BACKSLASH_ESCAPES)
     """
 
     def __init__(self) -> None:
@@ -66,11 +66,11 @@ class Splitter:
 
     @property
     def pending(self) -> bool:
-        """Whether a statement has begun and not ended."""
+        """Return whether a statement has begun and not ended."""
         return self._begun or bool(self._open)
 
     def feed(self, line: bytes) -> Iterator[Piece]:
-        """The statements that end on this line."""
+        """Yield the statements that end on this line."""
         self._line += 1
         change = None if self.pending else _DELIMITER.match(line)
         if change:
@@ -85,7 +85,7 @@ class Splitter:
             self._parts.append(b"\n")
 
     def finish(self) -> Piece | None:
-        """What is left at the end of the input: a last statement may lack its delimiter."""
+        """Return the remainder at the end of the input, since the last statement may lack its delimiter."""
         last = self._take(False)
         return last and replace(last, unended=True)
 
@@ -103,7 +103,8 @@ class Splitter:
         if _LINE_COMMENT.match(line, at):
             self._parts.append(line[at:])
             return len(line), None
-        if not self._begun and line.startswith(b"--", at):  # before a statement it needs no space; to the server it is none
+        # Before a statement, `--` needs no space, though the server would not accept that
+        if not self._begun and line.startswith(b"--", at):
             return len(line), None
         if _PLAIN_COMMENT.match(line, at):
             self._open = b"*/"
@@ -116,14 +117,14 @@ class Splitter:
         return at + 1, None
 
     def _command(self, line: bytes, at: int) -> tuple[int, Piece | None]:
-        """What a backslash outside of strings and comments says."""
+        """Handle a backslash outside strings and comments."""
         if line[at + 1 : at + 2] in (b"g", b"G"):
             return at + 2, self._take(line[at + 1 : at + 2] == b"G")
         self._keep(b"\\")
         return at + 1, None
 
     def _inside(self, line: bytes, at: int) -> int:
-        """Go on in a quote or comment that a line before this one, or this one, has left open."""
+        """Continue inside a quote or comment that this or an earlier line opened."""
         if self._open == b"*/":
             end = line.find(b"*/", at)
         else:
@@ -133,7 +134,7 @@ class Splitter:
             return len(line)
         end += len(self._open)
         self._parts.append(line[at:end])
-        self._open = b""  # a doubled quote opens again at once, which comes to the same
+        self._open = b""  # a doubled quote reopens the string at once, with the same effect
         return end
 
     def _keep(self, part: bytes) -> None:
@@ -152,7 +153,7 @@ class Splitter:
 
 
 def split(lines: Iterable[bytes]) -> Iterator[Piece]:
-    """All statements of `lines`."""
+    """Yield all statements in `lines`."""
     splitter = Splitter()
     for line in lines:
         yield from splitter.feed(line)
@@ -162,7 +163,7 @@ def split(lines: Iterable[bytes]) -> Iterator[Piece]:
 
 
 def _content(quote: bytes, charset: str, backslash_escapes: bool) -> bytes:
-    """A pattern of what a string may hold that is in `quote`s.  Nothing is ever tried in another way: it takes no memory."""
+    """Return a pattern for the content of a string in `quote`s. It never backtracks, so it needs no memory."""
     escape = rb"\\" if backslash_escapes and quote != b"`" else b""
     wide = CHARACTERS.get(charset)
     first = rb"\x81-\xfe" if wide else b""
@@ -176,13 +177,13 @@ def _content(quote: bytes, charset: str, backslash_escapes: bool) -> bytes:
 
 @lru_cache(maxsize=64)
 def _within(quote: bytes, charset: str, backslash_escapes: bool) -> Run:
-    """Where the string ends that is open: at its quote, or at the end of the line."""
+    """Return a function that finds the end of an open string: its closing quote, or the end of the line."""
     return _ends(_content(quote, charset, backslash_escapes))
 
 
 @lru_cache(maxsize=64)
 def _outside(delimiter: bytes, charset: str, backslash_escapes: bool) -> Run:
-    """Where the run ends of what is no delimiter, no comment and no string that stays open."""
+    """Return a function that skips to the next delimiter, comment or unclosed string."""
     stops = rb"'\"`\\#/\-" + re.escape(delimiter)
     wide = CHARACTERS.get(charset)
     first = rb"\x81-\xfe" if wide else b""

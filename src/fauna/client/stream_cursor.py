@@ -12,8 +12,11 @@ from fauna.link.interface import Answer
 
 
 class StreamCursor(Cursor):
-    """`connection.cursor(StreamCursor)`.  The connection runs no other statement until all rows are fetched or the cursor is
-    closed, which COMMIT and ROLLBACK do, too.  How many rows there are is known at the end."""
+    """A streaming cursor: `connection.cursor(StreamCursor)`.
+
+    The connection runs no other statement until all rows are fetched or the cursor is closed; COMMIT and ROLLBACK also close
+    it. The row count is known only at the end.
+    """
 
     def __init__(self, connection: Connection) -> None:
         super().__init__(connection)
@@ -37,7 +40,7 @@ class StreamCursor(Cursor):
         self._reading, self.rowcount = rows, -1
 
     def end(self) -> None:
-        """Read no further."""
+        """Stop reading and close the stream."""
         self._reading = None
         if self._answer is not None:
             self._answer.close()
@@ -61,7 +64,7 @@ class StreamCursor(Cursor):
     def _read(self, count: int | None) -> list[tuple[Any, ...]]:
         self._link()
         if self._reading is None:
-            raise ProgrammingError(0, "no rows to fetch: the last statement answered none, or was ended")
+            raise ProgrammingError(0, "no rows to fetch: the last statement returned no result set, or was ended")
         rows = list(islice(self._reading, count))
         self.rownumber += len(rows)
         if (count is None or len(rows) < count) and self._answer is not None and self._answer.following is not None:

@@ -1,7 +1,7 @@
-"""How the shell prints results: a table, vertically, or separated by tabs.  Pure functions from rows to lines.
+"""Result formatting for terminals (table, vertical or tab-separated), as pure functions from rows to lines.
 
-Widths count terminal cells, so that Chinese, Japanese and Korean text lines up.  Control characters are shown as
-escapes: a value must not be able to move the cursor or retitle the window of whoever reads it.
+Widths count terminal cells, so that Chinese, Japanese and Korean text lines up. Control characters are shown as escapes: a
+value must not be able to move the cursor or retitle the user's window.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ NUMBER_CODES: Final = frozenset({0, 1, 2, 3, 4, 5, 8, 9, 13, 246})
 
 
 def shown(value: Any) -> str:
-    """A value as one line of printable text."""
+    """Format a value as one line of printable text."""
     if value is None:
         return "NULL"
     if isinstance(value, bytes):
@@ -33,7 +33,7 @@ def shown(value: Any) -> str:
 
 
 def width(text: str) -> int:
-    """Terminal cells of a text without control characters."""
+    """Return the width in terminal cells of a text without control characters."""
     if text.isascii():
         return len(text)
     cells: int = wcswidth(text)
@@ -46,7 +46,7 @@ def _pad(text: str, cells: int, right: bool) -> str:
 
 
 def table(shape: Shape, rows: Iterable[Sequence[Any]], *, header: bool = True) -> Iterator[str]:
-    """An aligned table with a frame; numbers to the right."""
+    """Yield a framed table, with numbers right-aligned."""
     body = [[shown(value) for value in row] for row in rows]
     names = [shown(name) if header else "" for name in shape.names]
     widths = [width(name) for name in names]
@@ -69,7 +69,7 @@ def _table_line(texts: Sequence[str], widths: Sequence[int], right: Sequence[boo
 
 
 def vertical(shape: Shape, rows: Iterable[Sequence[Any]], *, header: bool = True) -> Iterator[str]:
-    """One line for each value, as `\\G` asks for."""
+    """Yield one line per value, as `\\G` requests."""
     names = [shown(name) for name in shape.names]
     widest = max(map(width, names), default=0)
     for number, row in enumerate(rows, 1):
@@ -79,7 +79,7 @@ def vertical(shape: Shape, rows: Iterable[Sequence[Any]], *, header: bool = True
 
 
 def tabbed(shape: Shape, rows: Iterable[Sequence[Any]], *, header: bool = True) -> Iterator[str]:
-    """Values separated by tabs, as the mariadb client prints to a pipe: \\t, \\n, \\\\ and \\0 are escaped."""
+    """Yield tab-separated values, as the mariadb client prints to a pipe: \\t, \\n, \\\\ and \\0 are escaped."""
     if header:
         yield "\t".join(_tab_escaped(name) for name in shape.names)
     for row in rows:

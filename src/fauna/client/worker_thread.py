@@ -1,4 +1,4 @@
-"""A thread of its own for each connection that a program with an event loop has: the loop goes on while a statement runs."""
+"""The dedicated thread of an asynchronous connection, which keeps statements from blocking the event loop."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ Returned = TypeVar("Returned")
 
 
 class WorkerThread:
-    """Calls run in it one after the other, in the order in which they came.
+    """A thread that runs calls one at a time, in order of submission.
 
-    One thread for all connections, or a few, would not do: each might wait for a lock whose owner waits for a thread.
+    Connections cannot share a limited pool: every thread might wait for a lock whose owner is waiting for a thread.
     """
 
     def __init__(self) -> None:
@@ -25,8 +25,7 @@ class WorkerThread:
         self.interrupt: Callable[[], None] = lambda: None
 
     async def run(self, call: Callable[Given, Returned], /, *args: Given.args, **named: Given.kwargs) -> Returned:
-        """What `call` returns or raises.  When the task is cancelled the statement is stopped by `interrupt`, and has ended when
-        this does."""
+        """Run `call` and return its result. If the task is cancelled, `interrupt` the statement and wait for it to end."""
         running = self._executor.submit(call, *args, **named)
         ended = asyncio.wrap_future(running)
         try:
@@ -37,16 +36,16 @@ class WorkerThread:
             raise
 
     def begin(self, call: Callable[[], object]) -> None:
-        """Nobody waits for it."""
+        """Submit a call without waiting for it."""
         self._executor.submit(call)
 
     async def _stop(self, ended: asyncio.Future[Any]) -> None:
-        with contextlib.suppress(Error):  # a server that cannot be reached any more: then the statement ends by itself
+        with contextlib.suppress(Error):  # if the server is unreachable, the statement ends by itself
             await asyncio.to_thread(self.interrupt)
         await asyncio.wait([ended])
         if not ended.cancelled():
-            ended.exception()  # nobody is left to be told
+            ended.exception()  # retrieve it: no caller is left to receive it
 
     def end(self) -> None:
-        """It ends when what it was given is done."""
+        """Stop the thread once the submitted calls are done."""
         self._executor.shutdown(wait=False)

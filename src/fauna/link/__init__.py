@@ -1,6 +1,6 @@
-"""A client's connection to a MySQL server: what the SDK, a follower and every other client of ours stand on.
+"""Client connections to a MySQL server, on which the SDK, the follower and all other clients are built.
 
-For      `interface.Link`, the one set of calls over a connection, and `server_link.ServerLink`, which makes them over the MySQL
-         protocol; addresses, placeholders, prepared statements, rows and exceptions that belong to them.
-Not for  running SQL: that is the server's.  A session in this process has a link too, `client.embedded_link`.
+`interface.Link` is the API of a connection, and `server_link.ServerLink` implements it over the MySQL protocol. The other
+modules hold addresses, placeholders, the binary protocol, rows and exceptions. This package does not execute SQL itself. The
+link to a session in this process is `client.embedded_link`.
 """

@@ -1,6 +1,6 @@
-"""Where a server is and how to connect to it: a URI and arguments given by name, as one checked `Address`.
+"""Server addresses: a URI and keyword arguments, merged into a validated `Address`.
 
-Whatever is wrong with them is an InterfaceError that names the argument; nothing has been sent then.
+An invalid value raises an InterfaceError that names the argument, before anything is sent.
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ _WORDS: Final = {"1": True, "true": True, "yes": True, "on": True, "0": False, "
 
 @dataclass(frozen=True, slots=True)
 class Address:
-    """Where to connect and how.
+    """The address and options of a server connection.
 
-    port      0 is MySQL's, 3306
-    password  text goes as UTF-8, bytes as they are
-    tls       'off', 'prefer' (encrypt when the server can, do not check its certificate), 'require', or 'verify' (check the
-              certificate and its host name against `tls_ca` or the system's authorities); '' is 'off' for loopback, where
-              nobody can listen, and 'prefer' for the rest
-    tls_cert  the client's own certificate, which an account may require, with its key in the same file or in `tls_key`
-    others    further hosts that serve the same, as the query nodes of a cluster do: see `hosts`
-    read      'replica': queries outside of transactions may be answered by replicas, where there are any
+    port      0 means MySQL's default, 3306
+    password  text is sent as UTF-8, bytes unchanged
+    tls       'off', 'prefer' (encrypt if the server can, without checking its certificate), 'require', or 'verify' (check the
+              certificate and its host name against `tls_ca` or the system's authorities); '' means 'off' for loopback, which
+              cannot be overheard, and 'prefer' otherwise
+    tls_cert  the client certificate, which an account may require, with its key in the same file or in `tls_key`
+    others    further hosts that serve the same data, such as the query nodes of a cluster; see `hosts`
+    read      'replica' lets replicas, if there are any, serve queries outside transactions
     """
 
     host: str = "127.0.0.1"
@@ -116,7 +116,7 @@ _FORMS: Final[dict[str, _Form]] = {
 
 
 def address_of(uri: str | None, given: dict[str, Any]) -> Address:
-    """Where these arguments of `connect` lead; None in `given`: not given."""
+    """Return the Address for these `connect` arguments. A None value in `given` means not given."""
     merged = options_of(uri) if uri is not None else {}
     merged |= {name: value for name, value in given.items() if value is not None}
     refuse({name: value for name, value in merged.items() if name not in _FORMS})
@@ -125,26 +125,27 @@ def address_of(uri: str | None, given: dict[str, Any]) -> Address:
 
 
 def refuse(options: dict[str, Any]) -> None:
-    """InterfaceError if there are any."""
+    """Raise InterfaceError if any unknown options remain."""
     if options:
         raise InterfaceError(0, f"unknown connection option {next(iter(options))!r}")
 
 
 def flag(value: Any) -> Any:
-    """True or False for the words that mean them; another value as it is."""
+    """Convert a boolean word to True or False; return other values unchanged."""
     return _WORDS.get(value.lower(), value) if isinstance(value, str) else value
 
 
 def options_of(uri: str) -> dict[str, Any]:
-    """What a URI says, mysql://user:password@host:port/database?tls=require&connect_timeout=5, by the names of `Address`.
+    """Parse a URI such as mysql://user:password@host:port/database?tls=require&connect_timeout=5 into `Address` fields.
 
-    There may be several hosts, host:port,host:port."""
+    It may list several hosts: host:port,host:port.
+    """
     if not isinstance(uri, str):
         raise InterfaceError(0, f"the URI is text, mysql://user:password@host:port/database, not {type(uri).__name__}")
     uri, others = _without_others(uri)
     try:
         parts = urlsplit(uri)
-    except ValueError:  # a host that is none, or characters that would end it
+    except ValueError:  # an invalid host, or characters that would end it
         raise InterfaceError(0, "the URI cannot be read; special characters in it are written %xx") from None
     if parts.scheme.split("+")[0] not in URI_SCHEMES:
         raise InterfaceError(0, f"the URI must begin with mysql://, not {parts.scheme + '://' if parts.scheme else uri!r}")
@@ -163,7 +164,7 @@ def options_of(uri: str) -> dict[str, Any]:
 
 
 def _without_others(uri: str) -> tuple[str, list[str]]:
-    """The URI with its first host alone, and the others."""
+    """Return the URI with only its first host, and the list of the other hosts."""
     scheme, separator, rest = uri.partition("://")
     end = min([place for place in (rest.find("/"), rest.find("?")) if place >= 0], default=len(rest))
     who, at, hosts = rest[:end].rpartition("@")
@@ -178,17 +179,17 @@ def _host(text: str) -> tuple[str, int]:
     except ValueError:
         host, port = None, None
     if not host or "@" in text:
-        raise InterfaceError(0, f"{text!r} in the URI is no host:port")
+        raise InterfaceError(0, f"{text!r} in the URI is not a valid host:port")
     return host, port or 0
 
 
 def _decoded(text: str | None) -> str | None:
-    """With its %xx read as UTF-8; other bytes stay what they are."""
+    """Decode %xx escapes as UTF-8, preserving invalid bytes."""
     return text and unquote(text, errors="surrogateescape")
 
 
 def _typed(name: str, text: str) -> Any:
-    """An option of the URI's query as `Address` has it; a number that is none stays text, which is refused there."""
+    """Convert a query option to the type of its `Address` field. An invalid number stays text, which `Address` rejects."""
     kind: type[int | float] | None = {"port": int, "connect_timeout": float, "read_timeout": float}.get(name)
     try:
         return text if kind is None else kind(text)

@@ -29,7 +29,7 @@ Param = tuple[int, bytes]  # type (low byte) and flags (high byte), value
 
 
 def lenenc(data: bytes) -> bytes:
-    """A length-encoded string."""
+    """Encode a length-encoded string."""
     size = len(data)
     if size < 251:
         return bytes((size,)) + data
@@ -108,7 +108,7 @@ _ENCODERS: Final[dict[type, Callable[[Any], Param]]] = {
 
 
 def encode(value: Any) -> Param:
-    """One parameter; ProgrammingError for a type that has no form in SQL."""
+    """Encode one parameter; raise ProgrammingError for a type that SQL cannot represent."""
     encoder = _ENCODERS.get(value.__class__)
     if encoder is not None:
         return encoder(value)
@@ -121,7 +121,7 @@ def encode(value: Any) -> Param:
 
 
 def execute_payload(statement_id: int, values: Sequence[Any]) -> bytes:
-    """The body of COM_STMT_EXECUTE (no cursor, types sent along)."""
+    """Return the body of COM_STMT_EXECUTE (no cursor, types included)."""
     head = struct.pack("<IBI", statement_id, 0, 1)
     if not values:
         return head
@@ -169,7 +169,7 @@ def _decimal_at(data: bytes, at: int) -> tuple[Decimal, int]:
 
 
 def _float_at(data: bytes, at: int) -> tuple[float, int]:
-    # Six digits, as the text protocol prints a FLOAT, so that both answer the same number.
+    # Round to six digits, as the text protocol prints a FLOAT, so that both protocols return the same number.
     return float(f"{_FLOAT.unpack_from(data, at)[0]:.6g}"), at + 4
 
 
@@ -212,7 +212,7 @@ _INTEGERS: Final = {TINY: ("<b", "<B"), SHORT: ("<h", "<H"), LONG: ("<i", "<I"),
 
 
 def reader(type_code: int, flags: int, charset: int, decimals: int) -> Read:
-    """How a column of this definition is read from a binary row, as the Python type PyMySQL gives from a text row."""
+    """Return the binary-row reader for a column, which yields the Python type that PyMySQL gives for a text row."""
     if type_code in _INTEGERS:
         return _fixed(_INTEGERS[type_code][bool(flags & UNSIGNED_FLAG)])
     if type_code == DOUBLE:
@@ -233,7 +233,7 @@ def reader(type_code: int, flags: int, charset: int, decimals: int) -> Read:
 
 
 def read_row(data: bytes, readers: Sequence[Read]) -> tuple[Any, ...]:
-    """One binary row (without its packet header)."""
+    """Decode one binary row (without its packet header)."""
     at = 1 + (len(readers) + 9) // 8
     values: list[Any] = []
     for position, read in enumerate(readers, 2):

@@ -55,11 +55,11 @@ class Error(FaunaError):
 
 
 class InterfaceError(Error):
-    """The call itself is wrong."""
+    """The error for an invalid call of the client library."""
 
 
 class DatabaseError(Error):
-    """The database says no."""
+    """An error reported by the database."""
 
 
 class DataError(DatabaseError):
@@ -98,16 +98,16 @@ _SQLSTATES: Final = {errno: sqlstate for errno, sqlstate, _ in CONDITIONS.values
 
 
 def error_of(errno: int, message: str, sqlstate: str | None = None) -> DatabaseError:
-    """The exception for an error number, as a server or a session reported it."""
+    """Return the exception for an error number that a server or a session reported."""
     kind = _CLASSES.get(errno) or (InternalError if errno < 1000 else OperationalError)
     return kind(errno, message, sqlstate or _SQLSTATES.get(errno, "HY000"))
 
 
 def from_sql_error(problem: SqlError) -> DatabaseError:
-    """The exception for an error that a session in this process raised."""
+    """Return the exception for an error that an embedded session raised."""
     return error_of(problem.errno, problem.message, problem.sqlstate)
 
 
 def not_supported(what: str) -> NotSupportedError:
-    """Error 1235, for what this release does not have."""
+    """Return error 1235 for a feature that this release lacks."""
     return NotSupportedError(1235, f"This version of FaunaDB doesn't yet support '{what}'", "42000")

@@ -1,4 +1,4 @@
-"""Which of several hosts to connect to: any of those that answer.  One that did not is left alone for a while."""
+"""Host selection for addresses with several hosts. A host that failed to respond is avoided for a while."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _left_until: dict[tuple[str, int], float] = {}
 
 
 def candidates(address: Address) -> Iterator[Address]:
-    """Each host of the address, as an address of its own: those that answered last come first, in any order."""
+    """Yield each host as its own address, in random order, with recently failed hosts last."""
     now = time.monotonic()
     hosts = [(address.host, address.port), *address.others]
     random.shuffle(hosts)
@@ -24,7 +24,7 @@ def candidates(address: Address) -> Iterator[Address]:
 
 
 def leave(address: Address) -> None:
-    """It does not answer."""
+    """Record that a host did not respond."""
     _left_until[address.host, address.port] = time.monotonic() + LEFT_S
 
 

@@ -26,7 +26,7 @@ class Column(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """What rows look like: their columns, names, and the class of the SDK's rows."""
+    """The description of a result's rows: columns, names, and the SDK's row class."""
 
     columns: tuple[Column, ...]
     names: tuple[str, ...]
@@ -43,15 +43,15 @@ def _nothing() -> None: ...
 
 
 class Answer:
-    """One statement's answer, its values already Python's.  Written out, and not as a dataclass: one is made for each statement.
+    """The result of one statement, with Python values. It is not a dataclass, for speed: one is created for every statement.
 
-    shape   None when the statement answers no rows
-    rows    tuples; a list, or for a streamed answer an iterator that reads on from the server
-    affected_rows  where there are rows, and no stream, their number
-    close   ends a streamed answer early; the link is busy until then
+    shape   None if the statement returns no result set
+    rows    a list of tuples, or for a streamed result an iterator that reads from the server
+    affected_rows  for a buffered result set, the number of rows
+    close   ends a streamed result early; the link is busy until then
     out     the row holds a procedure's OUT and INOUT parameters, by name
-    following  the next result of the same statement, or the error that ended the statement there; of a streamed answer it is
-               known when its rows have ended
+    following  the statement's next result, or the error that ended the statement; for a streamed result it is known only
+               after the last row
     """
 
     __slots__ = ("affected_rows", "close", "following", "info", "insert_id", "out", "rows", "shape", "warnings")
@@ -78,20 +78,20 @@ class Answer:
         self.following: Answer | Error | None = None
 
     def next(self) -> Answer | None:
-        """The next result of the same statement, None behind the last; raises the error that took its place."""
+        """Return the statement's next result, or None after the last; raise the error that took its place, if any."""
         if isinstance(self.following, Error):
             raise self.following
         return self.following
 
     def must_end_well(self) -> Answer:
-        """The last result; raises the error in which a later part of the statement ended, if one did."""
+        """Return the last result; raise the error that ended a later part of the statement, if any."""
         last = self
         while (answer := last.next()) is not None:
             last = answer
         return last
 
     def followed_by(self, results: Iterator[Answer]) -> Answer:
-        """Read what `results` has after this answer; returns this answer."""
+        """Append the remaining `results` to this result, and return self."""
         last = self
         try:
             for answer in results:
@@ -103,23 +103,23 @@ class Answer:
 
 
 class Link(Protocol):
-    """`run` raises the exceptions of `fauna.link.exceptions` and nothing else."""
+    """The interface of a connection. `run` raises only the exceptions of `fauna.link.exceptions`."""
 
     def run(self, sql: str, params: Any = None, *, stream: bool = False, as_text: bool = False) -> Answer:
-        """Run one statement; with `params` not None its placeholders are bound to them.
+        """Run one statement, binding its placeholders to `params` unless that is None.
 
-        A statement with several results (CALL, multi-statements) is run to its end, whatever is read of them: they hang on the
-        first one as `following`.  With `stream` what follows is run when the first one's rows have ended or are closed.
-        `as_text` (without params): values as the server prints them, str or bytes, for the shell.
+        A statement with several results (CALL, multi-statements) runs to its end, however much is read; the results are
+        chained to the first through `following`. With `stream`, the later ones run once the first result's rows are exhausted
+        or closed. With `as_text` (and no params), values are str or bytes as the server prints them, for the shell.
         """
         ...
 
     def run_bytes(self, sql: bytes, *, stream: bool = False, as_text: bool = False) -> Answer:
-        """Run one statement whose text is in character_set_client, as its bytes are."""
+        """Run one statement given as raw bytes in character_set_client."""
         ...
 
     def text_rules(self) -> tuple[str, bool]:
-        """character_set_client, and whether a backslash in a string is an escape."""
+        """Return character_set_client, and whether a backslash in a string is an escape."""
         ...
 
     @property
@@ -135,10 +135,10 @@ class Link(Protocol):
 
 
 class Guard:
-    """Refuses a second thread, and a statement while a stream is open, instead of mixing up two answers.
+    """A guard that refuses a second thread, or a statement while a stream is open.
 
-    A connection is for one thread at a time; what would follow from breaking that rule is a wrong answer, so the
-    second caller gets an error at once.
+    A connection is for one thread at a time. Breaking that rule would mix up results, so the second caller gets an error at
+    once.
     """
 
     __slots__ = ("_lock", "streaming")
@@ -165,7 +165,7 @@ class Guard:
 
 
 def rows_of(answer: Answer) -> Rows:
-    """As `db.query` gives them."""
+    """Convert a result to the `Rows` that `db.query` returns."""
     if answer.following is not None:
         answer.must_end_well()
     shape = answer.shape

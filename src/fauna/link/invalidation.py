@@ -1,7 +1,7 @@
-"""Which statements leave alone what the statements after them mean.
+"""Detection of statements that invalidate prepared statements.
 
-A statement is prepared for the database, the sql_mode and the character set of its moment.  USE, SET and definitions change
-those; what only reads or writes rows, or begins and ends transactions, does not.  A procedure runs in a copy of them.
+A statement is prepared for the current database, sql_mode and character set. USE, SET and DDL can invalidate it; statements
+that only read or write rows, or begin and end transactions, cannot. A procedure runs with its own copy of those settings.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-# Unknown words change something: to prepare again costs one round trip, to trust a statement that is out of date a wrong answer.
+# Unknown keywords invalidate: preparing again costs a round trip, but a stale statement gives a wrong result.
 _KEEPS: Final = re.compile(
     r"""(?: [\s(] | --[ \t][^\n]*(?:\n|$) | \#[^\n]*(?:\n|$) | /\*(?!M?!)(?:(?!\*/).)*\*/ )*+
     (?: (?: SELECT | INSERT | UPDATE | DELETE | REPLACE | WITH | VALUES | CALL | DO | LOAD | SHOW | EXPLAIN | DESCRIBE | DESC
@@ -20,5 +20,5 @@ _KEEPS: Final = re.compile(
 
 
 def keeps_meanings(sql: str) -> bool:
-    """Whether what was prepared before `sql` runs means the same afterwards; False when it is not known."""
+    """Return whether prepared statements keep their meaning after `sql` runs; False if that is unknown."""
     return _KEEPS.match(sql) is not None

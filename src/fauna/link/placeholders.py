@@ -1,8 +1,8 @@
-"""From `%s` and `%(name)s` in statement text to `?` and values in order.
+"""Translation of `%s` and `%(name)s` placeholders to `?` and positional values.
 
-The text is scanned once and the outcome kept, because applications send the same few texts again and again.  Quoted
-strings, quoted names and comments are left alone (but for `%%`, which pyformat makes `%` everywhere), so
-`DATE_FORMAT(d, '%H:%i:%s')` needs no doubling.  A `?` outside quotes is a placeholder too.
+Each text is scanned once and cached, because applications repeat the same few texts. Quoted strings, quoted names and
+comments are left alone (except for `%%`, which pyformat turns into `%` everywhere), so `DATE_FORMAT(d, '%H:%i:%s')` needs no
+doubling. A `?` outside quotes is a placeholder too.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ _TOKEN: Final = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class Statement:
-    """A statement text with its placeholders found.
+    """A statement text with its placeholders located.
 
-    text      with `?` for each
-    parts     the text between them, one more than there are placeholders
-    names     of the placeholders, or None when they are positional
+    text      the text with `?` for each placeholder
+    parts     the text between the placeholders; there is one more part than placeholders
+    names     the placeholders' names, or None if they are positional
     """
 
     text: str
@@ -46,7 +46,7 @@ _cache: dict[str, Statement] = {}
 
 
 def statement_of(sql: str) -> Statement:
-    """The placeholders of `sql`, from the cache when it was seen before."""
+    """Return the scanned form of `sql`, from the cache if possible."""
     found = _cache.get(sql)
     if found is None:
         found = _scan(sql)
@@ -82,7 +82,7 @@ def _scan(sql: str) -> Statement:
 
 
 def arrange(statement: Statement, params: Any) -> tuple[str, Sequence[Any]]:
-    """The text to send and its values in order; a list among the values becomes `(?, ?, …)`, for IN."""
+    """Return the text to send and its values in order. A list among the values expands to `(?, ?, …)`, for IN."""
     values: Sequence[Any]
     if isinstance(params, (tuple, list)):
         if statement.names is not None and params:

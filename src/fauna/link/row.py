@@ -18,7 +18,7 @@ SHAPES_MAX = 4096
 
 
 class Row(tuple[Any, ...]):
-    """One row; see the module's text."""
+    """A result row; see the module docstring."""
 
     __slots__ = ()
     _names: ClassVar[tuple[str, ...]] = ()
@@ -39,7 +39,7 @@ class Row(tuple[Any, ...]):
         return tuple.__getitem__(self, position)
 
     def keys(self) -> tuple[str, ...]:
-        """The column names; with it `dict(row)` works."""
+        """Return the column names, which makes `dict(row)` work."""
         return self._names
 
     def _unknown(self, name: str) -> str:
@@ -59,7 +59,7 @@ def _restored(names: tuple[str, ...], values: tuple[Any, ...]) -> Row:
 
 @lru_cache(maxsize=SHAPES_MAX)
 def row_class(names: tuple[str, ...]) -> type[Row]:
-    """The class of rows with these column names."""
+    """Return the row class for these column names."""
     positions: dict[str, int] = {}
     for position, name in enumerate(names):
         positions.setdefault(name, position)
@@ -71,17 +71,17 @@ def row_class(names: tuple[str, ...]) -> type[Row]:
 
 
 def _column(position: int) -> property:
-    get = tuple.__getitem__  # not row[…]: that is ours, and slower
+    get = tuple.__getitem__  # not row[…], which is overridden and slower
     return property(lambda row: get(row, position))
 
 
 class Rows(list[Row]):
-    """What `db.query` answers: a list of rows, and what else the server said.
+    """The result of `db.query`: a list of rows with the statement's status.
 
-    rowcount   rows changed by INSERT, UPDATE and DELETE (MySQL's affected rows), else the number of rows here
-    lastrowid  the AUTO_INCREMENT value of the first inserted row, 0 when there is none
-    warnings   how many; SHOW WARNINGS lists them
-    columns    names, () for a statement that answers no rows
+    rowcount   rows changed by INSERT, UPDATE and DELETE (MySQL's affected rows), otherwise the number of rows in the list
+    lastrowid  the AUTO_INCREMENT value of the first inserted row, or 0
+    warnings   the warning count; SHOW WARNINGS lists them
+    columns    the column names, or () for a statement without a result set
     """
 
     __slots__ = ("columns", "lastrowid", "rowcount", "warnings")
@@ -91,13 +91,13 @@ class Rows(list[Row]):
     warnings: int
 
     def first(self) -> Row | None:
-        """The first row, None when there is none."""
+        """Return the first row, or None if there is none."""
         return self[0] if self else None
 
     def scalar(self) -> Any:
-        """The first value of the first row, None when there is no row."""
+        """Return the first value of the first row, or None if there is no row."""
         return self[0][0] if self else None
 
     def dicts(self) -> Iterator[dict[str, Any]]:
-        """Each row as a dict."""
+        """Yield each row as a dict."""
         return (dict(zip(self.columns, row, strict=True)) for row in self)

@@ -35,13 +35,13 @@ from fauna.link.surrogate_utf8 import ANY_BYTES
 STATEMENTS_MAX: Final = 256  # prepared statements kept open per connection; the least used is closed first
 _SECURE_TRANSPORT_REQUIRED: Final = 3159
 _SERVER_LOST: Final = 2013
-_TRY_ANOTHER: Final = frozenset({1040, 1053, 1429, 2002, 2003, 2006, 2013})  # nobody is there, or he is busy
+_TRY_ANOTHER: Final = frozenset({1040, 1053, 1429, 2002, 2003, 2006, 2013})  # the host is down or busy
 _MAY_COMMIT: Final = re.compile(
     r"\s*(?:COMMIT|BEGIN|START|SET|CALL|EXECUTE|CREATE|ALTER|DROP|TRUNCATE|RENAME|GRANT|REVOKE|LOCK)\b", re.IGNORECASE
 )
 _UNREADABLE: Final = 2027
 _PLUGIN_FAILED: Final = 2061
-_TELLING: Final = ("mysql_clear_password", "dialog", "mysql_old_password")  # ways to log in that tell the password
+_TELLING: Final = ("mysql_clear_password", "dialog", "mysql_old_password")  # authentication methods that reveal the password
 _SETS_CHARSET: Final = re.compile(
     r"(?:^\s*SET|,)\s*(?:(?:SESSION|LOCAL)\s|@@(?:(?:session|local)\s*\.)?)?\s*(?:NAMES|CHARSET|CHARACTER[\s_]SET)", re.IGNORECASE
 )
@@ -51,7 +51,7 @@ _PS_OUT_PARAMS: Final = 0x1000  # SERVER_PS_OUT_PARAMS: the row holds a procedur
 
 @dataclass(frozen=True, slots=True)
 class _Form:
-    """What binary rows of some column definitions look like."""
+    """The cached row description and readers for a set of binary column definitions."""
 
     definitions: bytes
     shape: Shape
@@ -67,19 +67,19 @@ class _Prepared:
 
 
 class ServerLink:
-    """One connection to a server."""
+    """A connection to a server."""
 
     def __init__(self, address: Address) -> None:
         self._address = address
         self._guard = Guard()
         self._prepared: OrderedDict[str, _Prepared] = OrderedDict()
-        self._outdated = False  # a statement has run after which the prepared ones may mean something else
+        self._outdated = False  # a statement may have invalidated the prepared statements
         self._connection: Any = None
         self._decoders: dict[int, Any] = {}
         self._begin()
 
     def _begin(self) -> None:
-        """On a new connection."""
+        """Open a new connection and reset the per-connection state."""
         self._connection = _connect(self._address)
         self._decoders = self._connection.decoders
         self._prepared.clear()
@@ -90,7 +90,7 @@ class ServerLink:
                 raise _translated(problem) from None
 
     def _go_on(self) -> None:
-        """At another host, when there are several and the last one has gone: as just connected, but for autocommit."""
+        """Reconnect to another host if the current one is gone. Only the autocommit setting is carried over."""
         if self._address.others and not self._connection.open:
             commits = self._commits
             self._begin()
@@ -114,13 +114,15 @@ class ServerLink:
                 return self._run_prepared(text, values, stream)
             except pymysql.err.Error as problem:
                 raise self._lost(_translated(problem), sql, held=held) from None
-            except UnicodeDecodeError as problem:  # in the middle of an answer, of which the rest is still to come
+            except UnicodeDecodeError as problem:  # in the middle of a result, whose rest is still unread
                 self._connection._force_close()
                 raise error_of(_UNREADABLE, f"the server's answer is not UTF-8: {problem}", "HY000") from None
 
     def _lost(self, problem: Exception, sql: str, *, held: bool) -> Exception:
-        """A transaction whose host has gone may be run again at another one, unless it may have been committed.  held: the
-        statement did not commit by itself."""
+        """Mark a lost connection's error as retryable on another host, unless the transaction may have committed.
+
+        `held` means that the statement did not commit by itself.
+        """
         if isinstance(problem, OperationalError) and problem.errno in (2006, _SERVER_LOST) and self._address.others:
             problem.retryable = held and not _MAY_COMMIT.match(sql)
             if not problem.retryable:
@@ -153,11 +155,11 @@ class ServerLink:
             return self._streamed(_shape_of(result), lambda: _next_unbuffered(result), self._text_results())
         answer = _text_answer(result).followed_by(self._text_results())
         if isinstance(sql, str) and sql.lstrip()[:3].upper() == "SET" and _SETS_CHARSET.search(sql):
-            connection.query(_SPEAK_UTF8)  # the set of literals is the caller's choice, what goes over the line is not
+            connection.query(_SPEAK_UTF8)  # the caller may choose the character set of literals, but not that of the transport
         return answer
 
     def _text_results(self) -> Iterator[Answer]:
-        """The further results of the text that was sent last."""
+        """Yield the remaining results of the last text statement."""
         connection = self._connection
         while connection._result is not None and connection._result.has_next:
             try:
@@ -167,7 +169,7 @@ class ServerLink:
             yield _text_answer(connection._result)
 
     def _keeps_meanings(self, sql: str) -> bool:
-        """Whether the statements prepared before `sql` mean the same after it."""
+        """Return whether the statements prepared before `sql` keep their meaning after it."""
         return keeps_meanings(sql) and not (self._address.multi_statements and ";" in sql)
 
     # ── prepared statements ────────────────────────────────────────────────────────────────────────────────────
@@ -175,13 +177,14 @@ class ServerLink:
     def _run_prepared(self, text: str, values: Any, stream: bool) -> Answer:
         prepared = self._statement(text)
         if prepared.param_count != len(values):
-            # A '?' that the server does not count, or counts and we do not: better no statement than a wrong one.
+            # The server counts the placeholders differently: refuse the statement rather than bind it wrongly.
             raise ProgrammingError(0, f"the server finds {prepared.param_count} placeholders, {len(values)} values were given")
         if not prepared.keeps_meanings:
             self._outdated = True
         connection = self._connection
         connection._execute_command(COMMAND.COM_STMT_EXECUTE, execute_payload(prepared.statement_id, values))
-        connection.server_status &= ~SERVER_STATUS.SERVER_MORE_RESULTS_EXISTS  # of a statement that an error has ended
+        # May be left over from a statement that ended in an error
+        connection.server_status &= ~SERVER_STATUS.SERVER_MORE_RESULTS_EXISTS
         packet = connection._read_packet()
         if packet.is_ok_packet():
             answer = self._ok_answer(packet)
@@ -197,7 +200,7 @@ class ServerLink:
         return bool(self._connection.server_status & SERVER_STATUS.SERVER_MORE_RESULTS_EXISTS)
 
     def _binary_results(self) -> Iterator[Answer]:
-        """The further results of the prepared statement that was executed last."""
+        """Yield the remaining results of the last prepared statement."""
         while self._more:
             try:
                 packet = self._connection._read_packet()
@@ -232,7 +235,7 @@ class ServerLink:
         return made
 
     def _close_statement(self) -> None:
-        """Close the one that has not been used for longest."""
+        """Close the least recently used prepared statement."""
         _, oldest = self._prepared.popitem(last=False)
         self._connection._execute_command(COMMAND.COM_STMT_CLOSE, struct.pack("<I", oldest.statement_id))
 
@@ -247,7 +250,7 @@ class ServerLink:
         return _Prepared(statement_id, params, self._keeps_meanings(text))
 
     def _read_form(self, packet: Any, known: _Form | None) -> _Form:
-        """The column definitions that `packet` begins; `known` when they are the same as those."""
+        """Read the column definitions that begin with `packet`; return `known` if they are unchanged."""
         connection = self._connection
         packets = [connection._read_packet() for _ in range(packet.read_length_encoded_integer())]
         connection._read_packet()  # EOF
@@ -290,7 +293,7 @@ class ServerLink:
             while (row := _next(read)) is not None:
                 yield row
         finally:
-            # Left early: what the server has begun to send must be read off before anything else can be sent.
+            # Closed early: drain the rest of the result before anything else can be sent.
             while row is not None and self.open:
                 row = _next(read)
             if self.open:
@@ -301,7 +304,7 @@ class ServerLink:
 
     @property
     def _commits(self) -> bool:
-        """Each statement does by itself, outside of a transaction."""
+        """Return whether autocommit is on."""
         return bool(self._connection.server_status & SERVER_STATUS.SERVER_STATUS_AUTOCOMMIT)
 
     @property
@@ -334,7 +337,9 @@ class ServerLink:
                 raise _translated(problem) from None
 
     def abandon(self) -> None:
-        """End the connection from another thread: what is running on it fails with error 2013.  `close` is still to be called."""
+        """Break the connection from another thread, so that a running call fails with error 2013. `close` must still be
+        called.
+        """
         connection = self._connection
         sock = connection._sock if connection is not None else None
         if sock is not None:
@@ -342,7 +347,7 @@ class ServerLink:
                 sock.shutdown(socket.SHUT_RDWR)
 
     def close(self) -> None:
-        """Say goodbye; the server rolls back what is open.  Again is no error."""
+        """Close the connection; the server rolls back any open transaction. Repeated calls do nothing."""
         connection, self._connection = self._connection, None
         if connection is not None and connection.open:
             connection.close()
@@ -362,7 +367,7 @@ def _next_unbuffered(result: Any) -> tuple[Any, ...] | None:
     try:
         row: tuple[Any, ...] | None = result._read_rowdata_packet_unbuffered()
     except BaseException:
-        result.unbuffered_active = False  # there is nothing more to read off, which PyMySQL would try when it forgets the result
+        result.unbuffered_active = False  # keep PyMySQL from draining the result when it is discarded
         raise
     return row
 
@@ -377,7 +382,7 @@ def _next(read: Callable[[], tuple[Any, ...] | None]) -> tuple[Any, ...] | None:
 
 
 def _connect(address: Address) -> Any:
-    """To any of its hosts."""
+    """Connect to any of the address's hosts."""
     if not address.others:
         return _connect_to(address)
     unreachable: OperationalError | None = None
@@ -406,11 +411,11 @@ def _connect_to(address: Address) -> Any:
             except pymysql.err.Error as again:
                 raise _translated(again) from None
         raise _translated(problem) from None
-    except OSError as problem:  # a file that is not there, or is none
+    except OSError as problem:  # a TLS file is missing or invalid
         files = {"tls_ca": address.tls_ca, "tls_cert": address.tls_cert, "tls_key": address.tls_key}
         named = ", ".join([f"{name}={file!r}" for name, file in files.items() if file])
         raise InterfaceError(0, f"{named}: {problem.strerror or problem}") from None
-    except ValueError as problem:  # a host name that cannot be one, or characters that have no bytes
+    except ValueError as problem:  # an invalid host name, or text that cannot be encoded
         raise InterfaceError(0, f"host {address.host!r}, or what is to be sent to it: {problem}") from None
 
 
@@ -438,7 +443,9 @@ def _connect_with(address: Address, tls: str) -> Any:
 
 
 def _must_be_inside_tls(connection: Any) -> None:
-    """PyMySQL asks for another way to do what `_TELLING` says, and goes its own for None."""
+    """Refuse the `_TELLING` methods outside TLS. PyMySQL calls this as a plugin handler, and uses its own when it returns
+    None.
+    """
     if not connection._secure:
         raise pymysql.err.OperationalError(
             _PLUGIN_FAILED, "the server asks for the password itself, which is sent inside TLS alone: connect with tls='verify'"
@@ -446,12 +453,14 @@ def _must_be_inside_tls(connection: Any) -> None:
 
 
 def _bytes(text: str | bytes) -> bytes:
-    """UTF-8, as servers hash passwords and read names.  What a command line or a URI had in other bytes goes as it came."""
+    """Encode text as UTF-8, which servers expect for passwords and names. Undecodable bytes from a command line or URI are
+    kept.
+    """
     return text if isinstance(text, bytes) else text.encode("utf-8", "surrogateescape")
 
 
 def _text(message: bytes | None) -> str:
-    """What an OK packet ends in: its length stands before it, which PyMySQL leaves there."""
+    """Return the info text of an OK packet, without the length prefix that PyMySQL leaves in place."""
     if not message:
         return ""
     size = 3 if message[0] == 0xFC else 1  # a length-encoded integer

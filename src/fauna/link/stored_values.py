@@ -1,7 +1,7 @@
-"""Between Python values and stored values, for sessions in this process.
+"""Conversion between Python values and stored values, for embedded sessions.
 
-The conversions are `fauna.catalog.values`; here is what a client adds to them: one type for all texts, a refusal of
-what would be stored other than it looks, and decoding of whole rows.
+The conversions themselves are in `fauna.catalog.values`. This module adds one type for all strings, the refusal of values
+that would be stored with a different meaning, and the decoding of whole rows.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ _FAST: Final[dict[type, Callable[[Any], Bound]]] = {
 
 
 def bind(value: Any) -> Bound:
-    """A Python value as a bound parameter; SqlError for a type that has no form in SQL."""
+    """Convert a Python value to a bound parameter; raise SqlError for a type that SQL cannot represent."""
     fast = _FAST.get(value.__class__)
     if fast is not None:
         return fast(value)
@@ -55,7 +55,7 @@ def bind(value: Any) -> Bound:
 
 
 def refuse_zone(value: datetime) -> None:
-    """A zone cannot be stored, and dropping it would store another moment: refuse it."""
+    """Refuse a datetime with a time zone: the zone cannot be stored, and dropping it would store a different instant."""
     if value.tzinfo is not None:
         raise ProgrammingError(
             0, "a datetime with a time zone cannot be stored as it is: convert it first, "
@@ -64,7 +64,7 @@ def refuse_zone(value: datetime) -> None:
 
 
 def decoder(columns: tuple[ResultColumn, ...]) -> Decode | None:
-    """How rows of these columns become Python's; None when they are that already."""
+    """Return a function that converts rows of these columns to Python values, or None if no conversion is needed."""
     converters = [
         (position, convert)
         for position, column in enumerate(columns)

@@ -1,6 +1,6 @@
-"""UTF-8 that loses nothing: what is no UTF-8 becomes surrogates, and those are bytes again when they are written (PEP 383).
+"""A lossless UTF-8 codec: invalid bytes decode to surrogates and encode back to the same bytes (PEP 383).
 
-As a codec of its own, because PyMySQL names a codec and never says what is to be done about errors.
+It is a separate codec because PyMySQL accepts only a codec name, not an error handler.
 """
 
 from __future__ import annotations

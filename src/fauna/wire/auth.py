@@ -1,14 +1,14 @@
-"""Logging in: the exchanges of `caching_sha2_password` and `mysql_native_password`.
+"""Authentication exchanges of `caching_sha2_password` and `mysql_native_password`.
 
 https://dev.mysql.com/doc/dev/mysql-server/latest/page_caching_sha2_authentication_exchanges.html
 https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_connection_phase_authentication_methods_native_password_authentication.html
 
-An exchange is a generator: it yields what is to be done (`Send` a packet and bring the answer, `Tell` the client
-something, run a slow `Verify` in a worker thread and bring its verdict) and returns whether the client is who it says.
-It has no socket and no thread, so every path is tested without either.
+An exchange is a generator that yields steps (`Send` a packet and await the reply, `Tell` the client something, run a slow
+`Verify` in a worker thread) and returns whether the client is authenticated. It uses no socket and no thread, so every path
+can be tested without them.
 
-A user that does not exist goes through the same exchange against a decoy account, with the same packets and the same
-5,000 hash rounds, so that neither the answer nor its time tells which it was.
+An unknown user goes through the same exchange against a decoy account, with the same packets and the same 5,000 hash rounds,
+so that neither the reply nor its timing reveals whether the user exists.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ _PERFORM_FULL_AUTHENTICATION: Final = b"\x01\x04"
 _AUTH_MORE_DATA: Final = b"\x01"
 
 
-# --- scrambles: what the client proves it knows the password with ------------------------------------------------------
+# --- scrambles: the client's proof that it knows the password ---
 
 
 def _xor(a: bytes, b: bytes) -> bytes:
@@ -51,7 +51,7 @@ def _xor(a: bytes, b: bytes) -> bytes:
 
 
 def native_matches(twice: bytes, response: bytes, nonce: bytes) -> bool:
-    """response = SHA1(password) XOR SHA1(nonce + SHA1(SHA1(password))); `twice` is the doubly hashed one."""
+    """Check that response = SHA1(password) XOR SHA1(nonce + twice), where `twice` is SHA1(SHA1(password))."""
     if len(response) != 20:
         return False
     once = _xor(response, hashlib.sha1(nonce + twice).digest())
@@ -59,7 +59,7 @@ def native_matches(twice: bytes, response: bytes, nonce: bytes) -> bool:
 
 
 def caching_sha2_matches(digest: bytes, response: bytes, nonce: bytes) -> bool:
-    """response = SHA256(password) XOR SHA256(SHA256(SHA256(password)) + nonce); `digest` is the doubly hashed one."""
+    """Check that response = SHA256(password) XOR SHA256(digest + nonce), where `digest` is SHA256(SHA256(password))."""
     if len(response) != 32:
         return False
     once = _xor(response, hashlib.sha256(digest + nonce).digest())
@@ -67,7 +67,7 @@ def caching_sha2_matches(digest: bytes, response: bytes, nonce: bytes) -> bool:
 
 
 def scramble_native(password: str, nonce: bytes) -> bytes:
-    """A client's answer; for tests and for servers that log in to servers."""
+    """Compute a client's response, for tests and for servers that log in to other servers."""
     if not password:
         return b""
     once = hashlib.sha1(password.encode()).digest()
@@ -90,28 +90,28 @@ def _twice(once: bytes) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class Send:
-    """Send this payload; resume with the client's answer."""
+    """An exchange step: send this payload, and resume with the client's reply."""
 
     payload: bytes
 
 
 @dataclass(frozen=True, slots=True)
 class Tell:
-    """Send this payload; resume with None at once."""
+    """An exchange step: send this payload, and resume at once with None."""
 
     payload: bytes
 
 
 @dataclass(frozen=True, slots=True)
 class Verify:
-    """Run this in a worker thread (it takes milliseconds); resume with its verdict."""
+    """An exchange step: run this check in a worker thread (it takes milliseconds), and resume with its result."""
 
     check: Callable[[], bool]
 
 
 @dataclass(frozen=True, slots=True)
 class Wait:
-    """Resume with None so many seconds later."""
+    """An exchange step: resume with None after this delay."""
 
     seconds: float
 
@@ -121,10 +121,12 @@ Exchange = Generator[Send | Tell | Verify | Wait, Any, bool]
 
 @dataclass(slots=True)
 class Attempt:
-    """One login: what the client sent first.  `password_sent` tells error 1045's YES from NO.
+    """A login attempt, starting from the client's first response.
 
-    account  the one that it is about, user and host, once it is known
-    waited_s  before the password was looked at"""
+    password_sent  selects YES or NO in error 1045
+    account        the matched account's user and host, once known
+    waited_s       the delay imposed before the password was checked
+    """
 
     user: str
     host: str
@@ -151,11 +153,11 @@ class _Decoy:
 
 
 class Authenticator:
-    """Checks logins against the account store.
+    """The authenticator, which checks logins against the account store.
 
-    `account` looks an account up; `default_plugin` is what the handshake announces and what unknown users are put
-    through.  Each password that comes in clear and is right is put into `known`: from then on its account's clients get in by
-    a scramble alone, also those that know only mysql_native_password or refuse to send a password without TLS.
+    `account` looks up an account. `default_plugin` is announced in the handshake and used for unknown users. Each correct
+    cleartext password is cached in `known`. After that, the account's clients can log in with a scramble alone, including
+    those that support only mysql_native_password or refuse to send a password without TLS.
     """
 
     def __init__(
@@ -178,8 +180,9 @@ class Authenticator:
         self.delays = delays if delays is not None else LoginDelays()
 
     def exchange(self, attempt: Attempt) -> Exchange:
-        """The exchange for one login.  Raises 1251 for a client too old for the account's plugin.  Who has failed before waits
-        first."""
+        """Run the exchange for one login, after a delay if earlier ones failed. Raise 1251 if the client is too old for the
+        plugin.
+        """
         user, host = attempt.user, attempt.host
         attempt.password_sent = attempt.response not in (b"", b"\0")
         wait_s = attempt.waited_s = self.delays.before(user, host)
@@ -216,7 +219,7 @@ class Authenticator:
         return (yield from self._caching_sha2(attempt, account))
 
     def _native(self, attempt: Attempt, account: Account) -> bool:
-        """Whether it has sent the scramble of one of the account's passwords, as far as that can be told."""
+        """Return whether the response is the scramble of one of the account's passwords, as far as that can be determined."""
         for stored, digests in zip(account.passwords, self._known.each_of(account), strict=True):
             twice = digests.native if digests is not None else b""
             if is_stored_password(MYSQL_NATIVE_PASSWORD, stored):
@@ -226,21 +229,21 @@ class Authenticator:
         return False
 
     def remembers(self, user: str, host: str, password: str) -> bool | None:
-        """Whether this clear password is the account's, in microseconds; None: it has not been seen yet, ask `verify_clear`."""
+        """Check a cleartext password against the cache in microseconds. None means that it is not cached: use `verify_clear`."""
         if not password or len(password.encode()) > PASSWORD_BYTES_MAX:
             return False
         account = self._account(user, host)
         if account is None:
-            return False if len(self._known) else None  # as accounts answer that are there
+            return False if len(self._known) else None  # respond as existing accounts do
         known, given = self._known.each_of(account), Digests.of(password)
         if any(each is not None and hmac.compare_digest(each.sha2, given.sha2) for each in known):
             return True
         return None if None in known else False
 
     def verify_clear(self, user: str, host: str, password: str) -> bool:
-        """Whether a clear password is the account's; never without a password.
+        """Return whether a cleartext password is the account's; an empty one never is.
 
-        Takes milliseconds, so it is for a thread, and as long for a missing account as for a wrong password.
+        This takes milliseconds, so call it in a thread. It takes as long for a missing account as for a wrong password.
         """
         if not password or len(password.encode()) > PASSWORD_BYTES_MAX:
             return False
@@ -248,7 +251,7 @@ class Authenticator:
         stored = account.authentication_string if account is not None else ""
         if account is not None and stored and self._is(account, password):
             return True
-        if not stored.startswith("$"):  # one that is quickly checked, or none at all, must not be told by its time
+        if not stored.startswith("$"):  # timing must not reveal a fast hash or a missing account
             verify_password(self._slow_decoy_string, password)
         return False
 
@@ -266,7 +269,7 @@ class Authenticator:
             yield Tell(_FAST_AUTH_SUCCESS)
             return True
         if self._scramble_decides(account):
-            return False  # at once: a client that will not send its password without TLS is told 1045 too
+            return False  # fail now, so that a client that will not send its password without TLS also gets 1045
         answer: bytes = yield Send(_PERFORM_FULL_AUTHENTICATION)
         if not attempt.secure and answer == _REQUEST_PUBLIC_KEY:
             answer = yield Send(_AUTH_MORE_DATA + self.public_key_pem)
@@ -274,7 +277,7 @@ class Authenticator:
         return ok
 
     def _scramble_decides(self, account: Account) -> bool:
-        """Whether a scramble that is not right means a wrong password.  A missing account answers as those do that are there."""
+        """Return whether a mismatched scramble proves a wrong password. A missing account behaves like the existing ones."""
         return None not in self._known.each_of(account) or isinstance(account, _Decoy) and len(self._known) > 0
 
     def _verify(self, account: Account, answer: bytes, attempt: Attempt) -> bool:
@@ -282,7 +285,9 @@ class Authenticator:
         return password is not None and self._is(account, password)
 
     def _plain_password(self, answer: bytes, attempt: Attempt) -> str | None:
-        """The NUL-terminated password: as it is over TLS, else encrypted with our public key and the nonce."""
+        """Return the NUL-terminated password, sent in clear over TLS and otherwise encrypted with our public key and the
+        nonce.
+        """
         if not attempt.secure:
             try:
                 answer = self._rsa_key.decrypt(answer, padding.OAEP(padding.MGF1(hashes.SHA1()), hashes.SHA1(), None))
@@ -300,5 +305,5 @@ class Authenticator:
 
 
 def auth_switch_request(plugin: str, nonce: bytes) -> bytes:
-    """AuthSwitchRequest: start again with this plugin and nonce."""
+    """Build an AuthSwitchRequest, which restarts authentication with this plugin and nonce."""
     return b"\xfe" + plugin.encode() + b"\0" + nonce + b"\0"

@@ -1,6 +1,6 @@
-"""What the wire needs from the layers above it, and nothing more.
+"""The interfaces that the protocol layer needs from the layers above it.
 
-`fauna.server.standalone` hands a `Backend` to the server; the tests hand it one that answers from memory.
+`fauna.server.standalone` gives the server a `Backend`; the tests use an in-memory one.
 """
 
 from __future__ import annotations
@@ -36,12 +36,12 @@ class Account(Protocol):
     def authentication_string(self) -> str: ...
     @property
     def passwords(self) -> tuple[str, ...]:
-        """Of all that let in: `authentication_string` first."""
+        """Return the stored forms of all valid passwords, `authentication_string` first."""
         ...
 
 
 class Prepared(Protocol):
-    """A prepared statement.  `columns` is None when it answers no result set."""
+    """A prepared statement. `columns` is None if it returns no result set."""
 
     @property
     def statement_id(self) -> int: ...
@@ -52,17 +52,17 @@ class Prepared(Protocol):
 
 
 class FastPathWrite(Protocol):
-    """What changes a row with the arguments in a packet.  updates: it is an UPDATE: the client is told how many rows matched."""
+    """A fast path that changes a row with the arguments in a packet. `updates` marks an UPDATE, which reports matched rows."""
 
     @property
     def updates(self) -> bool: ...
 
 
 class Session(Protocol):
-    """One client's session.  Synchronous, used by one thread at a time, `interrupt` excepted.
+    """A client's session. It is synchronous and used by one thread at a time, except for `interrupt`.
 
-    Any call but `interrupt` and `close` may raise an SqlError.  `execute` and `execute_prepared` may raise MustWait,
-    and MustMove when `inline` is true.
+    Any call but `interrupt` and `close` may raise an SqlError. `execute` and `execute_prepared` may raise MustWait, and
+    MustMove when `inline` is true.
     """
 
     @property
@@ -73,15 +73,15 @@ class Session(Protocol):
     def status(self) -> int: ...
     @property
     def status_counters(self) -> dict[str, int]:
-        """What it has done, by the names of SHOW STATUS; zero where nothing is."""
+        """Return the session's counters by their SHOW STATUS names; missing ones are zero."""
         ...
 
     def timed(self) -> None:
-        """A command that was not answered at once is over."""
+        """Record the end of a command that did not complete immediately."""
         ...
 
     def answer_in(self, forms: PacketForms) -> None:
-        """Queries may be answered in packets (`Result.packets`) from now on."""
+        """Allow later queries to return encoded packets (`Result.packets`)."""
         ...
 
     def read(self, data: bytes, start: int, charset: Charset) -> str: ...
@@ -91,37 +91,38 @@ class Session(Protocol):
     def execute_prepared(self, statement_id: int, params: Sequence[Param], *, inline: bool) -> Result | LocalInfile: ...
     def execute_bulk(self, statement_id: int, rows: Sequence[BulkRow], *, inline: bool) -> Result: ...
     def fastpath_select(self, statement_id: int, query: PacketQuery, arguments_of: Callable[[bytes], Sequence[Stored]]) -> object:
-        """What `answer` takes, for a statement that has just run; None: it cannot be answered so."""
+        """Return the fast path that `answer` takes for a statement that has just run, or None if it has none."""
         ...
 
     def answer(self, read: Any, packet: bytes) -> Packets | None:
-        """Run a query with the arguments in a COM_STMT_EXECUTE.  None: nothing was done, `execute_prepared` is to be called."""
+        """Run a query with the arguments in a COM_STMT_EXECUTE. None means that nothing was done: call `execute_prepared`."""
         ...
 
     def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[object, str] | None:
-        """The same as `fastpath_select` for a text that was answered with these columns, and the `text_template` of those like
-        it."""
+        """Return the fast path, as `fastpath_select` does, for a text that returned these columns, and its `text_template`."""
         ...
 
     def offload_socket(self, reads: Sequence[tuple[Any, OffloadedRead]], socket: OffloadedSocket) -> ReadOffload | None:
-        """Have a reader thread answer these on the client's socket, each with what `answer` takes.  None: it stays here."""
+        """Offload the socket to a worker thread that serves these reads, each with its fast path. Return None if that is
+        refused.
+        """
         ...
 
     def count_offloaded(self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]) -> None:
-        """That thread has answered so many more, the last one with so many rows."""
+        """Count the SELECTs that the worker thread has served; `rows` is the row count of the last one."""
         ...
 
     def fastpath_write(self, statement_id: int, types: bytes, codes: bytes) -> FastPathWrite | None:
-        """What `write` takes, for a statement that has just run; None: it cannot be run so."""
+        """Return the fast path that `write` takes for a statement that has just run, or None if it has none."""
         ...
 
     def write(self, kept: Any, packet: bytes) -> Counts | None:
-        """Change a row with the arguments in a COM_STMT_EXECUTE.  None: it is not done, `execute_prepared` is to be called."""
+        """Change a row with the arguments in a COM_STMT_EXECUTE. None means that it was not done: call `execute_prepared`."""
         ...
 
     def close_prepared(self, statement_id: int) -> None: ...
     def must_be_free(self) -> None:
-        """Before a command that is no statement: the error for who may do nothing now."""
+        """Raise an error if the session may do nothing now. Call this before a command that is not a statement."""
         ...
 
     def use(self, database: str) -> None: ...
@@ -133,7 +134,7 @@ class Session(Protocol):
     def variable(self, name: str) -> object: ...
     @property
     def results_collation(self) -> str:
-        """In which texts are announced; "": in the default one of character_set_results."""
+        """Return the collation announced for text columns; "" means the default of character_set_results."""
         ...
 
     def state_changes(self) -> StateChanges | None: ...
@@ -142,8 +143,10 @@ class Session(Protocol):
 
 
 class Backend(Protocol):
-    """The server behind the wire.  `account` is called on the event loop and must not block; what `look_up` gives is awaited
-    before it."""
+    """The server behind the protocol layer.
+
+    `account` is called on the event loop and must not block. The lookup that `look_up` returns is awaited before it.
+    """
 
     @property
     def server_version(self) -> str: ...
@@ -151,12 +154,12 @@ class Backend(Protocol):
     def account(self, user: str, host: str) -> Account | None: ...
     def open_session(self, client: ClientInfo) -> Session: ...
     def refused(self, user: str, host: str, problem: SqlError) -> None:
-        """Somebody could not log in, and is told this."""
+        """Record a failed login and the error sent to the client."""
         ...
 
 
 def number(session: Session, name: str, default: int) -> int:
-    """A session variable that is a number."""
+    """Return a numeric session variable, or `default` if it cannot be read."""
     try:
         return int(str(session.variable(name)))
     except (SqlError, ValueError):

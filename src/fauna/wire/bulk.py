@@ -15,14 +15,14 @@ from fauna.sqltypes import MustMove
 from fauna.wire.backend import Param
 from fauna.wire.row_codec import ParamDecoder
 
-INLINE_BYTES_MAX: Final = 4096  # what is read on the event loop
+INLINE_BYTES_MAX: Final = 4096  # largest packet that is parsed on the event loop
 HEAD_BYTES: Final = 7
 _NULL: Final = 1
 _ABSENT: Final = {each.value: each for each in Absent}
 
 
 def rows_of(data: bytes, position: int, decoder: ParamDecoder) -> list[BulkRow]:
-    """The sets from `data[position:]`.  Error 1210 for what is none."""
+    """Parse the argument sets in `data[position:]`; raise error 1210 if they are invalid."""
     rows: list[BulkRow] = []
     end = len(data)
     readers, declared = decoder.readers, decoder.declared
@@ -50,12 +50,12 @@ def _refused() -> SqlError:
 
 
 class BulkExecution:
-    """One command: called with `inline`, again after a wait; the packet is read once."""
+    """A bulk command, called with `inline` and again after a wait. The packet is parsed only once."""
 
     __slots__ = ("_data", "_decoder", "_execute", "_position", "_rows")
 
     def __init__(self, execute: Callable[..., Result], data: bytes, position: int, decoder: ParamDecoder) -> None:
-        """execute: `Session.execute_bulk` of the statement."""
+        """Create the command. `execute` is `Session.execute_bulk` for the statement."""
         self._execute = execute
         self._data = data
         self._position = position

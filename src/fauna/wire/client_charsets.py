@@ -1,4 +1,4 @@
-"""In which character sets a client speaks and wants its results."""
+"""The character sets of a client's statements and results."""
 
 from __future__ import annotations
 
@@ -13,20 +13,20 @@ NEVER_SET: Final = frozenset("bBcCdDiIlLrRuUwWxX")
 
 
 def may_set(text: str) -> bool:
-    """Whether a statement may change a character set variable."""
+    """Return whether a statement may change a character set variable."""
     return text[:1] not in NEVER_SET
 
 
 class ClientCharsets:
-    """The session's character set variables, as the wire uses them; `read` them again when a statement may have set one.
+    """A cache of the session's character set variables. Call `read` after a statement that may have changed one.
 
-    client           of what the client sends; the same object for as long as it is the same set
-    results          of what it gets; None: each string in its own
-    text, binary     how rows are written in the text and in the binary protocol
+    client           the character set of the client's input; the object stays the same until the set changes
+    results          the character set of results; None sends each string in its own
+    text, binary     the result formats of the text and binary protocols
     """
 
     def __init__(self, session: Session, extended: bool) -> None:
-        """extended: the client reads MariaDB's extended metadata."""
+        """Read the session's variables. `extended` means that the client supports MariaDB's extended metadata."""
         self._session = session
         self.extended = extended
         self.client = UTF8MB4
@@ -49,7 +49,7 @@ class ClientCharsets:
         self.binary = formats(True, results, self.extended)
 
     def decoded(self, data: bytes) -> str:
-        """Statement text.  Bytes that are no characters become lone surrogates: drivers put raw bytes in _binary'…'."""
+        """Decode statement text. Invalid bytes become surrogates, because drivers put raw bytes in _binary'…'."""
         if self.client_utf8:
             try:
                 return data.decode()

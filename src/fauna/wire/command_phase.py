@@ -1,9 +1,9 @@
-"""The command phase: from a command's number to what carries it out, and the ends of a session.
+"""The command phase: command dispatch, and resetting and ending a session.
 
 https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_command_phase.html
 
-The usual command never leaves one call chain: its function calls the session, `Execution.tell` writes the result.  What makes
-a command wait, and brings it back, is the driver's (`serving.driver`).
+A typical command stays in one call chain: its handler calls the session, and `Execution.tell` writes the result. Suspending
+and resuming a command is the driver's job (`serving.driver`).
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from fauna.wire.simple_commands import SimpleCommands
 from fauna.wire.text_statements import TextStatements
 
 log = logging.getLogger("fauna")
-# What may come in pieces, which a worker thread puts together first.
+# Commands whose payload may arrive in pieces, which a worker thread joins first.
 _STATEMENTS: Final = frozenset({protocol.COM_QUERY, protocol.COM_STMT_PREPARE, protocol.COM_STMT_EXECUTE})
 
 
@@ -69,7 +69,7 @@ class CommandPhase(Phase):
         self._used: dict[int, Callable[[bytes], None]] = {}
 
     def _function(self, command: int) -> Callable[[bytes], None]:
-        """What carries out the command of that number.  Kept from its first use on: a client uses few of them."""
+        """Return the handler of a command. Handlers are cached on first use, since a client uses few of them."""
         texts, prepared, simple = self._texts, self._prepared, self._simple
         functions: dict[int, Callable[[bytes], None]] = {
             protocol.COM_QUERY: texts.com_query,
@@ -99,7 +99,7 @@ class CommandPhase(Phase):
     # --- a command comes in ----------------------------------------------------------------------------------------
 
     def straight(self, payload: bytes) -> None:
-        """A command that was one packet, from an idle client: the hot path."""
+        """Run a single-packet command from an idle client: the hot path."""
         self.reply.sequence = 1
         try:
             (self._used.get(payload[0]) or self._function(payload[0]))(payload)
@@ -107,7 +107,7 @@ class CommandPhase(Phase):
             self.reply.fail(problem)
 
     def payload(self, payload: bytes) -> None:
-        """A command that came in any other way."""
+        """Run a command that did not take the hot path."""
         incoming = self._incoming
         incoming.commands += 1
         self.reply.sequence = incoming.reader.sequence
@@ -121,7 +121,7 @@ class CommandPhase(Phase):
             incoming.reader.start_command()
 
     def takes_long(self, pieces: list[bytes]) -> bool:
-        """A payload that came in pieces: whether it is a statement, which a worker thread puts together first."""
+        """Return whether a payload that arrived in pieces is a statement, which a worker thread joins first."""
         incoming = self._incoming
         if not incoming.idle or pieces[0][0] not in _STATEMENTS:
             return False
@@ -130,7 +130,7 @@ class CommandPhase(Phase):
         self.reply.work(partial(_joined, pieces), self._function(pieces[0][0]))
         return True
 
-    # --- as just connected, or as somebody else ----------------------------------------------------------------------
+    # --- resetting the connection and changing the user ---
 
     def _com_reset_connection(self, payload: bytes) -> None:
         self.session.must_be_free()
@@ -147,7 +147,7 @@ class CommandPhase(Phase):
         self.reply.ok()
 
     def _com_change_user(self, payload: bytes) -> None:
-        """The old session ends before the new user is known: a failed change leaves nothing behind."""
+        """Handle COM_CHANGE_USER. The old session ends first, so that a failed change leaves nothing behind."""
         connection = self._connection
         connection.start_login(self.reply.sequence)
         self._end_session()
@@ -156,10 +156,10 @@ class CommandPhase(Phase):
     # --- ends and limits -------------------------------------------------------------------------------------------
 
     def vanished(self) -> None:
-        """The client is gone, wherever its command was: stop it, roll back, free everything."""
+        """Handle a disconnect at any stage of a command: stop it, roll back and free everything."""
         self._infile.break_off()
         if self.reply.working:
-            self.session.interrupt()  # the session is closed when the thread gives it back
+            self.session.interrupt()  # the session is closed when the worker thread returns
         else:
             self._end_session()
 
@@ -171,10 +171,10 @@ class CommandPhase(Phase):
         self._prepared.forget()
         if self.session.status & SERVER_STATUS_IN_TRANS:
             try:
-                self.reply.workers.submit(self._close)  # rolling much back takes long
+                self.reply.workers.submit(self._close)  # a large rollback takes long
                 return
             except SqlError:
-                pass  # the threads are gone: the server shuts down
+                pass  # the worker threads are gone: the server is shutting down
         self._close()
 
     def _close(self) -> None:
@@ -189,5 +189,5 @@ class CommandPhase(Phase):
 
 def _joined(pieces: list[bytes]) -> bytes:
     payload = b"".join(pieces)
-    pieces.clear()  # whoever still has the list does not keep them
+    pieces.clear()  # free the pieces even if the list is still referenced
     return payload

@@ -1,4 +1,4 @@
-"""The reply to the command under way: the ids of its packets, what it waits for, how it ends."""
+"""The reply to the current command: its sequence ids, its waits and its end."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ _MALFORMED: Final = error("MALFORMED_COMMUNICATION_PACKET", "").errno
 
 
 class CommandReply(LoopDriver):
-    """One for each client, command after command.
+    """The reply state of one client, reused for each command.
 
-    sequence       the id of the next packet
-    following      what this command runs after the result that is being written, last first: the other statements of its text,
-                   the rest of a procedure
-    stream         the rows that are being written, if they are not all in memory
+    sequence       the sequence id of the next packet
+    following      the work left after the current result, in reverse order: further statements of the text, the rest of a
+                   procedure
+    stream         the rows being written, if they are not all in memory
     deprecate_eof  an OK packet ends the rows
-    tracks         the client is told what changes in its session
+    tracks         the client receives session state changes
     """
 
     def __init__(
@@ -41,7 +41,7 @@ class CommandReply(LoopDriver):
         capabilities: int,
         end_session: Callable[[], None],
     ) -> None:
-        """end_session: called when the client has gone and no thread has the session."""
+        """Create the state. `end_session` is called once the client has disconnected and no thread uses the session."""
         super().__init__(connection.server.workers)
         self.connection = connection
         self.incoming = connection.incoming
@@ -56,35 +56,35 @@ class CommandReply(LoopDriver):
         self._end_session = end_session
 
     def first_row(self, sequence: int, columns: int) -> int:
-        """The id of the first row's packet, in a result of so many columns that begins with the id `sequence`."""
+        """Return the sequence id of the first row, in a result with this many columns that starts at `sequence`."""
         return sequence + 1 + columns + (0 if self.deprecate_eof else 1)
 
     # --- short replies -----------------------------------------------------------------------------------------------
 
     def ok(self, _: object = None) -> None:
-        """An OK packet is all."""
+        """Reply with just an OK packet."""
         self.connection.write(replies.ok(self.sequence, 0, 0, self.session.status, 0, "", self.session_state()))
         self.end()
 
     def eof(self) -> None:
-        """An EOF packet is all."""
+        """Reply with just an EOF packet."""
         self.connection.write(replies.eof(self.sequence, self.session.status, 0, self.deprecate_eof))
 
     def session_state(self) -> bytes:
-        """What the next OK packet tells about the session."""
+        """Return the session state information for the next OK packet."""
         changes = self.session.state_changes() if self.tracks else None
         return b"" if changes is None else session_state_info(changes, self._charsets.of_messages())
 
     # --- the end -----------------------------------------------------------------------------------------------------
 
     def end_result(self, sequence: int) -> None:
-        """One result is written: run what follows it, or end the command."""
+        """Continue after a result is written: run what follows it, or end the command."""
         if not self.following:
             if not self.incoming.idle:
                 self.end()
             return
         self.sequence = sequence & 0xFF
-        # Not from here: a thousand statements in one packet would be a thousand calls deep.
+        # Continue from the loop instead of recursing, because one packet may hold thousands of statements.
         self.begin_wait()
         self.workers.loop.call_soon(self.resume, self.following.pop())
 
@@ -95,12 +95,12 @@ class CommandReply(LoopDriver):
         incoming = self.incoming
         if not incoming.idle:
             incoming.idle = True
-            self.session.timed()  # what is answered at once was no slow query
+            self.session.timed()  # only a command that waited can be a slow query
             incoming.reader.start_command()
             self.connection.command_done()
 
     def fail(self, problem: Exception) -> None:
-        """Answer with an error.  Only what is raised on purpose is told; the rest is logged and becomes 1105."""
+        """Reply with an error. Anything but an SqlError is logged and reported as 1105."""
         connection = self.connection
         if connection.lost or connection.closing:
             return
@@ -114,7 +114,7 @@ class CommandReply(LoopDriver):
         self.end()
 
     def close_stream(self) -> None:
-        """Give up the rows that are not written."""
+        """Discard the rows that have not been written."""
         if self.stream is not None:
             self.stream.close()
             self.stream = None
@@ -128,7 +128,7 @@ class CommandReply(LoopDriver):
         incoming.straight = False
 
     def resume(self, then: Callable[..., None], *args: Any) -> None:
-        """Go on with a command, from a callback of the loop."""
+        """Resume a command from a callback of the loop."""
         if self.connection.lost:
             return
         try:
@@ -140,7 +140,7 @@ class CommandReply(LoopDriver):
                 self.connection.broken(worse)
 
     def when_writable(self, then: Callable[..., None], *args: Any) -> None:
-        """Go on when the client has read enough of what is written; other clients get their turn first."""
+        """Resume once the client has read enough of the output; other clients get their turn first."""
         self.begin_wait()
         connection = self.connection
         if connection.write_paused:

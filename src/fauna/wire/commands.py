@@ -1,9 +1,9 @@
-"""The commands' own packets: one dataclass for each COM_* that carries more than a number or a text.  Pure.
+"""Pure parsers of command packets: one dataclass for each COM_* that carries more than a number or a text.
 
 https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_command_phase.html
 
-COM_QUERY, COM_INIT_DB and COM_STMT_PREPARE are a byte and a text; COM_PING, COM_QUIT, COM_STATISTICS and
-COM_RESET_CONNECTION are one byte: whoever carries them out reads those in place.
+COM_QUERY, COM_INIT_DB and COM_STMT_PREPARE are a byte and a text; COM_PING, COM_QUIT, COM_STATISTICS and COM_RESET_CONNECTION
+are one byte. Their handlers read them in place.
 """
 
 from __future__ import annotations
@@ -18,7 +18,10 @@ from fauna.wire.framing import malformed
 
 @dataclass(frozen=True, slots=True)
 class ComFieldList:
-    """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_field_list.html"""
+    """A COM_FIELD_LIST packet.
+
+    https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_field_list.html
+    """
 
     table: bytes
     wildcard: bytes
@@ -31,7 +34,10 @@ class ComFieldList:
 
 @dataclass(frozen=True, slots=True)
 class ComProcessKill:
-    """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_process_kill.html"""
+    """A COM_PROCESS_KILL packet.
+
+    https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_process_kill.html
+    """
 
     connection_id: int
 
@@ -42,7 +48,10 @@ class ComProcessKill:
 
 @dataclass(frozen=True, slots=True)
 class ComSetOption:
-    """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_set_option.html"""
+    """A COM_SET_OPTION packet.
+
+    https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_set_option.html
+    """
 
     option: int
 
@@ -53,7 +62,10 @@ class ComSetOption:
 
 @dataclass(frozen=True, slots=True)
 class ComStmtSendLongData:
-    """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_send_long_data.html"""
+    """A COM_STMT_SEND_LONG_DATA packet.
+
+    https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_send_long_data.html
+    """
 
     statement_id: int
     param_id: int
@@ -67,7 +79,10 @@ class ComStmtSendLongData:
 
 @dataclass(frozen=True, slots=True)
 class ComStmtFetch:
-    """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_fetch.html"""
+    """A COM_STMT_FETCH packet.
+
+    https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_fetch.html
+    """
 
     statement_id: int
     row_count: int
@@ -79,9 +94,9 @@ class ComStmtFetch:
 
 @dataclass(frozen=True, slots=True)
 class ComStmtClose:
-    """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_close.html
+    """A COM_STMT_CLOSE packet, or a COM_STMT_RESET packet, which has the same layout.
 
-    COM_STMT_RESET has the same form.
+    https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_close.html
     """
 
     statement_id: int
@@ -95,21 +110,21 @@ _ONE_INT: Final = Struct("<I")
 _ONE_SHORT: Final = Struct("<H")
 _TWO_INTS: Final = Struct("<II")
 _INT_SHORT: Final = Struct("<IH")
-# COM_STMT_EXECUTE: statement id, cursor flags, iteration count.  The parameters that follow are read by
-# `values.ParamDecoder`, because their form depends on the statement.
+# COM_STMT_EXECUTE: statement id, cursor flags, iteration count. The parameters that follow are read by
+# `row_codec.ParamDecoder`, because their layout depends on the statement.
 # https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_execute.html
 EXECUTE_HEAD_BYTES: Final = 10
 
 
 def execute_head(payload: bytes) -> tuple[int, int]:
-    """COM_STMT_EXECUTE's statement id and cursor flags."""
+    """Return the statement id and cursor flags of a COM_STMT_EXECUTE."""
     if len(payload) < EXECUTE_HEAD_BYTES:
         raise malformed("COM_STMT_EXECUTE is too short")
     return payload[1] | payload[2] << 8 | payload[3] << 16 | payload[4] << 24, payload[5]
 
 
 def bulk_head(payload: bytes) -> tuple[int, int]:
-    """COM_STMT_BULK_EXECUTE's statement id and flags; types and values follow, see `bulk`."""
+    """Return the statement id and flags of a COM_STMT_BULK_EXECUTE; `bulk` reads the types and values that follow."""
     statement_id, flags = _unpack(_INT_SHORT, payload)
     return statement_id, flags
 

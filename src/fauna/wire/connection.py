@@ -1,8 +1,8 @@
-"""One client's socket, from its greeting to its end.
+"""A client connection, from the greeting to the close.
 
-A connection is in one of three phases, each a function in `incoming.on_payload`: logging in (`login`), commands
-(`command_phase`), or the file of a LOAD DATA LOCAL (`infile`).  No task is made for a packet: what a client sends is handled
-inside `data_received`, and what must wait comes back by a callback.
+A connection is in one of three phases, each a function in `incoming.on_payload`: login (`login`), commands (`command_phase`),
+or the file transfer of a LOAD DATA LOCAL (`infile`). No task is created per packet: input is handled inside `data_received`,
+and work that must wait resumes from a callback.
 """
 
 from __future__ import annotations
@@ -35,14 +35,14 @@ WRITE_BUFFER_HIGH: Final = 512 * 1024
 
 
 def host_of(transport: asyncio.BaseTransport) -> str:
-    """Where the client is: 'localhost' for a loopback address, else the numeric address."""
+    """Return the client's host: 'localhost' for a loopback address, otherwise the numeric address."""
     peer = transport.get_extra_info("peername")
     host = str(peer[0]) if isinstance(peer, tuple) and peer else "localhost"
     return "localhost" if host in ("127.0.0.1", "::1", "::ffff:127.0.0.1") else host
 
 
 class Server(Protocol):
-    """What a connection, its login and its commands need of the server (`server.WireServer`)."""
+    """The interface that a connection, its login and its commands need from the server (`server.WireServer`)."""
 
     settings: Settings
     backend: Backend
@@ -71,7 +71,7 @@ class Connection(asyncio.Protocol):
 
     write         sends bytes
     write_paused  the client reads too slowly; `on_writable` is called when it has caught up
-    since         when the state began that a time-out is for: logging in, being idle, not reading, closing
+    since         the start time of the state that a timeout applies to: logging in, idle, not reading or closing
     """
 
     def __init__(self, server: Server, connection_id: int) -> None:
@@ -147,7 +147,7 @@ class Connection(asyncio.Protocol):
             self.phase.vanished()
 
     def pause_writing(self) -> None:
-        """The client reads too slowly: no further command of its is run, so that its replies cannot pile up."""
+        """Stop running this slow client's commands, so that its replies cannot pile up."""
         self.write_paused = True
         self.incoming.stopped = True
         self.incoming.straight = False
@@ -166,7 +166,7 @@ class Connection(asyncio.Protocol):
     # --- phases ----------------------------------------------------------------------------------------------------
 
     def start_tls(self) -> None:
-        """The client's next bytes are TLS; those it has sent already are in the reader."""
+        """Switch to TLS. Any TLS bytes that the client has already sent are in the packet reader."""
         early = self.incoming.reader.take_rest()
         self.layers.start_tls(self.server.keys.tls.context)
         self.write, self._unwrap = self.layers.write, self.layers.unwrap
@@ -178,7 +178,7 @@ class Connection(asyncio.Protocol):
             self.data_received(early)
 
     def start_compression(self) -> None:
-        """The same for compression; once is enough."""
+        """Switch to compression, unless it is already on."""
         if self.layers.compressed:
             return
         self.layers.start_compression()
@@ -190,28 +190,28 @@ class Connection(asyncio.Protocol):
             reader.feed(self.layers.uncompressed(early))
 
     def start_commands(self, phase: Phase, payload_bytes_max: int) -> None:
-        """The client is logged in."""
+        """Enter the command phase after a successful login."""
         self.phase = phase
         self.incoming.start_commands(phase, payload_bytes_max)
 
     def start_login(self, sequence: int) -> None:
-        """COM_CHANGE_USER: the user is to be known anew; `sequence` is the reply's."""
+        """Return to the login phase for COM_CHANGE_USER; `sequence` is the reply's sequence id."""
         self.phase = None
         self.incoming.start_login(sequence)
         self.since = self.server.loop.time()
 
     def command_done(self) -> None:
-        """The reply to a command that had to wait is written: go on with what has come in meanwhile."""
+        """Continue with buffered input after the reply to a suspended command has been written."""
         self.incoming.busy = False
         if self.close_when_done:
             self.close()
         else:
             self.incoming.pump()
 
-    # --- ends ------------------------------------------------------------------------------------------------------
+    # --- closing ---
 
     def send(self, payload: bytes) -> None:
-        """One packet in answer to the last payload, for the phases outside commands."""
+        """Send one packet in reply to the last payload, outside the command phase."""
         self.write(frame(payload, self.incoming.reader.sequence))
 
     def fail(self, problem: SqlError) -> None:
@@ -221,17 +221,17 @@ class Connection(asyncio.Protocol):
             charset = self.phase.error_charset() if self.phase is not None else UTF8MB4
             try:
                 self.write(replies.err(self.incoming.reader.sequence, problem, charset))
-            except ssl.SSLError:  # TLS is not established or already over: there is no way to tell
+            except ssl.SSLError:  # TLS is not established or has ended, so the error cannot be sent
                 self.abort()
         self.close()
 
     def broken(self, problem: Exception) -> None:
-        """A fault of ours: logged here, told without details, and the connection ends."""
+        """Handle an internal error: log it, report it without details, and close the connection."""
         log.error("connection %d failed", self.connection_id, exc_info=problem)
         try:
             self.fail(error("UNKNOWN_ERROR", "Internal error; see the server's log"))
         except Exception:  # noqa: BLE001 (logged; the client is told 1105)
-            log.exception("connection %d could not be closed in order", self.connection_id)
+            log.exception("connection %d could not be closed cleanly", self.connection_id)
             self.abort()
 
     def close(self) -> None:
@@ -251,19 +251,19 @@ class Connection(asyncio.Protocol):
         self.transport.abort()
 
     def _release(self) -> None:
-        """No thread has the socket any more: it can be closed."""
+        """Take the socket back from all threads, so that it can be closed."""
         self.offloader.end()
         self._socket_writer.release()
 
     def finish_and_close(self) -> None:
         """End the connection after the running command, or at once when there is none."""
-        self.offloader.end()  # a relay thread may have one under way
+        self.offloader.end()  # a relay thread may be running a command
         self.close_when_done = True
         if (not self.incoming.busy or self.phase is None) and not self.closing:
             self.close()
 
     def kill(self) -> None:
-        """KILL CONNECTION: stop what runs and end."""
+        """Handle KILL CONNECTION: interrupt any running command and close."""
         self.offloader.end()
         if self.incoming.busy and self.phase is not None:
             self.phase.session.interrupt()

@@ -1,4 +1,4 @@
-"""Cursors: a prepared statement's rows, which the client takes by COM_STMT_FETCH."""
+"""Server-side cursors: a prepared statement's rows, which the client reads with COM_STMT_FETCH."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class Cursors:
         self._charsets = charsets
 
     def open(self, statement: PreparedStatement, result: Result, columns: tuple[ResultColumn, ...]) -> None:
-        """Read the rows aside; the client gets the definitions now."""
+        """Buffer the rows in a cursor, and send only the column definitions now."""
         cursor = Cursor()
         fill = partial(cursor.fill, result, self._charsets.binary.of(columns))
         self._reply.work(fill, partial(self._opened, statement, cursor, result, columns))
@@ -37,7 +37,7 @@ class Cursors:
         reply.end()
 
     def fetch(self, statement: PreparedStatement, cursor: Cursor, row_count: int) -> None:
-        """The next rows; after the last one the cursor is closed."""
+        """Send the next rows, and close the cursor after the last one."""
         self._deliver(statement, CursorFetch(cursor, row_count, self._reply.sequence))
 
     def _deliver(self, statement: PreparedStatement, fetch: CursorFetch) -> None:

@@ -1,4 +1,4 @@
-"""Running the statements of a command, whichever protocol they came in by, and telling what they come to."""
+"""Statement execution and result delivery, shared by the text and binary protocols."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ from fauna.wire.rows import RowStream
 
 
 class Execution:
-    """What runs a statement says first:
+    """The executor of a client's statements. Callers set these fields before running a statement:
 
-    formats     in which protocol its rows are written
-    cursor_for  the prepared statement whose rows are kept for COM_STMT_FETCH
-    may_set     it may change a character set
+    formats     the result formats of the protocol in use
+    cursor_for  the prepared statement whose rows are buffered for COM_STMT_FETCH
+    may_set     the statement may change a character set
     """
 
     def __init__(self, reply: CommandReply, charsets: ClientCharsets, cursors: Cursors, local_files: bool) -> None:
-        """local_files: the client sends its files for LOAD DATA LOCAL."""
+        """Create the executor. `local_files` means that the client supports LOAD DATA LOCAL."""
         self.formats = charsets.text
         self.cursor_for: PreparedStatement | None = None
         self.may_set = False
@@ -39,7 +39,7 @@ class Execution:
         self.infile = InfileTransfer(reply, self.tell, local_files)
 
     def packet_form(self, columns: tuple[ResultColumn, ...]) -> PacketForm | None:
-        """How the rows of the statement that runs are written, if they are to be told at once."""
+        """Return the packet encoding for the running statement's rows, or None if they are not sent immediately."""
         if self.cursor_for is not None:
             return None
         format = self.formats.of(columns).native()
@@ -48,22 +48,22 @@ class Execution:
         return PacketForm(format, self._reply.first_row(self._reply.sequence, len(columns)))
 
     def run(self, execute: Callable[..., Result | LocalInfile]) -> None:
-        """Run `execute(inline=…)` wherever it can run, and tell its result."""
+        """Run `execute(inline=…)` inline or in a worker thread, and send its result."""
         self._reply.run(partial(self._executed, execute), self.tell)
 
     def move(self, execute: Callable[..., Result | LocalInfile]) -> None:
-        """The same in a worker thread."""
+        """Run `execute` in a worker thread, and send its result."""
         self._reply.work(partial(self._executed, execute, inline=False), self.tell)
 
     def _executed(self, execute: Callable[..., Result | LocalInfile], *, inline: bool) -> Result | LocalInfile | RowStream:
-        """In a worker thread with the first batch of the rows: they need not go there again for it."""
+        """Execute the statement. In a worker thread, also fetch the first batch of rows to save a second hand-off."""
         result = execute(inline=inline)
         if inline or type(result) is not Result or result.columns is None or result.durable is not None or self.cursor_for:
             return result
         return self._rows.begun(result, result.columns, self.formats)
 
     def tell(self, result: Result | LocalInfile | RowStream) -> None:
-        """Success is told only when the commit is on disk."""
+        """Send a result. Success is reported only once the commit is durable."""
         if type(result) is not Result:
             if isinstance(result, LocalInfile):
                 self.infile.start(result)

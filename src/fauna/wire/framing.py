@@ -21,12 +21,12 @@ pack_header: Final = Struct("<I").pack  # length | sequence << 24
 _pack_pair: Final = Struct("<II").pack
 LENGTHS: Final = tuple(bytes((n,)) for n in range(251))
 NULL: Final = b"\xfb"
-_COMPRESS_BYTES_MIN: Final = 50  # MIN_COMPRESS_LENGTH: smaller ones travel as they are.
+_COMPRESS_BYTES_MIN: Final = 50  # MIN_COMPRESS_LENGTH: smaller payloads are sent uncompressed.
 _COMPRESS_LEVEL: Final = 1  # This runs on the event loop: a quarter of the default level's time.
 
 
 def malformed(what: str) -> SqlError:
-    """The client sent something that is no packet of the protocol; the connection ends after it."""
+    """Return the error for a malformed packet, after which the connection is closed."""
     return error("MALFORMED_COMMUNICATION_PACKET", what)
 
 
@@ -44,7 +44,7 @@ def lenenc_int(value: int) -> bytes:
 
 
 def lenenc(data: bytes) -> bytes:
-    """A length-encoded string."""
+    """Encode a length-encoded string."""
     size = len(data)
     if size < 251:
         return LENGTHS[size] + data
@@ -52,7 +52,7 @@ def lenenc(data: bytes) -> bytes:
 
 
 class Reader:
-    """Reads fields off one payload; whatever is missing is a malformed packet, never an IndexError."""
+    """A field reader over one payload. A missing field raises a malformed-packet error, never an IndexError."""
 
     __slots__ = ("data", "position")
 
@@ -87,7 +87,7 @@ class Reader:
         return self.take(self.lenenc_int())
 
     def until_nul(self) -> bytes:
-        """A NUL-terminated string; one that the packet's end terminates is accepted, as MySQL does."""
+        """Read a NUL-terminated string. As in MySQL, the end of the packet also terminates it."""
         end = self.data.find(b"\0", self.position)
         if end < 0:
             return self.rest()
@@ -103,7 +103,7 @@ class Reader:
 
 
 def frame(payload: bytes, sequence: int) -> bytes:
-    """`payload` with its header, split when it is too long for one packet."""
+    """Return `payload` with its header, split if it is too long for one packet."""
     size = len(payload)
     if size < PACKET_BYTES_MAX:
         return pack_header(size | (sequence & 0xFF) << 24) + payload
@@ -111,7 +111,7 @@ def frame(payload: bytes, sequence: int) -> bytes:
 
 
 def frames(payload: bytes, sequence: int) -> tuple[list[bytes], int]:
-    """The pieces of `payload` as packets, and the sequence id after them."""
+    """Return `payload` as a list of packets, and the next sequence id."""
     pieces: list[bytes] = []
     position = 0
     while True:
@@ -128,14 +128,14 @@ def frames(payload: bytes, sequence: int) -> tuple[list[bytes], int]:
 
 
 class PacketReader:
-    """Cuts a byte stream into payloads.
+    """The packet reader, which cuts a byte stream into payloads.
 
-    `sequence` is the id that the reply to the payload last returned starts with.  `payload_bytes_max` is
-    max_allowed_packet: a longer payload is skipped as it arrives, without being kept, and then raised as error 1153,
-    so that a client which writes it all before it reads gets the error rather than a broken pipe.
+    `sequence` is the first sequence id of the reply to the last payload returned. `payload_bytes_max` is max_allowed_packet.
+    A longer payload is discarded as it arrives and then raises error 1153, so that a client that writes everything before
+    reading gets the error rather than a broken pipe.
 
-    A packet of `long_bytes` or more is kept in the pieces in which it comes, and its payload is given as a list of them: to
-    join 30 MB is nothing for the event loop.
+    A packet of `long_bytes` or more is returned as the list of pieces in which it arrived, because joining 30 MB would block
+    the event loop.
     """
 
     __slots__ = (
@@ -157,10 +157,10 @@ class PacketReader:
     def __init__(self, payload_bytes_max: int, long_bytes: int = 1 << 20) -> None:
         self.long_bytes = long_bytes
         self._missing = 0  # bytes of a long packet still to come
-        self._whole = False  # when they are there, so is its payload
+        self._whole = False  # those bytes also complete the payload
         self.payload_bytes_max = payload_bytes_max
         self.sequence = 0
-        # Under compression the ids that count are the compressed packets'; those inside them are each client's own.
+        # Under compression only the compressed packets' sequence ids count; the inner ones vary by client.
         self.check_sequence = True
         self._buffer = bytearray()
         self._parts: list[bytes] = []
@@ -175,7 +175,7 @@ class PacketReader:
             skipped = min(self._skip, len(data))
             self._skip -= skipped
             data = data[skipped:]
-        if self._missing:  # and here, too
+        if self._missing:  # the buffer is empty here too
             piece = data[: self._missing]
             self._parts.append(piece)
             self._missing -= len(piece)
@@ -186,27 +186,27 @@ class PacketReader:
         return len(self._buffer)
 
     def inside_packet(self) -> bool:
-        """Whether a packet has begun and not ended: the client owes us the rest."""
+        """Return whether a packet has been received only in part."""
         return bool(self._buffer or self._parts or self._skipping)
 
     def start_command(self) -> None:
-        """The next packet starts a command: its sequence id is 0."""
+        """Expect a new command, whose first packet has sequence id 0."""
         self._expected = 0
 
     def expect(self, sequence: int) -> None:
-        """The client answers a packet of ours: its next one carries this id."""
+        """Expect the client's reply to one of our packets, with this sequence id."""
         self._expected = sequence & 0xFF
 
     def take_rest(self) -> bytes:
-        """The bytes that are not yet packets, when the stream changes its form (TLS, compression)."""
+        """Remove and return the unparsed bytes, when the stream switches to TLS or compression."""
         rest = bytes(self._buffer)
         self._buffer.clear()
         return rest
 
     def next(self) -> bytes | list[bytes] | None:
-        """The next complete payload, or None until more bytes come.
+        """Return the next complete payload, or None until more bytes arrive.
 
-        Raises 1156 for a wrong sequence id and 1153 for a payload over `payload_bytes_max`.
+        Raise 1156 for a wrong sequence id and 1153 for a payload over `payload_bytes_max`.
         """
         buffer = self._buffer
         if self._skipping and not self._skip and self._last:
@@ -280,7 +280,9 @@ class Compression:
         self._buffer = bytearray()
 
     def unwrap(self, data: bytes) -> bytes:
-        """The plain bytes that `data` completes; raises a malformed-packet error for anything else."""
+        """Return the decompressed bytes of the packets that `data` completes; raise a malformed-packet error for invalid
+        input.
+        """
         buffer = self._buffer
         buffer += data
         plain: list[bytes] = []
@@ -296,7 +298,7 @@ class Compression:
         return b"".join(plain)
 
     def wrap(self, data: bytes) -> bytes:
-        """`data` (whole packets) as compressed packets."""
+        """Return `data` (whole packets) as compressed packets."""
         pieces: list[bytes] = []
         for position in range(0, len(data), PACKET_BYTES_MAX):
             piece = data[position : position + PACKET_BYTES_MAX]
@@ -312,7 +314,7 @@ class Compression:
 
 
 def _inflate(body: bytes, plain_size: int) -> bytes:
-    """Exactly `plain_size` bytes: the declared size (under 16 MB) bounds what a hostile packet can expand to."""
+    """Decompress exactly `plain_size` bytes. The declared size (under 16 MB) bounds what a hostile packet can expand to."""
     try:
         plain = unpack_zlib(body, plain_size)
     except TooLarge:

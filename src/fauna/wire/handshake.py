@@ -33,7 +33,7 @@ _pack_handshake: Final = Struct("<I8sBHBHHB6xI").pack
 def handshake_v10(
     server_version: str, connection_id: int, nonce: bytes, capabilities: int, collation_id: int, status: int, plugin: str
 ) -> bytes:
-    """The server's first packet."""
+    """Build the server's greeting packet."""
     return (
         b"\x0a"
         + server_version.encode("ascii")
@@ -58,7 +58,10 @@ def handshake_v10(
 
 @dataclass(slots=True)
 class HandshakeResponse:
-    """What the client answered.  `capabilities` are what both sides can do; `collation_id` is what it asked for, known or not."""
+    """The client's handshake response.
+
+    `capabilities` are those that both sides support. `collation_id` is the requested one, which may be unknown.
+    """
 
     capabilities: int
     collation_id: int
@@ -71,14 +74,14 @@ class HandshakeResponse:
 
 
 def parse_handshake_response(payload: bytes, server_capabilities: int) -> HandshakeResponse:
-    """HandshakeResponse41 or SSLRequest; the protocol before 4.1 is refused with error 1043."""
+    """Parse a HandshakeResponse41 or SSLRequest; refuse protocols before 4.1 with error 1043."""
     if len(payload) < 32:
         raise error("HANDSHAKE")
     reader = Reader(payload)
     asked = reader.integer(4)
     if not asked & CLIENT_PROTOCOL_41 or not asked & CLIENT_SECURE_CONNECTION:
         raise error("HANDSHAKE")
-    reader.take(4)  # the client's max_allowed_packet, which binds nobody
+    reader.take(4)  # the client's max_allowed_packet, which is ignored
     collation = reader.integer(1)
     reader.take(19)
     extended = reader.integer(4)
@@ -98,7 +101,7 @@ def parse_handshake_response(payload: bytes, server_capabilities: int) -> Handsh
 
 
 def parse_change_user(payload: bytes, capabilities: int) -> HandshakeResponse:
-    """COM_CHANGE_USER, which carries what a handshake response does in another order."""
+    """Parse COM_CHANGE_USER, which has the fields of a handshake response in another order."""
     reader = Reader(payload, 1)
     user = reader.until_nul()
     response = reader.take(reader.integer(1))
@@ -112,7 +115,7 @@ def parse_change_user(payload: bytes, capabilities: int) -> HandshakeResponse:
 
 
 def _must_speak(collation_id: int) -> None:
-    """Character sets that do not have ASCII as its bytes cannot carry statements."""
+    """Refuse character sets that are not ASCII-compatible, since they cannot carry statements."""
     charset = charset_of_collation(collation_id)
     if charset.bytes_min > 1:
         raise error("WRONG_VALUE_FOR_VAR", "character_set_client", charset.name)
@@ -142,5 +145,5 @@ def _attributes(reader: Reader) -> dict[str, str]:
 
 
 def _name(data: bytes, collation_id: int) -> str:
-    """A user's or database's name, in the client's character set; what is none of it becomes U+FFFD and matches nobody."""
+    """Decode a user or database name in the client's character set. Invalid bytes become U+FFFD and match nothing."""
     return data.decode(charset_of_collation(collation_id).codec, "replace")

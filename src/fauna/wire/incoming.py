@@ -1,4 +1,4 @@
-"""What a client sends: payload after payload, each when the one before it is done with."""
+"""The input queue of a connection, which delivers payloads one at a time."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from fauna.wire.framing import PacketReader
 
 PIPELINE_BYTES_MAX: Final = 1024 * 1024  # kept while a command runs; reading pauses beyond it
 COMMANDS_PER_TURN: Final = 32  # of one client, before the others get their turn
-LOGIN_PACKET_BYTES_MAX: Final = 128 * 1024  # nobody is asked for more before we know who they are
+LOGIN_PACKET_BYTES_MAX: Final = 128 * 1024  # the limit before authentication
 
 
 class Phase:
-    """What a client that is logged in talks to."""
+    """The interface of the command handler for an authenticated client."""
 
     session: Session
 
@@ -25,15 +25,15 @@ class Phase:
         raise NotImplementedError
 
     def straight(self, payload: bytes) -> None:
-        """A whole command that came alone, with nothing before it."""
+        """Handle a complete command that arrived alone, with nothing buffered before it."""
         raise NotImplementedError
 
     def takes_long(self, pieces: list[bytes]) -> bool:
-        """A payload that came in pieces: whether it is a statement, which a worker thread puts together first."""
+        """Return whether a payload that arrived in pieces is a statement, which a worker thread joins first."""
         raise NotImplementedError
 
     def vanished(self) -> None:
-        """The client has gone."""
+        """Handle a disconnect of the client."""
         raise NotImplementedError
 
     def error_charset(self) -> Charset:
@@ -41,15 +41,15 @@ class Phase:
 
 
 class Incoming:
-    """The way from bytes to payloads.
+    """The input state of a connection, from bytes to payloads.
 
-    on_payload  takes the next one
-    straight    an idle client in the command phase with nothing buffered: a packet may go straight to its command, `dispatch`
-    busy        a command, or a check of a password, is under way: payloads wait
-    idle        no command is under way and payloads are commands (not the file of a LOAD DATA LOCAL)
-    stopped     no further command is run: the client does not read its replies, or the connection ends
-    commands    how many have come
-    received    chunks that did not complete a command: progress inside a packet
+    on_payload  the handler of the next payload
+    straight    the client is idle in the command phase with nothing buffered, so a packet may go directly to `dispatch`
+    busy        a command or a password check is running, so payloads wait
+    idle        no command is running, and payloads are commands (not the file of a LOAD DATA LOCAL)
+    stopped     no further command is run, because the client does not read its replies or the connection is closing
+    commands    the number of commands received
+    received    the number of chunks that did not complete a command, which shows progress inside a packet
     """
 
     def __init__(
@@ -59,7 +59,7 @@ class Incoming:
         fail: Callable[[SqlError], None],
         broken: Callable[[Exception], None],
     ) -> None:
-        """fail, broken: end the connection for an error of the client's, or of ours."""
+        """Create the state. `fail` closes the connection after a client error, `broken` after an internal error."""
         self.reader = PacketReader(LOGIN_PACKET_BYTES_MAX)
         self.on_payload: Callable[[bytes], None] = ignore
         self.dispatch: Callable[[bytes], None] = ignore
@@ -89,9 +89,9 @@ class Incoming:
             self._transport.pause_reading()
 
     def pump(self) -> None:
-        """Handle what has come in, until something is under way or there is nothing more."""
+        """Handle buffered input until a command has to wait or the input is exhausted."""
         if self._pumping:
-            return  # a command inside the loop below ended by a callback: the loop goes on by itself
+            return  # re-entered from a callback: the loop below continues by itself
         self._pumping = True
         try:
             for _ in range(COMMANDS_PER_TURN):
@@ -114,21 +114,21 @@ class Incoming:
         self._loop.call_soon(self.pump_again)
 
     def pump_again(self) -> None:
-        """From a callback of the loop."""
+        """Run `pump` from a callback of the loop."""
         try:
             self.pump()
         except Exception as problem:  # noqa: BLE001 (logged; the client is told 1105)
             self._broken(problem)
 
     def drained(self) -> None:
-        """Nothing is left to handle: wait for more."""
+        """Resume reading once all buffered input has been handled."""
         self.straight = self.idle and not self.reader.inside_packet()
         if self._reading_paused and not self._transport.is_closing():
             self._reading_paused = False
             self._transport.resume_reading()
 
     def start_commands(self, phase: Phase, payload_bytes_max: int) -> None:
-        """What comes from here on are commands."""
+        """Treat further payloads as commands."""
         self._phase = phase
         self.on_payload = phase.payload
         self.dispatch = phase.straight
@@ -138,7 +138,7 @@ class Incoming:
         self.reader.start_command()
 
     def start_login(self, sequence: int) -> None:
-        """COM_CHANGE_USER; `sequence` is the reply's."""
+        """Return to the login phase for COM_CHANGE_USER; `sequence` is the reply's sequence id."""
         self._phase = None
         self.dispatch = ignore
         self.straight = False
@@ -148,7 +148,7 @@ class Incoming:
         self.reader.expect(sequence)
 
     def stop(self) -> None:
-        """The client is gone: nobody is interested any more."""
+        """Discard all further input after a disconnect."""
         self.stopped = True
         self.straight = False
         self.on_payload = ignore
@@ -156,4 +156,4 @@ class Incoming:
 
 
 def ignore(payload: bytes) -> None:
-    """Where payloads go when nobody is interested in them."""
+    """Discard a payload."""

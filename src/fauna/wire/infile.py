@@ -36,7 +36,7 @@ class InfileFeed:
         self.started = False
 
     def put(self, piece: bytes) -> bool:
-        """Add a piece; True when the feed is full and no more should come for now."""
+        """Add a piece; return True if the feed is full and reading should pause."""
         with self._changed:
             if self._dropping:
                 return False
@@ -47,19 +47,19 @@ class InfileFeed:
             return self._full
 
     def end(self) -> None:
-        """The file is complete."""
+        """Mark the file as complete."""
         with self._changed:
             self._ended = True
             self._changed.notify()
 
     def fail(self) -> None:
-        """The client is gone: whoever waits for more gets an error."""
+        """Mark the client as disconnected, so that the loader gets an error."""
         with self._changed:
             self._failed = True
             self._changed.notify()
 
     def drop(self) -> None:
-        """Nobody reads any more: forget what comes."""
+        """Discard current and future pieces, because the loader has stopped reading."""
         with self._changed:
             self._dropping = True
             self._pieces.clear()
@@ -89,17 +89,17 @@ class InfileFeed:
 
 
 class InfileTransfer:
-    """Asks the client for a file and feeds what comes to the loader, which runs in a thread of its own."""
+    """A file transfer, which requests a file from the client and feeds it to a loader in a separate thread."""
 
     def __init__(self, reply: CommandReply, tell: Callable[[Result], None], allowed: bool) -> None:
-        """tell: what the loading came to.  allowed: the client sends files."""
+        """Create the transfer. `tell` receives the result of the load; `allowed` means that the client can send files."""
         self._reply = reply
         self._incoming = reply.incoming
         self._tell = tell
         self._allowed = allowed
         self._feed: InfileFeed | None = None
         self._loaded: Callable[[], None] | None = None
-        self._commands = reply.incoming.on_payload  # where payloads go before and after
+        self._commands = reply.incoming.on_payload  # the payload handler before and after the transfer
 
     def start(self, infile: LocalInfile) -> None:
         if not self._allowed:
@@ -118,7 +118,7 @@ class InfileTransfer:
         reply.workers.loop.call_soon(reply.resume, incoming.pump)
 
     def break_off(self) -> None:
-        """The client is gone."""
+        """Abort the transfer after a disconnect."""
         if self._feed is not None:
             self._feed.fail()
             self._feed = None
@@ -144,7 +144,7 @@ class InfileTransfer:
             self._incoming.pump()
 
     def _load(self, infile: LocalInfile, feed: InfileFeed) -> None:
-        """In a thread: load, waiting for locks here when the loader has not yet taken anything."""
+        """Run the loader in a thread. Lock waits happen here, provided that the loader has not consumed any input yet."""
         post = self._reply.workers.post
         while True:
             try:
@@ -167,7 +167,7 @@ class InfileTransfer:
         feed.drop()
 
     def _done(self, then: Callable[[Any], None], value: Any) -> None:
-        """The loader is done; the client is told when it has sent its whole file."""
+        """Finish after the loader has returned. The reply is sent once the client has sent its whole file."""
         reply = self._reply
         reply.working = False
         if reply.lost():

@@ -12,14 +12,14 @@ from fauna.wire.framing import Compression
 
 
 class Layers:
-    """Both begin in the middle of a connection: take `write` and `unwrap` anew then.
+    """The TLS and compression layers of a connection. Both start mid-connection; read `write` and `unwrap` again afterwards.
 
     write   sends bytes to the client
-    unwrap  makes the packets' bytes of what the socket received; None: they are the same
+    unwrap  converts socket bytes to packet bytes; None if they are identical
     """
 
     def __init__(self, send: Callable[[bytes], None], end: Callable[[], None]) -> None:
-        """send: to the socket.  end: called when the client has closed TLS."""
+        """Create the layers. `send` writes to the socket; `end` is called when the client closes TLS."""
         self.write: Callable[[bytes], None] = send
         self.unwrap: Callable[[bytes], bytes] | None = None
         self._send = send
@@ -37,7 +37,7 @@ class Layers:
 
     @property
     def can_offload(self) -> bool:
-        """Whether a thread in C can do what they do."""
+        """Return whether a C worker thread can handle the active layers."""
         return self._compression is None and (self._tls is None or self._tls.records is not None)
 
     @property
@@ -70,12 +70,12 @@ class Layers:
         self.write = lambda data: below(compression.wrap(data))
 
     def uncompressed(self, early: bytes) -> bytes:
-        """What the client had sent, and we had read, before we knew that it is compressed."""
+        """Decompress bytes that were read before compression was switched on."""
         assert self._compression is not None
         return self._compression.unwrap(early)
 
     def flush(self) -> None:
-        """Send what TLS itself has to say to what was read."""
+        """Send any TLS records produced in response to the input."""
         pending = self._tls.pending() if self._tls is not None else b""
         if pending:
             self._send(pending)

@@ -1,4 +1,4 @@
-"""Logging in: the greeting, TLS, the authentication exchange, the session.  Also the second half of COM_CHANGE_USER.
+"""The login sequence: greeting, TLS, authentication exchange and session. It also completes COM_CHANGE_USER.
 
 https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_connection_phase.html
 """
@@ -34,7 +34,7 @@ ANSWER_BYTES_MAX: Final = 1024  # no authentication answer is longer
 
 
 class Login:
-    """One login on one connection, from the greeting (or COM_CHANGE_USER) to a session or an end."""
+    """A login on one connection, from the greeting (or COM_CHANGE_USER) to a session or a refusal."""
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
@@ -75,8 +75,10 @@ class Login:
         self._begin(response)
 
     def change_user(self, payload: bytes, capabilities: int) -> None:
-        """COM_CHANGE_USER.  Like MySQL and MariaDB we ask for the answer again, with the greeting's nonce: libmysqlclient
-        sends none of its own accord, and libmariadb's knows no other nonce.
+        """Handle COM_CHANGE_USER.
+
+        Like MySQL and MariaDB, request the response again with the greeting's nonce: libmysqlclient sends none unprompted,
+        and libmariadb knows no other nonce.
         """
         response = parse_change_user(payload, capabilities)
         if capabilities & CLIENT_PLUGIN_AUTH:
@@ -105,7 +107,7 @@ class Login:
         self._looking_up.add_done_callback(lambda _: self._resume(None))
 
     def _advance(self, answer: bytes | bool | None) -> None:
-        """Carry the exchange on until it waits for the client, for a thread, or is over."""
+        """Advance the exchange until it waits for the client or a thread, or ends."""
         incoming = self._connection.incoming
         try:
             while True:
@@ -116,7 +118,7 @@ class Login:
                     return
                 if isinstance(step, auth.Wait):
                     incoming.busy = True
-                    self._connection.since = self._server.loop.time() + step.seconds  # which he is not to blame for
+                    self._connection.since = self._server.loop.time() + step.seconds  # not counted against connect_timeout
                     self._server.loop.call_later(step.seconds, self._resume, None)
                     return
                 if isinstance(step, auth.Verify):
@@ -144,7 +146,7 @@ class Login:
         self._advance(payload)
 
     def _resume(self, verdict: bool | Exception | None) -> None:
-        """Back on the loop after a wait, or with a thread's verdict."""
+        """Resume on the loop after a delay, or with the result of a password check."""
         connection = self._connection
         if connection.lost:
             return
@@ -168,7 +170,7 @@ class Login:
         self._tell_late(refusal, attempt.waited_s)
 
     def _tell_late(self, refusal: SqlError, waited_s: float) -> None:
-        """At once, when few fail."""
+        """Send a refusal: immediately while few logins fail, otherwise after a delay."""
         connection, loop = self._connection, self._server.loop
         late_s = self._server.authenticator.delays.told_after(waited_s)
         if not late_s:

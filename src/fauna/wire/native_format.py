@@ -1,4 +1,4 @@
-"""How C writes the columns of a result: for each what it is, and one number that this needs (`native/rows.c`)."""
+"""Column descriptions for the C row encoder (`rows.c` in `fauna.native`): a kind and one numeric argument per column."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from fauna.native.library import Format
 
 UNKNOWN: Final = b"?\0"
-"""Its encoder writes every value of the column."""
+"""The kind of a column whose values are all written by its Python encoder."""
 _WIDTHS: Final = {Kind.TINYINT: 1, Kind.SMALLINT: 2, Kind.MEDIUMINT: 4, Kind.INT: 4, Kind.BIGINT: 8}
 _MOMENTS: Final = frozenset({Kind.DATE, Kind.DATETIME, Kind.TIMESTAMP})
 
@@ -32,7 +32,7 @@ _MOMENTS: Final = frozenset({Kind.DATE, Kind.DATETIME, Kind.TIMESTAMP})
 def native_format(
     columns: Sequence[tuple[SqlType, Charset]], encoders: tuple[CellEncoder, ...], *, binary: bool
 ) -> Format | None:
-    """columns: the type of each, and the character set in which its cells are sent.  None: there is no compiled module."""
+    """Return the C format for columns given as (type, output character set), or None without the compiled module."""
     kinds = b"".join([_kind(sql_type, charset, binary=binary) for sql_type, charset in columns])
     library = native.compiled()
     return library.Format(kinds, encoders, binary) if library is not None else None
@@ -66,7 +66,7 @@ _FIXED_CODES: Final = {
 
 @lru_cache(maxsize=1024)
 def argument_codes(types: bytes, charset: Charset) -> bytes | None:
-    """How C binds parameters of these types, from a client that speaks `charset`.  None: it does not know one of them."""
+    """Return the C binding codes for these parameter types in the client's `charset`, or None if one is unsupported."""
     codes, text = [], _text_code(charset)
     for wire_type, flags in zip(types[::2], types[1::2], strict=True):
         if wire_type in _FIXED_CODES:
@@ -82,7 +82,7 @@ def argument_codes(types: bytes, charset: Charset) -> bytes | None:
 
 
 def template_codes(template: str, charset: Charset) -> bytes | None:
-    """The same for the holes of a `text_template`."""
+    """Return the C binding codes for the placeholders of a `text_template`, or None if they are unsupported."""
     text = _text_code(charset)
     if text is None:
         return None
@@ -91,7 +91,7 @@ def template_codes(template: str, charset: Charset) -> bytes | None:
 
 
 def _text_code(charset: Charset) -> str | None:
-    """How C binds a text of this client's: all of UTF-8, or ASCII alone.  None: not at all."""
+    """Return the C binding code for this client's text (UTF-8, or ASCII only), or None if C cannot bind it."""
     if charset.name == "binary" or not _keeps_ascii(charset.codec):
         return None
     return "t" if charset.codec == "utf-8" else "a"
@@ -99,6 +99,6 @@ def _text_code(charset: Charset) -> str | None:
 
 @lru_cache(maxsize=128)
 def _keeps_ascii(codec: str) -> bool:
-    """Whether ASCII characters are the same bytes in it."""
+    """Return whether the codec is ASCII-compatible."""
     ascii_bytes = bytes(range(128))
     return ascii_bytes.decode("ascii").encode(codec, "replace") == ascii_bytes

@@ -1,8 +1,9 @@
-"""When a client's socket is lent to a thread in C, and how it comes back.
+"""The policy for offloading a client's socket to a C worker thread, and for taking it back.
 
-A client that sends one command after another of those that a thread can answer (`lent_reads`, `lent_commands`) is lent: it is
-served on another processor and without Python.  Its first other command brings it back, as does a second of silence.  To lend and
-take back costs as much as a few statements, so a client whose loans are short has to go on for longer each time before the next.
+A client is offloaded after a streak of commands that a worker thread can serve (see `offload_reads`; a query node also
+offloads relayed commands). It is then served on another processor, without Python. Any other command, or a second of
+inactivity, ends the offload. Offloading and taking back cost as much as a few statements, so the required streak grows for a
+client whose offloads are short.
 """
 
 from __future__ import annotations
@@ -21,12 +22,12 @@ from fauna.wire.layers import Layers
 STREAK_MIN: Final = 8
 STREAK_MAX: Final = 2048
 WORTH_IT: Final = 32
-"""So many statements pay for a loan."""
+"""The number of statements that make an offload worth its cost."""
 Offloaded = TypeVar("Offloaded", bound=Offload)
 
 
 def next_streak(streak: int, answered: int) -> int:
-    """How many commands in a row earn the next loan, after one that so many had earned."""
+    """Return the streak required for the next offload, given the last requirement and the commands that offload served."""
     return STREAK_MIN if answered >= WORTH_IT else min(streak * 4, STREAK_MAX)
 
 
@@ -35,13 +36,13 @@ def _none() -> int:
 
 
 class SocketOffloader:
-    """Of one connection."""
+    """The offload state of one connection."""
 
     def __init__(
         self, transport: asyncio.Transport, socket_writer: SocketWriter, layers: Layers, incoming: Incoming, offloads: Offloads,
         received: Callable[[bytes], None],
     ) -> None:  # fmt: skip
-        """received: takes bytes of packets."""
+        """Create the state. `received` takes the packet bytes that a worker thread hands back."""
         self._transport = transport
         self._socket_writer = socket_writer
         self._layers = layers
@@ -50,13 +51,13 @@ class SocketOffloader:
         self._received = received
         self._offload: Offload | None = None
         self._take_count: Callable[[], int] = _none
-        self._answered = 0  # of this loan
+        self._answered = 0  # commands served in this offload
         self._streak_wanted = STREAK_MIN
         self._streak = 0
-        self._streak_end = 0  # the number of its last command
+        self._streak_end = 0  # the number of the streak's last command
 
     def is_earned(self) -> bool:
-        """A thread could have answered the last command: whether there were enough of these in a row."""
+        """Count a command that a worker thread could have served; return whether the streak is long enough to offload."""
         command = self._incoming.commands
         self._streak = self._streak + 1 if command == self._streak_end + 1 else 1
         self._streak_end = command
@@ -65,9 +66,10 @@ class SocketOffloader:
     def offload_socket(
         self, accept_socket: Callable[[OffloadedSocket], Offloaded | None], take_count: Callable[[Offloaded], int]
     ) -> None:
-        """If nothing is on its way in either direction.
+        """Offload the socket, provided that no data is in flight in either direction.
 
-        take_count: tells the session what the thread has answered since the last call, and gives how many that are."""
+        take_count  reports to the session the commands served since the last call, and returns their number
+        """
         incoming, transport, notifier = self._incoming, self._transport, self._offloads.notifier
         self._streak = self._answered = 0
         offload = None
@@ -86,17 +88,17 @@ class SocketOffloader:
         self._offloads.add(offload, self.recall)
 
     def sweep(self) -> None:
-        """Once a second."""
+        """Take the socket back if the client was inactive. This is called once a second."""
         if self._offload is not None and not self._count():
             self.recall()
 
     def end(self) -> None:
-        """Before the socket is written to or closed.  A command that has come meanwhile is not answered."""
+        """End any offload before the socket is written to or closed. A command received meanwhile is dropped."""
         if self._offload is not None:
             self._take_back(self._offload)
 
     def recall(self) -> None:
-        """The loop goes on with the client, who is lent."""
+        """Take an offloaded client back and continue serving it on the event loop."""
         assert self._offload is not None
         unanswered = self._take_back(self._offload)
         self._streak_wanted = next_streak(self._streak_wanted, self._answered)

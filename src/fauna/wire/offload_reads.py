@@ -1,5 +1,7 @@
-"""The SELECTs of one client that a reader thread may answer: those that C has lately answered on the loop, outside any
-transaction and without a warning."""
+"""Tracking of the SELECTs of one client that a worker thread may serve.
+
+These are the ones that C has recently served on the event loop, outside any transaction and without a warning.
+"""
 
 from __future__ import annotations
 
@@ -18,21 +20,21 @@ from fauna.wire.prepared_statement import PreparedStatement
 from fauna.wire.protocol import SERVER_STATUS_AUTOCOMMIT, SERVER_STATUS_IN_TRANS
 
 OFFLOADED_MAX: Final = 32
-"""Prepared statements, and as many shapes of texts."""
+"""The maximum number of offloaded prepared statements, and likewise of text digests."""
 TEXT_CHARACTERS_MAX: Final = 4096
 _OF_TRANSACTIONS: Final = SERVER_STATUS_AUTOCOMMIT | SERVER_STATUS_IN_TRANS
 _Found = tuple[object, OffloadedRead]
 
 
 class ReadOffloader:
-    """It is told of each such answer, and lends the socket when there have been enough in a row."""
+    """The tracker of a client's fast-path SELECTs, which offloads the socket after a long enough streak."""
 
     def __init__(self, reply: CommandReply, charsets: ClientCharsets) -> None:
         self._reply = reply
         self._session = reply.session
         self._charsets = charsets
         self._prepared: dict[int, PreparedStatement] = {}
-        self._texts: dict[int, tuple[str, tuple[ResultColumn, ...]]] = {}  # one for each plan, which has these very columns
+        self._texts: dict[int, tuple[str, tuple[ResultColumn, ...]]] = {}  # one per plan, identified by its column tuple
 
     def executed(self, statement: PreparedStatement, status: int) -> None:
         if self._counts(status):

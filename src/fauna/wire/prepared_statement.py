@@ -1,4 +1,4 @@
-"""A prepared statement as the wire knows it."""
+"""The protocol state of a prepared statement."""
 
 from __future__ import annotations
 
@@ -15,13 +15,15 @@ from fauna.wire.rows import Cursor
 
 
 class CachedRead:
-    """read     the session's part
-    query    what C runs
-    client   the character set for which it reads arguments
-    formats  by which it writes rows
-    head     of the result, before the rows and the EOF that some clients want before them
-    between  that EOF, and
-    end      what is after the rows, of the last result; and what they were for: mostly the next is the same
+    """The cached fast path of a prepared SELECT.
+
+    read     the session's part
+    query    the query that C runs
+    client   the character set in which it reads arguments
+    formats  the result formats with which it writes rows
+    head     the packets before the rows, without the EOF that some clients expect there
+    between  that EOF packet
+    end      the packet after the rows of the last result, cached with its key `end_for`, since the next is usually identical
     """
 
     __slots__ = ("between", "client", "end", "end_for", "formats", "head", "query", "read")
@@ -37,9 +39,11 @@ class CachedRead:
 
 
 class CachedWrite:
-    """write     the session's part
-    client    the character set for which it reads arguments
-    reply     the last one, and what it was for: mostly the next is the same
+    """The cached fast path of a prepared write.
+
+    write     the session's part
+    client    the character set in which it reads arguments
+    reply     the last reply, cached with its key `reply_for`, since the next is usually identical
     """
 
     __slots__ = ("client", "reply", "reply_for", "write")
@@ -52,14 +56,14 @@ class CachedWrite:
 
 
 class PreparedStatement:
-    """What lasts from one execution to the next: the types of its parameters, long data, an open cursor.
+    """The state that lasts between executions: parameter types, long data and an open cursor.
 
-    types       of the parameters, as the last execution that named them had them
-    may_set     it may change a character set
-    long_bytes  that have come for its parameters by COM_STMT_SEND_LONG_DATA
-    kept        it can be answered from the client's packet, as long as that is as it was
-    kept_for    the columns of the result after which that was found out, whichever it was
-    written     it can change a row from the client's packet, likewise
+    types       the parameter types from the last execution that sent them
+    may_set     the statement may change a character set
+    long_bytes  the bytes received for its parameters through COM_STMT_SEND_LONG_DATA
+    kept        the cached read fast path, valid while the client's packets keep their form
+    kept_for    the result columns for which that fast path was last considered, whatever the outcome
+    written     the cached write fast path, valid under the same condition
     """
 
     __slots__ = (
@@ -79,15 +83,15 @@ class PreparedStatement:
         self.kept: CachedRead | None = None
         self.kept_for: tuple[ResultColumn, ...] | None = None
         self.written: CachedWrite | None = None
-        self._charset: Charset | None = None  # that `decoder` is for
+        self._charset: Charset | None = None  # the character set of `decoder`
         self._long_data: dict[int, list[bytes]] = {}  # by parameter, in the pieces that came
 
     def is_plain(self, kept_for: Charset, spoken: Charset) -> bool:
-        """Whether a packet is all there is to an execution, from a client that still speaks as when something was kept."""
+        """Return whether an execution depends only on its packet, and the client's character set is still the cached one."""
         return kept_for is spoken and not self.long_bytes and self.cursor is None
 
     def params(self, payload: bytes, charset: Charset, long_bytes_max: int) -> list[Param]:
-        """The arguments in a COM_STMT_EXECUTE, and those that came before it."""
+        """Return the arguments of a COM_STMT_EXECUTE, including long data sent before it."""
         count = self.param_count
         position = commands.EXECUTE_HEAD_BYTES + ((count + 7) >> 3)
         if len(payload) <= position:
@@ -113,7 +117,7 @@ class PreparedStatement:
         return self.decoder.decode(payload, position, nulls, long_data, charset)
 
     def arguments(self, decoder: ParamDecoder, charset: Charset, payload: bytes) -> list[Stored]:
-        """Those in a COM_STMT_EXECUTE that named these types, or none."""
+        """Return the arguments of a COM_STMT_EXECUTE that sent these types or no types."""
         position = commands.EXECUTE_HEAD_BYTES + ((self.param_count + 7) >> 3)
         nulls = payload[commands.EXECUTE_HEAD_BYTES : position]
         position += 1 + (self.param_count * 2 if payload[position] == 1 else 0)
@@ -128,7 +132,7 @@ class PreparedStatement:
         self._charset = charset
 
     def add_long_data(self, param_id: int, data: bytes, bytes_max: int) -> None:
-        """More than `bytes_max` in all is not kept; the next execution tells."""
+        """Buffer long data. Beyond `bytes_max` in total it is dropped, and the next execution reports the error."""
         self.long_bytes += len(data)
         if self.long_bytes <= bytes_max:
             self._long_data.setdefault(param_id, []).append(data)
@@ -136,7 +140,7 @@ class PreparedStatement:
             self._long_data[param_id] = []
 
     def reset(self) -> None:
-        """COM_STMT_RESET: forget long data, close the cursor."""
+        """Discard long data and close the cursor (COM_STMT_RESET)."""
         self._long_data = {}
         self.long_bytes = 0
         self.close_cursor()

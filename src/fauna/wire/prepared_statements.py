@@ -1,4 +1,4 @@
-"""The binary protocol: COM_STMT_PREPARE, COM_STMT_EXECUTE and what belongs to them."""
+"""The binary protocol: COM_STMT_PREPARE, COM_STMT_EXECUTE and the related commands."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ class PreparedStatements:
         *,
         bulk_operations: bool,
     ) -> None:
-        """bulk_operations: the client knows MariaDB's."""
+        """Create the handler. `bulk_operations` means that the client supports MariaDB's bulk commands."""
         self._reply = reply
         self._session = reply.session
         self._reader = reply.incoming.reader
@@ -59,7 +59,7 @@ class PreparedStatements:
         self._offloaded = offloaded
 
     def forget(self) -> None:
-        """The session has none any more."""
+        """Drop all statements after the session has discarded them."""
         for statement in self._statements.values():
             statement.reset()
             self._offloaded.closed(statement.statement_id)
@@ -78,7 +78,10 @@ class PreparedStatements:
     # --- prepare -----------------------------------------------------------------------------------------------------
 
     def com_stmt_prepare(self, payload: bytes) -> None:
-        """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_prepare.html"""
+        """Handle COM_STMT_PREPARE.
+
+        https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_prepare.html
+        """
         text = self._charsets.decoded(payload[1:])
         self._session.status_counters["Com_stmt_prepare"] += 1
         self._last = None
@@ -112,7 +115,10 @@ class PreparedStatements:
     # --- execute -----------------------------------------------------------------------------------------------------
 
     def com_stmt_execute(self, payload: bytes) -> None:
-        """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_execute.html"""
+        """Handle COM_STMT_EXECUTE.
+
+        https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_execute.html
+        """
         self._counters.questions += 1
         self._session.status_counters["Com_stmt_execute"] += 1
         statement_id, flags = commands.execute_head(payload)
@@ -156,7 +162,7 @@ class PreparedStatements:
         return self._reply.sequence == 1 and statement.is_plain(client, self._charsets.client)
 
     def _answered(self, statement: PreparedStatement, kept: CachedRead, payload: bytes) -> bool:
-        """Whether it could be answered from the packet."""
+        """Try the read fast path; return whether it sent the reply."""
         reply, charsets = self._reply, self._charsets
         if kept.formats is not charsets.binary or not self._is_plain(statement, kept.client):
             return False
@@ -177,7 +183,7 @@ class PreparedStatements:
         return True
 
     def _has_written(self, statement: PreparedStatement, kept: CachedWrite, payload: bytes) -> bool:
-        """Whether a row could be changed from the packet."""
+        """Try the write fast path; return whether it changed the row."""
         reply, session = self._reply, self._session
         done = session.write(kept.write, payload) if self._is_plain(statement, kept.client) else None
         if done is None:
@@ -197,7 +203,7 @@ class PreparedStatements:
         return True
 
     def _keep_write(self, statement: PreparedStatement) -> None:
-        """After a run without rows: the next one may need no more than the packet."""
+        """Cache the write fast path after an execution that returned no rows, if the statement has one."""
         client = self._charsets.client
         codes = argument_codes(statement.types, client)
         write = self._session.fastpath_write(statement.statement_id, statement.types, codes) if codes is not None else None
@@ -205,7 +211,7 @@ class PreparedStatements:
             statement.written = CachedWrite(write, client)
 
     def _cache_read(self, statement: PreparedStatement, result: Result) -> None:
-        """After a run in C: the next one may need no more than the packet."""
+        """Cache the read fast path after an execution in C, if the statement has one."""
         charsets, columns = self._charsets, result.columns
         statement.kept_for = columns
         assert columns is not None
@@ -227,7 +233,7 @@ class PreparedStatements:
         self._execution.move(partial(self._session.execute_prepared, statement_id, params))
 
     def com_stmt_bulk_execute(self, payload: bytes) -> None:
-        """MariaDB's: the statement with many sets of arguments."""
+        """Handle MariaDB's COM_STMT_BULK_EXECUTE: one statement with many sets of arguments."""
         self._counters.questions += 1
         self._session.status_counters["Com_stmt_execute"] += 1
         statement_id, flags = commands.bulk_head(payload)
@@ -252,7 +258,7 @@ class PreparedStatements:
         execution.run(bulk.BulkExecution(execute, payload, position, statement.decoder))
 
     def com_stmt_send_long_data(self, payload: bytes) -> None:
-        """No reply, whatever happens: the next COM_STMT_EXECUTE tells."""
+        """Buffer long data. This command never has a reply; the next COM_STMT_EXECUTE reports any error."""
         command = commands.ComStmtSendLongData.parse(payload)
         statement = self._find(command.statement_id)
         if statement is not None and command.param_id < statement.param_count:
@@ -273,7 +279,7 @@ class PreparedStatements:
         self._reply.ok()
 
     def com_stmt_close(self, payload: bytes) -> None:
-        """No reply."""
+        """Close a statement. This command has no reply."""
         statement = self._find(commands.ComStmtClose.parse(payload).statement_id)
         if statement is None:
             return

@@ -12,7 +12,7 @@ from fauna.sqltypes import Kind
 PACKET_BYTES_MAX: Final = 0xFFFFFF
 
 # Capability flags.
-CLIENT_LONG_PASSWORD: Final = 1  # MariaDB calls it CLIENT_MYSQL: who leaves it out has extended flags.
+CLIENT_LONG_PASSWORD: Final = 1  # MariaDB calls it CLIENT_MYSQL: a peer that omits it has extended flags.
 CLIENT_FOUND_ROWS: Final = 1 << 1
 CLIENT_LONG_FLAG: Final = 1 << 2
 CLIENT_CONNECT_WITH_DB: Final = 1 << 3
@@ -75,7 +75,7 @@ COM_SET_OPTION: Final = 0x1B
 COM_STMT_FETCH: Final = 0x1C
 COM_RESET_CONNECTION: Final = 0x1F
 COM_STMT_BULK_EXECUTE: Final = 0xFA  # MariaDB's
-LAST_PREPARED: Final = 0xFFFFFFFF  # in place of a statement's number, MariaDB's too: clients send it before they know the number
+LAST_PREPARED: Final = 0xFFFFFFFF  # MariaDB's alias for the last statement id, sent before the client knows the id
 STMT_BULK_FLAG_CLIENT_SEND_TYPES: Final = 128
 CURSOR_TYPE_READ_ONLY: Final = 1
 MYSQL_OPTION_MULTI_STATEMENTS_ON: Final = 0
@@ -144,7 +144,7 @@ COLUMN_TYPES: Final[dict[Kind, int]] = {
     Kind.JSON: MYSQL_TYPE_BLOB,
 }
 
-# Extended metadata: what a string is.
+# Extended metadata: the actual type of a string column.
 EXTENDED_TYPE: Final = b"\0"
 EXTENDED_FORMAT: Final = b"\1"
 

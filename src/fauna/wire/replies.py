@@ -1,4 +1,4 @@
-"""What the server answers: OK, ERR and EOF packets, column definitions, rows.  Pure.
+"""Pure encoders of the server's replies: OK, ERR and EOF packets, column definitions and rows.
 
 https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_basic_response_packets.html
 """
@@ -52,7 +52,7 @@ if TYPE_CHECKING:
     from fauna.native.library import Format
 
 LONG_CELL: Final = 512 * 1024
-"""Bytes or characters of a value from which on it is written by a worker."""
+"""The length, in bytes or characters, from which a value is encoded in a worker thread."""
 _LONG_KINDS: Final = frozenset({Kind.MEDIUMTEXT, Kind.LONGTEXT, Kind.MEDIUMBLOB, Kind.LONGBLOB, Kind.JSON})
 BATCH_BYTES: Final = 128 * 1024  # a result is pulled and written in pieces of about this size
 FORMATS_MAX: Final = 2048
@@ -66,7 +66,7 @@ _pack_column: Final = Struct("<BHIBHBH").pack
 def ok(
     sequence: int, affected_rows: int, insert_id: int, status: int, warnings: int, info: str = "", session_state: bytes = b""
 ) -> bytes:
-    """An OK packet, framed.  session_state: for clients that want to be told (`session_track`)."""
+    """Build a framed OK packet. `session_state` is for clients that use session tracking (`session_track`)."""
     if session_state:
         status |= SERVER_SESSION_STATE_CHANGED
         payload = b"\0" + lenenc_int(affected_rows) + lenenc_int(insert_id) + _pack_counts(status, min(warnings, 0xFFFF))
@@ -80,14 +80,14 @@ def ok(
 
 
 def eof(sequence: int, status: int, warnings: int, deprecate_eof: bool) -> bytes:
-    """The end of rows or of definitions: EOF, or OK under another header for clients that want no EOF."""
+    """Build the end of rows or definitions: EOF, or OK with the EOF header for clients that deprecate EOF."""
     if deprecate_eof:
         return _pack_ok_eof(7 | (sequence & 0xFF) << 24, 0xFE, 0, 0, status, min(warnings, 0xFFFF))
     return _pack_eof(5 | (sequence & 0xFF) << 24, 0xFE, min(warnings, 0xFFFF), status)
 
 
 def err(sequence: int, problem: SqlError, charset: Charset = UTF8MB4, *, before_handshake: bool = False) -> bytes:
-    """An ERR packet, framed.  Before the client has said what it speaks there is no SQLSTATE in it."""
+    """Build a framed ERR packet. It has no SQLSTATE before the handshake."""
     state = b"" if before_handshake else b"#" + problem.sqlstate.encode("ascii", "replace")[:5].ljust(5, b"0")
     message = charset.encode_message(problem.message[:2048])[: 512 * charset.bytes_max]
     return frame(b"\xff" + problem.errno.to_bytes(2, "little") + state + message, sequence)
@@ -100,7 +100,7 @@ _SECOND_LENGTHS: Final = {Kind.TIME: 10, Kind.DATETIME: 19, Kind.TIMESTAMP: 19}
 
 
 def column_definition(column: ResultColumn, charset: Charset | None, *, extended: bool = False) -> bytes:
-    """ColumnDefinition41 without a header.  `charset` is character_set_results; None sends each string in its own."""
+    """Build a ColumnDefinition41 without a header. `charset` is character_set_results; None sends each string in its own."""
     names = charset or UTF8MB4
     sql_type = column.sql_type
     return b"".join((
@@ -127,7 +127,7 @@ _UNTOLD: Final = OWN_FORMS | {"", "geometry"}
 
 
 def _extended(form: str) -> bytes:
-    """MariaDB's extended metadata: what a type that clients know does not say."""
+    """Return MariaDB's extended metadata, which refines a column's standard type."""
     if form in _UNTOLD:
         return b""
     return (EXTENDED_FORMAT if form == "json" else EXTENDED_TYPE) + lenenc(form.encode())
@@ -137,8 +137,10 @@ _NAME_BYTES_MAX: Final = 255
 
 
 def _shown_name(name: str) -> str:
-    """Names are in the system's character set, which has no characters beyond three bytes and shows NUL as \\x00.  Those of
-    expressions, which are their text, are cut as MariaDB cuts them."""
+    """Return a name as the system character set shows it: no characters beyond three bytes, and NUL as \\x00.
+
+    The name of an expression is its text, truncated as MariaDB truncates it.
+    """
     name = name[:_NAME_BYTES_MAX]
     if "\0" in name:
         name = name.replace("\0", "\\x00")
@@ -160,7 +162,7 @@ _EXPRESSION_TYPES: Final = {
 
 
 def _type_code(column: ResultColumn) -> int:
-    """Long strings of columns are all BLOB; those of expressions say their family, as MariaDB's do."""
+    """Return the type code. As in MariaDB, long strings are all BLOB for columns, but keep their family for expressions."""
     kind = column.sql_type.kind
     if column.form and kind is Kind.LONGBLOB:
         return MYSQL_TYPE_GEOMETRY
@@ -168,7 +170,7 @@ def _type_code(column: ResultColumn) -> int:
 
 
 def _length(column: ResultColumn, charset: Charset | None) -> int:
-    """The length field; the long string of an expression is as long as the expression said."""
+    """Return the length field. An expression's long string keeps the length of the expression's type."""
     sql_type = column.sql_type
     if sql_type.kind not in BYTES_MAX or column.org_name or not sql_type.length:
         return _display_length(sql_type, charset)
@@ -194,12 +196,12 @@ def _own_charset(sql_type: SqlType) -> Charset:
 
 
 def _sent_in(sql_type: SqlType, charset: Charset | None) -> Charset:
-    """The character set of a column's cells: without character_set_results, and with `binary`, the strings stay as they are."""
+    """Return the output character set of a column. Strings are not converted if character_set_results is NULL or `binary`."""
     return _own_charset(sql_type) if charset is None or charset is BINARY else charset
 
 
 def _display_length(sql_type: SqlType, charset: Charset | None) -> int:
-    """The length field: bytes, so characters times the longest character of the set they are sent in."""
+    """Return the length in bytes: the characters times the maximum character size of the output character set."""
     kind = sql_type.kind
     if kind in INTEGERS:
         return sql_type.length or INT_WIDTHS[kind][sql_type.unsigned]
@@ -226,7 +228,7 @@ def _characters(sql_type: SqlType) -> int:
 
 
 def _decimals(column: ResultColumn) -> int:
-    """The decimals field; MariaDB marks a text that is no stored column as "not fixed"."""
+    """Return the decimals field. MariaDB marks text that is not a stored column as "not fixed"."""
     if not column.org_name and _is_text(column.sql_type):
         return _TEXT_DECIMALS
     return column.sql_type.scale & 0xFF
@@ -271,7 +273,9 @@ _ALWAYS_UNSIGNED: Final = frozenset({Kind.YEAR, Kind.BIT, Kind.TIMESTAMP})
 
 
 def _is_binary(column: ResultColumn) -> bool:
-    """BINARY_FLAG: no text or compared by bytes.  Numbers have it when computed, not when stored: MariaDB's habit."""
+    """Return whether BINARY_FLAG is set: for non-text, or text compared by bytes. As in MariaDB, only computed numbers have
+    it.
+    """
     sql_type = column.sql_type
     if sql_type.kind in NUMERIC:
         return not column.org_name
@@ -282,7 +286,7 @@ def _is_binary(column: ResultColumn) -> bool:
 
 
 class ResultFormat:
-    """How the result sets with one tuple of columns are written: the definitions and an encoder per column."""
+    """The encoding of result sets with one tuple of columns: the definitions and an encoder per column."""
 
     __slots__ = (
         "_definitions", "_long_columns", "_native", "_pack_short_text", "_prefix", "_sent", "binary", "columns", "encoders",
@@ -312,21 +316,21 @@ class ResultFormat:
         return b"".join(pieces)
 
     def head(self, sequence: int) -> bytes:
-        """The column count and the definitions; the next sequence id is `sequence + 1 + len(columns)`."""
+        """Return the column count and the definitions; the next sequence id is `sequence + 1 + len(columns)`."""
         return self._prefix if sequence == 1 else self._head(sequence)
 
     def native(self) -> Format | None:
-        """How C writes the rows; None: there is none."""
+        """Return the format of the C row encoder, or None if it is unavailable."""
         if self._native is None:
             self._native = native_format(self._sent, self.encoders, binary=self.binary)
         return self._native
 
     def definitions(self, sequence: int) -> bytes:
-        """The definitions alone, as COM_STMT_PREPARE and COM_FIELD_LIST answer them."""
+        """Return only the definitions, as COM_STMT_PREPARE and COM_FIELD_LIST send them."""
         return b"".join(frame(definition, sequence + i) for i, definition in enumerate(self._definitions))
 
     def has_long_cells(self, result: Result) -> bool:
-        """Whether a cell of a result in memory is too long to be written on the event loop."""
+        """Return whether an in-memory result has a value too long to encode on the event loop."""
         if not self._long_columns:
             return False
         rows = list(result.rows)
@@ -335,7 +339,7 @@ class ResultFormat:
         return any(isinstance(cell, (str, bytes)) and len(cell) > LONG_CELL for cell in cells)
 
     def row(self, row: Row) -> bytes:
-        """One row without a header."""
+        """Encode one row without a header."""
         if not self.binary:
             return b"".join(map(call, self.encoders, row))
         if None not in row:
@@ -353,9 +357,11 @@ class ResultFormat:
         return b"\0" + bitmap.to_bytes(len(self.no_nulls) - 1, "little") + b"".join(cells)
 
     def batch(self, rows: Iterator[Row], sequence: int, pieces: list[bytes], bytes_max: int) -> tuple[int, bool]:
-        """Append packets for rows until about `bytes_max` bytes or the end: the next sequence id, and whether it is
-        the end.  What a row raises passes through; the packets before it are in `pieces` and `sequence` is lost, so
-        callers on that path count `pieces`.
+        """Append row packets to `pieces` up to about `bytes_max` bytes; return the next sequence id and whether the rows
+        ended.
+
+        An exception from a row propagates. The packets before it are in `pieces` but `sequence` is lost, so callers count
+        `pieces` in that case.
         """
         encoders, binary, no_nulls, append = self.encoders, self.binary, self.no_nulls, pieces.append
         pack_short_text, start = self._pack_short_text, self.start
@@ -390,7 +396,7 @@ class ResultFormat:
 
 
 def batch_in_memory(result: Result, made: ResultFormat, sequence: int, pieces: list[bytes]) -> tuple[int, bool]:
-    """`ResultFormat.batch` of a result that is in memory."""
+    """Do `ResultFormat.batch` for an in-memory result."""
     if made.of_one_text and length_hint(result.rows) >= _TEXTS_MIN:
         rows = list(islice(result.rows, _TEXTS_MAX))
         packets = packets_of_texts(rows, sequence, made.start.decode())
@@ -401,7 +407,7 @@ def batch_in_memory(result: Result, made: ResultFormat, sequence: int, pieces: l
     return made.batch(result.rows, sequence, pieces, BATCH_BYTES)
 
 
-_TEXTS_MIN: Final = 8  # for fewer it costs more than it spares
+_TEXTS_MIN: Final = 8  # fewer rows are not worth the overhead
 _TEXTS_MAX: Final = BATCH_BYTES // (TEXT_CHARS_MAX + 7)
 
 
@@ -434,7 +440,7 @@ _FORMATS: Final[dict[tuple[bool, int, bool], Formats]] = {}
 
 
 def formats(binary: bool, charset: Charset | None, extended: bool) -> Formats:
-    """The one cache for this protocol, collation and kind of metadata; there are at most four for each collation."""
+    """Return the cache for this protocol, collation and kind of metadata; there are at most four per collation."""
     key = (binary, charset.collation_id if charset is not None else 0, extended)
     known = _FORMATS.get(key)
     if known is None:
@@ -443,18 +449,18 @@ def formats(binary: bool, charset: Charset | None, extended: bool) -> Formats:
 
 
 def parameter_definitions(count: int, sequence: int, extended: bool) -> bytes:
-    """The definitions of a prepared statement's parameters: as MySQL's, they say nothing."""
+    """Return the parameter definitions of a prepared statement. Like MySQL's, they are uninformative placeholders."""
     column = ResultColumn("?", SqlType(Kind.VARCHAR, 0, collation="binary"))
     definition = column_definition(column, None, extended=extended)
     return b"".join(frame(definition, sequence + i) for i in range(count))
 
 
 def prepared(sequence: int, statement_id: int, column_count: int, param_count: int, warnings: int) -> bytes:
-    """COM_STMT_PREPARE_OK, framed."""
+    """Build a framed COM_STMT_PREPARE_OK."""
     payload = Struct("<BIHHBH").pack(0, statement_id, column_count, param_count, 0, warnings)
     return frame(payload, sequence)
 
 
 def default_value(value: Stored) -> bytes:
-    """The default that COM_FIELD_LIST adds to a definition; unknown here, so NULL."""
+    """Encode the default that COM_FIELD_LIST adds to a definition. It is unknown here, so it is NULL."""
     return b"\xfb" if value is None else lenenc(str(value).encode())

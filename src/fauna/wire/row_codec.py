@@ -79,7 +79,7 @@ _NOT_FIXED: Final = 31  # scale of a FLOAT or DOUBLE without (M,D)
 
 
 def _fixed(value: float, scale: int) -> str:
-    """With so many digits after the point; zeros where the shortest text of a large number has none."""
+    """Format with `scale` digits after the point, padding a large number's shortest representation with zeros."""
     if abs(value) >= 1e11:
         shortest = repr(value)
         whole, _, fraction = shortest.partition(".")
@@ -91,7 +91,7 @@ def _fixed(value: float, scale: int) -> str:
 
 
 def double_text(value: float, scale: int = _NOT_FIXED) -> str:
-    """A DOUBLE as MariaDB prints it: the shortest text that reads back the same, without exponent where MariaDB does."""
+    """Format a DOUBLE as MariaDB does: the shortest text that round-trips, with an exponent only where MariaDB uses one."""
     if scale < _NOT_FIXED:
         return _fixed(value, scale)
     if not value:
@@ -102,7 +102,7 @@ def double_text(value: float, scale: int = _NOT_FIXED) -> str:
 
 
 def float_text(value: float, scale: int = _NOT_FIXED) -> str:
-    """A FLOAT: at most six significant digits, as MariaDB prints it."""
+    """Format a FLOAT as MariaDB does, with at most six significant digits."""
     if scale < _NOT_FIXED:
         return _fixed(value, scale)
     if not value or not math.isfinite(value):
@@ -111,7 +111,7 @@ def float_text(value: float, scale: int = _NOT_FIXED) -> str:
 
 
 def _plain_or_exponent(text: str) -> str:
-    """Python's shortest digits, laid out as MySQL's my_gcvt() does: exponents from -15 to 14 are written out."""
+    """Lay out Python's shortest digits as MySQL's my_gcvt() does: exponents from -15 to 14 are written out."""
     sign = ""
     if text[0] == "-":
         sign, text = "-", text[1:]
@@ -139,7 +139,7 @@ def _plain(digits: str, point: int) -> str:
 
 
 def decimal_text(scaled: int, scale: int) -> str:
-    """A DECIMAL from its scaled integer."""
+    """Format a DECIMAL from its scaled integer."""
     if not scale:
         return str(scaled)
     digits = str(scaled)
@@ -152,7 +152,7 @@ def decimal_text(scaled: int, scale: int) -> str:
 
 
 def time_text(micros: int, scale: int) -> str:
-    """A TIME from its microseconds."""
+    """Format a TIME from its microseconds."""
     sign = ""
     if micros < 0:
         sign, micros = "-", -micros
@@ -169,7 +169,7 @@ def bit_bytes(value: int | bytes, bits: int) -> bytes:
 
 
 def _fallback(value: Stored) -> bytes:
-    """The cell of a value that is not in its column's form: a fault above us, but not the client's problem."""
+    """Encode a value that does not match its column's type. That is a bug in a higher layer, but should not fail the client."""
     if value is None:
         return NULL
     if isinstance(value, bytes):
@@ -200,7 +200,7 @@ def _unsigned_cell(value: Any) -> bytes:
 
 
 def utf8_cell(value: Any) -> bytes:
-    """A text, as either protocol has it."""
+    """Encode a UTF-8 string, which is the same in both protocols."""
     if value is None:
         return NULL
     try:
@@ -237,7 +237,7 @@ def _charset_cell(charset: Charset) -> CellEncoder:
 
 
 def _text_cell(text_of: Callable[[Any], str]) -> CellEncoder:
-    """An encoder from a function that gives ASCII."""
+    """Build an encoder from a function that returns ASCII text."""
 
     def cell(value: Any) -> bytes:
         if value is None:
@@ -296,7 +296,7 @@ def _bit_cell(bits: int) -> CellEncoder:
 
 
 def text_encoder(sql_type: SqlType, charset: Charset) -> CellEncoder:
-    """The encoder of a column of `sql_type` in the text protocol, strings in `charset`."""
+    """Return the text protocol encoder for a column of `sql_type`, with strings in `charset`."""
     kind = sql_type.kind
     if kind in INTEGERS:
         if sql_type.zerofill:
@@ -313,7 +313,7 @@ def text_encoder(sql_type: SqlType, charset: Charset) -> CellEncoder:
 
 
 def _shared_encoder(sql_type: SqlType, charset: Charset) -> CellEncoder | None:
-    """The encoder of kinds that travel alike in both protocols."""
+    """Return the encoder for a type that both protocols encode alike."""
     kind = sql_type.kind
     if kind is Kind.DECIMAL:
         return _text_cell(_decimal_text_of(sql_type))
@@ -340,7 +340,7 @@ CHAR_KINDS: Final = frozenset({Kind.CHAR, Kind.VARCHAR, Kind.TINYTEXT, Kind.TEXT
 
 
 def _packed(code: str) -> CellEncoder:
-    """A fixed-width number; what does not fit its column's declared width is cut, as C would."""
+    """Return the encoder of a fixed-width number. A value that exceeds the column's width is truncated, as in C."""
     pack = Struct("<" + code).pack
     size = Struct("<" + code).size
     mask = (1 << size * 8) - 1
@@ -423,7 +423,7 @@ _BINARY: Final[dict[Kind, CellEncoder]] = {
 
 
 def binary_encoder(sql_type: SqlType, charset: Charset) -> CellEncoder:
-    """The encoder of a column in the binary protocol; it is never given None (the row's NULL bitmap tells that)."""
+    """Return the binary protocol encoder for a column. It never receives None, which the row's NULL bitmap encodes."""
     code = _SIGNED_CODES.get(sql_type.kind)
     if code is not None:
         if sql_type.is_big_unsigned:
@@ -443,7 +443,7 @@ _STRING: Final = varchar(16_383)
 
 @lru_cache(maxsize=512)
 def _string_types(collation_id: int) -> tuple[SqlType, SqlType]:
-    """The types of strings up to a VARCHAR's length, and of longer ones."""
+    """Return the types of strings that fit a VARCHAR, and of longer ones."""
     collation = COLLATION_NAMES[collation_id]
     return varchar(16_383, collation), SqlType(Kind.LONGTEXT, 0xFFFFFFFF, collation=collation)
 
@@ -469,9 +469,10 @@ _BLOB_TYPES: Final = frozenset(
 
 
 def string_param(data: bytes, charset: Charset) -> Param:
-    """A string parameter; bytes that are no text of `charset` stay bytes (mysql2 sends its Buffers as VAR_STRING).
+    """Decode a string parameter. Bytes that are invalid in `charset` stay bytes (mysql2 sends its Buffers as VAR_STRING).
 
-    charset: the client's, with the collation of the connection's strings."""
+    `charset` is the client's, with the collation of the connection's strings.
+    """
     if charset.name == "binary":
         return bytes_param(data)
     try:
@@ -486,7 +487,7 @@ def bytes_param(data: bytes) -> Param:
 
 
 def decimal_param(text: str) -> Param:
-    """A DECIMAL parameter, with the precision and scale of its own digits; one that is no number is a string."""
+    """Decode a DECIMAL parameter with the precision and scale of its digits. A non-numeric value becomes a string."""
     whole, _, fraction = text.partition(".")
     digits = whole.lstrip("+-") + fraction
     if not (digits.isascii() and digits.isdigit()):
@@ -507,7 +508,7 @@ def decimal_param(text: str) -> Param:
 
 
 def datetime_param(body: bytes, *, date: bool) -> Param:
-    """A DATE or DATETIME/TIMESTAMP parameter of 0, 4, 7 or 11 bytes."""
+    """Decode a DATE, DATETIME or TIMESTAMP parameter of 0, 4, 7 or 11 bytes."""
     if len(body) not in (0, 4, 7, 11):
         raise malformed("a date parameter of an impossible length")
     fields = body.ljust(11, b"\0")
@@ -526,7 +527,7 @@ _TIME_MICROS: Final = time_type(6)
 
 
 def time_param(body: bytes) -> Param:
-    """A TIME parameter of 0, 8 or 12 bytes."""
+    """Decode a TIME parameter of 0, 8 or 12 bytes."""
     if len(body) not in (0, 8, 12):
         raise malformed("a time parameter of an impossible length")
     fields = body.ljust(12, b"\0")
@@ -548,7 +549,7 @@ def _read_lenenc(data: bytes, position: int) -> tuple[bytes, int]:
 
 
 def _variable(wire_type: int, charset: Charset) -> Callable[[bytes], Param]:
-    """How the bytes of a length-encoded parameter become a value."""
+    """Return the decoder of a length-encoded parameter type."""
     if wire_type in TEXT_TYPES:
         return lambda body: string_param(body, charset)
     if wire_type in _BLOB_TYPES:
@@ -570,16 +571,16 @@ def _read_variable(convert: Callable[[bytes], Param], data: bytes, position: int
 
 
 class ParamDecoder:
-    """Reads the values of parameters with given types; made once per list of types.
+    """The decoder of parameter values, created once per list of types.
 
-    When all are of fixed width and none is NULL (every point query), one struct reads them at once.  `readers` take one value
-    each from a position on and give the next position; `declared` are the types of values that are NULL.
+    If all have a fixed width and none is NULL (as in every point query), one struct reads them together. Each of `readers`
+    reads one value at a position and returns the next position. `declared` holds the types to use for NULL values.
     """
 
     __slots__ = ("_count", "_fixed", "_fixed_size", "_long", "_unsigned", "declared", "readers")
 
     def __init__(self, types: bytes, charset: Charset) -> None:
-        """`types`: two bytes per parameter, type and flags, as the packet has them."""
+        """Create the decoder. `types` has two bytes per parameter, type and flags, as in the packet."""
         self._count = len(types) // 2
         self.declared: list[SqlType] = []
         self.readers: list[_Read] = []
@@ -608,7 +609,7 @@ class ParamDecoder:
         return code
 
     def decode(self, data: bytes, position: int, nulls: bytes, long_data: Mapping[int, bytes], charset: Charset) -> list[Param]:
-        """The parameters from `data[position:]`; those in `long_data` came by COM_STMT_SEND_LONG_DATA."""
+        """Decode the parameters in `data[position:]`; those in `long_data` came by COM_STMT_SEND_LONG_DATA."""
         if self._fixed is not None and not long_data and not any(nulls):
             if len(data) - position < self._fixed_size:
                 raise malformed("parameters are missing")
@@ -669,7 +670,7 @@ def _variable_reader(wire_type: int, charset: Charset) -> _Read:
 
 
 def _declared_type(wire_type: int) -> SqlType:
-    """The type of a NULL whose declared type is `wire_type`."""
+    """Return the SQL type of a NULL whose declared type is `wire_type`."""
     if wire_type in TEXT_TYPES:
         return _STRING
     if wire_type in _BLOB_TYPES:
@@ -682,9 +683,9 @@ def _declared_type(wire_type: int) -> SqlType:
 
 
 def param_decoder(types: bytes, charset: Charset) -> ParamDecoder:
-    """The decoder for these parameter types; malformed-packet error for a type there is none of."""
+    """Return the decoder for these parameter types; raise a malformed-packet error for an unknown type."""
     return _usual_decoder(types, charset) if len(types) <= _USUAL_BYTES else ParamDecoder(types, charset)
 
 
-_USUAL_BYTES: Final = 512  # of the types of as many parameters as statements usually have
+_USUAL_BYTES: Final = 512  # longest type list that is cached
 _usual_decoder = lru_cache(maxsize=1024)(ParamDecoder)

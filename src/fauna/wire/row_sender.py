@@ -1,4 +1,4 @@
-"""Result sets on their way to the client, as fast as it takes them."""
+"""Delivery of result sets to the client, with flow control."""
 
 from __future__ import annotations
 
@@ -16,11 +16,14 @@ from fauna.wire.rows import RowStream
 
 
 class RowSender:
-    """Rows in memory are written at once.  Others are pulled in batches in a worker thread, the next when the client has taken
-    the last."""
+    """The sender of result sets.
+
+    Rows in memory are written at once. Others are fetched in batches in a worker thread, each after the client has read the
+    previous one.
+    """
 
     def __init__(self, reply: CommandReply, run: Callable[[Callable[..., Result]], None]) -> None:
-        """run: what runs the rest of a procedure, after its result."""
+        """Create the sender. `run` runs the rest of a procedure after one of its results."""
         self._reply = reply
         self._run = run
 
@@ -59,7 +62,7 @@ class RowSender:
         reply.when_writable(self._take, stream)
 
     def begun(self, result: Result, columns: tuple[ResultColumn, ...], formats: Formats) -> RowStream:
-        """In a worker thread: the result with its first batch taken, for `go_on`."""
+        """Start a stream and fetch its first batch for `go_on`. This runs in a worker thread."""
         result_format = formats.of(columns)
         head, sequence = self._head(result, result_format, len(columns))
         stream = self._reply.stream = RowStream(result, result_format, sequence, head)
@@ -71,7 +74,7 @@ class RowSender:
         self._deliver(stream, first)
 
     def _head(self, result: Result, result_format: ResultFormat, column_count: int) -> tuple[list[bytes], int]:
-        """What goes before the rows, and the sequence id after it."""
+        """Return the packets before the rows, and the next sequence id."""
         reply = self._reply
         sequence = reply.sequence
         pieces = [result_format.head(sequence)]
@@ -93,10 +96,10 @@ class RowSender:
             self._reply.work(stream.take, partial(self._deliver, stream))
 
     def _deliver(self, stream: RowStream, data: bytes) -> None:
-        """Write a batch; after the last one, the end."""
+        """Write a batch, followed by the end packet if it is the last."""
         reply = self._reply
         connection = reply.connection
-        # Compressed, each write is a packet, and some clients put a row together from no more than two.
+        # Under compression each write is a packet, and some clients cannot assemble a row from more than two.
         if len(data) > LONG_BYTES * 2 and not connection.layers.compressed:
             connection.write(data[:LONG_BYTES])
             reply.when_writable(self._deliver_rest, stream, data, LONG_BYTES)
@@ -120,7 +123,7 @@ class RowSender:
         reply.end_result(stream.sequence + 1)
 
     def _deliver_rest(self, stream: RowStream, data: bytes, position: int) -> None:
-        """A long batch goes out in pieces, between which others have their turn."""
+        """Write a long batch in pieces, letting other clients run between them."""
         end = position + LONG_BYTES
         if end < len(data):
             self._reply.connection.write(data[position:end])

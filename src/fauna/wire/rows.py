@@ -1,7 +1,7 @@
-"""Result sets on their way out: a stream of rows pulled in batches, and the rows of an open cursor.
+"""Row sources for outgoing result sets: a stream fetched in batches, and the rows of an open cursor.
 
-Both have `take()`, which gives the next bytes to write and runs in a worker thread or, for rows in memory, on the
-loop.  Neither writes anything itself.
+Both have `take()`, which returns the next bytes to write. It runs in a worker thread, or on the loop for rows in memory.
+Neither writes anything itself.
 """
 
 from __future__ import annotations
@@ -15,21 +15,23 @@ from fauna.result import Result
 from fauna.wire.framing import frames
 from fauna.wire.replies import BATCH_BYTES, ResultFormat
 
-_SPOOL_BYTES: Final = 1024 * 1024  # of an open cursor kept in memory; more goes to a temporary file
+_SPOOL_BYTES: Final = 1024 * 1024  # a cursor's rows beyond this go to a temporary file
 
 
 class RowStream:
-    """The rows of one result.
+    """The rows of one result, fetched in batches.
 
-    `done` after a take() says there are no more; `problem` is then what ended them early, or None.  `sequence` is the
-    next packet's id.  `started` says that something was given to be written: a result that fails before its first row
-    is answered by the error alone.  `first` was taken in the thread in which the statement ran.
+    done      set by `take()` when no rows remain
+    problem   the error that ended the rows early, or None
+    sequence  the sequence id of the next packet
+    started   some output was returned; a result that fails before its first row is answered with only the error
+    first     the batch fetched in the thread that ran the statement
     """
 
     __slots__ = ("_format", "_head", "done", "first", "problem", "result", "sequence", "started")
 
     def __init__(self, result: Result, result_format: ResultFormat, sequence: int, head: list[bytes]) -> None:
-        """`head` are `len(head)` packets' bytes that go before the rows; `sequence` is the id after them."""
+        """Create the stream. `head` holds the packets before the rows; `sequence` is the id after them."""
         self.result = result
         self.sequence = sequence
         self.done = False
@@ -61,15 +63,17 @@ class RowStream:
         return b"".join(pieces)
 
     def close(self) -> None:
-        """Give up the rows not read."""
+        """Discard the unread rows."""
         if not self.done:
             self.done = True
             self.result.close()
 
 
 class Cursor:
-    """The rows of a statement executed with CURSOR_TYPE_READ_ONLY, as MySQL does it: all read at once and kept aside,
-    so that an open cursor holds no snapshot and no lock, and in a temporary file when they are many.
+    """The rows of a statement executed with CURSOR_TYPE_READ_ONLY.
+
+    As in MySQL, all rows are read at once and buffered, in a temporary file if there are many, so an open cursor holds no
+    snapshot and no lock.
     """
 
     __slots__ = ("_file", "_left", "_read_at")
@@ -108,7 +112,7 @@ class Cursor:
         return not self._left
 
     def payloads(self, count: int) -> Iterator[bytes]:
-        """The next `count` rows, or as many as are left."""
+        """Yield the next `count` rows, or as many as are left."""
         read = self._file.read
         self._file.seek(self._read_at)
         while count > 0 and self._left:

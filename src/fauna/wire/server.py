@@ -1,4 +1,4 @@
-"""Listening: accepts clients, bounds them, gives them worker threads, sweeps time-outs, shuts down in order."""
+"""The MySQL listener: connection limit, worker threads, timeout sweep and graceful shutdown."""
 
 from __future__ import annotations
 
@@ -34,16 +34,16 @@ log = logging.getLogger("fauna")
 BACKLOG: Final = 1024
 SWEEP_S: Final = 1.0
 ALL_IDS: Final = range(1, 1 << 32)
-VERIFY_THREADS: Final = 2  # password hashing is CPU: more threads would only take the loop's turn
-INFILE_THREADS: Final = 8  # each is held while its client sends, so they are not the statements' threads
+VERIFY_THREADS: Final = 2  # hashing is CPU-bound: more threads would only compete with the loop
+INFILE_THREADS: Final = 8  # separate from the statement threads, because each is occupied while its client sends
 
 
 class WireServer:
     """The MySQL port of one server.
 
         server = WireServer(backend, settings)
-        await server.start()                    # raises StartError when the port or the keys cannot be had
-        ...                                     # server.port is the port, also when 0 was asked for
+        await server.start()                    # raises StartError if the port or the keys are unavailable
+        ...                                     # server.port is the actual port, also when 0 was requested
         await server.shutdown(grace_s=10)
 
     It runs on the loop that `start` was called on (uvloop in production; any asyncio loop works).
@@ -52,7 +52,9 @@ class WireServer:
     def __init__(
         self, backend: Backend, settings: Settings, commands_of: CommandsOf = CommandPhase, ids: range = ALL_IDS
     ) -> None:
-        """commands_of: what a client's commands go to once it has logged in; ids: the numbers of its connections."""
+        """Create the server. `commands_of` creates an authenticated client's command handler; `ids` is the range of
+        connection ids.
+        """
         self.backend = backend
         self.commands_of = commands_of
         self.settings = settings
@@ -75,7 +77,7 @@ class WireServer:
         self._verifies = ThreadPoolExecutor(VERIFY_THREADS, "fauna-auth")
         self._infiles = ThreadPoolExecutor(INFILE_THREADS, "fauna-infile")
         self.connections_refused = 0
-        self.counters: Counters = getattr(backend, "counters", None) or Counters()  # the backend's, which shows them
+        self.counters: Counters = getattr(backend, "counters", None) or Counters()  # shared with the backend, which reports them
         self.counters.traffic = self._traffic
         self._gone = 0, 0  # bytes received from clients that have left, and sent to them
 
@@ -90,7 +92,7 @@ class WireServer:
     # --- start and end ---------------------------------------------------------------------------------------------
 
     async def start(self, port: Port | None = None) -> None:
-        """Load or make the keys, listen, on `port` when it has been taken already.  Returns once clients are accepted."""
+        """Load or generate the keys and listen, on `port` if it is already bound. Return once clients are accepted."""
         settings = self.settings
         self.loop = asyncio.get_running_loop()
         self.workers = Workers(self.loop, settings.worker_threads)
@@ -149,13 +151,13 @@ class WireServer:
         return Connection(self, self.new_connection_id())
 
     def new_connection_id(self) -> int:
-        """For a session, whichever door its client came in by."""
+        """Return a connection id for a new session on any front end."""
         number = self._next_id
         self._next_id = number + 1 if number + 1 in self.ids else self.ids.start
         return number
 
     def admit(self, connection: Connection) -> SqlError | None:
-        """Count a new connection in; the error for one too many, which is not kept."""
+        """Register a new connection, or return the error that refuses it."""
         self.counters.connections += 1
         if self._shutting_down:
             return error("SERVER_SHUTDOWN")
@@ -171,7 +173,7 @@ class WireServer:
         Login(connection).greet()
 
     def change_user(self, connection: Connection, payload: bytes, capabilities: int) -> None:
-        """COM_CHANGE_USER: a login in the middle of a connection."""
+        """Handle COM_CHANGE_USER: a new login on an existing connection."""
         Login(connection).change_user(payload, capabilities)
 
     def forget(self, connection: Connection) -> None:
@@ -184,7 +186,7 @@ class WireServer:
         self._connections.pop(connection, None)
 
     def _traffic(self) -> tuple[int, int]:
-        """Bytes received and sent, of all clients since the start."""
+        """Return the bytes received from and sent to all clients since startup."""
         open_ones = [bytes_of(connection.transport) for connection in list(self._connections)]
         received, sent = sum([each[0] for each in open_ones]), sum([each[1] for each in open_ones])
         return self._gone[0] + received, self._gone[1] + sent
@@ -197,12 +199,12 @@ class WireServer:
                 connection.offloader.sweep()
                 timeouts.check(now, connect_timeout_s)
             except Exception:  # noqa: BLE001 (logged or handed on)
-                log.exception("connection %d could not be swept", connection.connection_id)
+                log.exception("connection %d: the timeout check failed", connection.connection_id)
                 connection.abort()
         try:
             self.keys.tls.look()
         except Exception:  # noqa: BLE001 (logged; the certificate in use stays)
-            log.exception("the TLS certificate could not be looked at")
+            log.exception("the TLS certificate could not be checked")
         self._sweep_timer = self.loop.call_later(SWEEP_S, self._sweep)
 
     # --- threads ---------------------------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-"""Session tracking: what an OK packet tells about the session, for clients that ask (CLIENT_SESSION_TRACK).  Pure.
+"""Session tracking: the pure encoding of state changes in OK packets, for clients with CLIENT_SESSION_TRACK.
 
 https://mariadb.com/kb/en/ok_packet/#session-state-info
 """
@@ -17,7 +17,7 @@ SESSION_TRACK_STATE_CHANGE: Final = b"\x02"
 
 
 def session_state_info(changes: StateChanges, charset: Charset) -> bytes:
-    """The last field of an OK packet whose status has SERVER_SESSION_STATE_CHANGED, texts in the client's character set."""
+    """Build the last field of an OK packet with SERVER_SESSION_STATE_CHANGED, with text in the client's character set."""
     encode = charset.encode
     pieces = [
         SESSION_TRACK_SYSTEM_VARIABLES + lenenc(lenenc(encode(name)) + lenenc(encode(value))) for name, value in changes.variables

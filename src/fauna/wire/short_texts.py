@@ -1,4 +1,4 @@
-"""Rows of one short text each, the commonest result of many rows, written all at once."""
+"""A bulk encoder for rows of one short string each, the most common kind of many-row result."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from typing import Final
 
 from fauna.sqltypes import Row
 
-TEXT_CHARS_MAX: Final = 250  # what one byte of length can say
+TEXT_CHARS_MAX: Final = 250  # the most that a one-byte length can encode
 
 
 def packets_of_texts(rows: Iterable[Row], sequence: int, start: str) -> bytes | None:
-    """A packet for each row: `start`, the text's length and the text.  None when one is NULL, long or not of ASCII."""
+    """Return a packet per row: `start`, the length and the string. Return None if any is NULL, long or not ASCII."""
     pieces: list[str] = []
     texts: list[str] = []
     heads, length = _heads(start, 0), 0
@@ -34,7 +34,7 @@ def packets_of_texts(rows: Iterable[Row], sequence: int, start: str) -> bytes | 
 
 @lru_cache(maxsize=2 * (TEXT_CHARS_MAX + 1))
 def _heads(start: str, length: int) -> tuple[str, ...]:
-    """What stands before a text of `length`, for each sequence id: all of these together are 7 MiB."""
+    """Return the prefix of a string of `length` for each sequence id. All prefixes together take 7 MiB."""
     size = len(start) + 1 + length
     before, behind = chr(size & 0xFF) + chr(size >> 8) + "\0", start + chr(length)
     return tuple(f"{before}{chr(sequence)}{behind}" for sequence in range(256))

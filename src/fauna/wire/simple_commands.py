@@ -1,4 +1,4 @@
-"""Commands that need a line or two each."""
+"""Handlers of the simple commands, such as COM_PING and COM_INIT_DB."""
 
 from __future__ import annotations
 
@@ -14,7 +14,9 @@ from fauna.wire.text_statements import TextStatements
 
 
 class SimpleCommands:
-    """What there is a statement for is run as one: it has its rights, and its place in the audit trail."""
+    """The simple commands. One that has an equivalent statement runs as that statement, with its privilege checks and
+    auditing.
+    """
 
     def __init__(self, reply: CommandReply, charsets: ClientCharsets, texts: TextStatements) -> None:
         self._reply = reply
@@ -56,7 +58,7 @@ class SimpleCommands:
         self._reply.connection.write(frame(self._session.statistics().encode(), self._reply.sequence))
 
     def com_refresh(self, payload: bytes) -> None:
-        """FLUSH, whatever the flags ask for."""
+        """Run FLUSH LOGS, whatever the flags request."""
         self._texts.run("FLUSH LOGS")
 
     def com_process_info(self, payload: bytes) -> None:

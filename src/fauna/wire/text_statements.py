@@ -16,7 +16,7 @@ from fauna.wire.offload_reads import ReadOffloader
 
 
 class TextStatements:
-    """multi_statements  a text may have several"""
+    """The COM_QUERY handler of one client. `multi_statements` allows several statements in one text."""
 
     def __init__(
         self,
@@ -37,13 +37,16 @@ class TextStatements:
         self._offloaded = offloaded
 
     def com_query(self, payload: bytes) -> None:
-        """https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_query.html"""
+        """Handle COM_QUERY.
+
+        https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_query.html
+        """
         self._counters.questions += 1
         self._session.status_counters[ASKED] += 1
         self.answer(payload)
 
     def answer(self, payload: bytes) -> None:
-        """A COM_QUERY that has been counted."""
+        """Run a COM_QUERY that has already been counted."""
         charsets, execution = self._charsets, self._execution
         execution.formats = charsets.text
         execution.cursor_for = None
@@ -78,12 +81,12 @@ class TextStatements:
                 self._offloaded.queried(whole, result.columns, result.status)
 
     def _read_long(self, payload: bytes) -> list[str]:
-        """In a worker: the statements of a long text."""
+        """Decode and split a long text. This runs in a worker thread."""
         text = self._session.read(payload, 1, self._charsets.client)
         return self._session.split(text) if self.multi_statements and ";" in text else [text]
 
     def _run_texts(self, texts: list[str]) -> None:
-        """The first now, the others each after the result before it."""
+        """Run the first statement now, and each of the others after the previous result."""
         texts.reverse()
         text = texts.pop()
         self._reply.following = [partial(self.run, following) for following in texts]

@@ -1,4 +1,4 @@
-"""Ends connections whose time has run out."""
+"""Enforcement of connection timeouts."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ log = logging.getLogger("fauna")
 
 
 class Timeouts:
-    """Those of one connection."""
+    """The timeouts of one connection."""
 
     def __init__(self, connection: Connection, settings: Settings) -> None:
         self._connection = connection
@@ -25,7 +25,7 @@ class Timeouts:
         self._unsent = 0
 
     def check(self, now: float, connect_timeout_s: float) -> None:
-        """Called once a second by the server."""
+        """Close the connection if a timeout has expired. The server calls this once a second."""
         connection, settings = self._connection, self._settings
         incoming = connection.incoming
         if connection.write_paused or connection.closing:

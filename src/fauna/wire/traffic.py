@@ -1,4 +1,4 @@
-"""How many bytes went over a client's socket, as Linux counts them: nothing is counted on a statement's way."""
+"""Per-socket traffic counters, read from Linux so that statements pay nothing for them."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _BYTES_AT: Final = 120
 
 
 def bytes_of(transport: asyncio.BaseTransport) -> tuple[int, int]:
-    """Received and sent; zeros where the system does not tell."""
+    """Return the bytes received and sent, or zeros if the system does not report them."""
     found = transport.get_extra_info("socket")
     if found is None or _TCP_INFO is None:
         return 0, 0

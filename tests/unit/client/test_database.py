@@ -104,7 +104,7 @@ def test_transactions(db: database.Database) -> None:
 def test_a_transaction_in_a_transaction_is_refused(db: database.Database) -> None:
     with db.transaction(), pytest.raises(fauna.ProgrammingError, match="savepoint"), db.transaction():
         pass
-    with pytest.raises(fauna.ProgrammingError, match="isolation is one of"), db.transaction("; DROP TABLE x"):
+    with pytest.raises(fauna.ProgrammingError, match="isolation must be one of"), db.transaction("; DROP TABLE x"):
         pass
 
 

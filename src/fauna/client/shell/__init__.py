@@ -1,16 +1,20 @@
 """The SQL shell behind `faunadb sql`: interactive on a terminal, plain on a pipe.
 
-What it is for: what the mariadb client is for, and as that client does it: its options, its commands, and on a pipe its output
-to the byte.  On a terminal completion, colours, a pager, and values that cannot move the cursor.
-What it is not for: connecting (`fauna.cli.sql` does), and reading or writing files of data: those commands are handed in.
+It mirrors the mariadb client: its options, its commands and, on a pipe, its exact output. On a terminal it adds completion,
+colours, a pager and escaping of control characters. Connecting is left to `fauna.cli.sql`, which also supplies the import and
+export commands.
 
-  reader     bytes -> statements and commands      printer    answers -> text (`plain` as the mariadb client has it)
-  shell      runs both, and says what went wrong   terminal   prompt, keys, history; `completion` knows the names
+  reader     splits input into statements and commands
+  commands   the table of commands; `actions` implements them
+  printer    formats results (`plain` has the mariadb client's formats); `output` writes them
+  shell      runs statements and commands, and reports errors; `options` holds its settings
+  terminal   prompt, key bindings and history; `completion`, `completion_context` and `names` complete input
 
 Invariants
-  - A statement is sent in the bytes that were read, and a result written in those that came, whatever their character set.
-  - Between the user's statements nothing is asked on their connection: SHOW WARNINGS and ROW_COUNT() are about the last one.
-  - A file of statements runs no programs.
+  - Statements are sent, and results written, byte for byte, whatever their character set.
+  - The shell runs no queries of its own between the user's statements, so SHOW WARNINGS and ROW_COUNT() refer to the last
+    one.
+  - A script file cannot run programs.
 """
 
 from fauna.client.shell.actions import ACTIONS

@@ -1,4 +1,4 @@
-"""What the shell's commands do."""
+"""Implementations of the shell's commands."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def _delimiter(shell: Shell, argument: str) -> None:
 
 
 def _source(shell: Shell, argument: str) -> None:
-    """An error in the file is reported, and the file goes on, as the script that asked for it does."""
+    """Run a script file. After an error, report it and continue with the file, as the calling script does."""
     _outside_sandbox(shell)
     name = os.path.expanduser(unquoted(argument))
     if not name:
@@ -56,7 +56,7 @@ def _source(shell: Shell, argument: str) -> None:
             try:
                 stop = shell.options.stop_source and not shell.options.force
                 if not shell.run_lines(sql_lines(file, name), force=not stop):
-                    raise Failed  # why has been said
+                    raise Failed  # the error has been reported
             finally:
                 shell.in_files.pop()
     except OSError as problem:
@@ -78,7 +78,7 @@ def _no_warnings(shell: Shell, argument: str) -> None:
 
 
 def _pager(shell: Shell, argument: str) -> None:
-    """In a script it says nothing: there is nobody to turn pages."""
+    """Set the pager. This does nothing in a script, where no user can page."""
     if shell.options.chatty and not shell.in_files:
         if argument:
             _outside_sandbox(shell)
@@ -112,7 +112,7 @@ def _no_tee(shell: Shell, argument: str) -> None:
 def _connect(shell: Shell, argument: str) -> None:
     name, _, host = argument.partition(" ")
     if host.strip():
-        raise Failed("another server needs another shell: faunadb sql -h HOST")
+        raise Failed("to connect to another server, start a new shell: faunadb sql -h HOST")
     shell.connect_again()
     if name:
         shell.use(unquoted(name))
@@ -132,7 +132,7 @@ def _rehash(shell: Shell, argument: str) -> None:
 
 
 def _system(shell: Shell, argument: str) -> None:
-    """Only what somebody has typed runs programs; a file of statements, which may be a stranger's, never does."""
+    """Run a program, only from the interactive prompt: a script file may be untrusted."""
     _outside_sandbox(shell)
     if not shell.options.chatty or shell.in_files:
         raise Failed("a script runs no programs; type it at the prompt")
@@ -157,7 +157,7 @@ def _tell(shell: Shell, text: str) -> None:
 
 
 def _status(shell: Shell, argument: str) -> None:
-    """About the connection, in the mariadb client's order."""
+    """Print the connection's status, in the mariadb client's order."""
     ask = shell.link.run
     (connection, database, user, version, client, server, of_connection, of_database), = ask(
         "SELECT CONNECTION_ID(), DATABASE(), CURRENT_USER(), VERSION(), @@character_set_client, @@character_set_server, "
@@ -186,7 +186,7 @@ def _status(shell: Shell, argument: str) -> None:
 
 
 def show_history(shell: Shell, argument: str) -> None:
-    """`\\history orders 42`: the versions of a row, newest first."""
+    """Show the versions of a row, newest first: `\\history orders 42`."""
     try:
         name, *key = shlex.split(argument)
     except ValueError as problem:

@@ -1,4 +1,4 @@
-"""What the shell offers while one types: names from the catalog that fit the place, functions, keywords, commands and files."""
+"""Tab completion: catalog names that fit the context, functions, keywords, commands and files."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from fauna.client.shell.names import NameReader
 from fauna.parser.keywords import RESERVED
 
 OFFERED_MAX: Final = 200
-TYPED_MIN: Final = 2  # characters, before anything is offered that nobody has asked for
+TYPED_MIN: Final = 2  # characters typed before completions appear without Tab
 KEYWORDS: Final = tuple(
     """ADD ALL ALTER ANALYZE AND AS ASC AUTO_INCREMENT AVG BEGIN BETWEEN BIGINT BLOB BY CALL CASCADE CASE CAST CHECK COALESCE
     COLLATE COLUMN COLUMNS COMMIT CONCAT CONSTRAINT COUNT CREATE CROSS CURRENT_TIMESTAMP DATABASE DATABASES DATE
@@ -62,5 +62,5 @@ class SqlCompleter(Completer):
 
 
 def _quoted(name: str) -> str:
-    """As it has to stand in a statement."""
+    """Quote a name if a statement requires that."""
     return name if _PLAIN_NAME.match(name) and name.upper() not in RESERVED else quote_name(name)

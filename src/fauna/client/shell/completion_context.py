@@ -1,4 +1,4 @@
-"""What kind of name the cursor stands at.  A pure look at the words before it: a help in typing, no parser."""
+"""Detection of the kind of name at the cursor. It is a pure heuristic over the preceding words, not a parser."""
 
 from __future__ import annotations
 
@@ -25,10 +25,12 @@ _FILE_COMES: Final = re.compile(r"\s*(?:source|tee|\\\.|\\T|\\import)\s+(\S*)\Z"
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """kind    'database', 'table', 'column' (or anything else that an expression has), 'file' or 'none' (within a string)
-    before  the names before the last dot, without quotes
-    start   what has been typed of the name itself
-    tables  those that the statement names, by their aliases and names
+    """The completion context at the cursor.
+
+    kind    'database', 'table', 'column' (or anything else in an expression), 'file' or 'none' (inside a string)
+    before  the unquoted names before the last dot
+    start   the part of the name typed so far
+    tables  the tables that the statement names, by alias and by name
     """
 
     kind: str
@@ -38,7 +40,7 @@ class Wanted:
 
 
 def wanted(before: str, after: str = "") -> Wanted:
-    """For a cursor between these texts."""
+    """Return the context of a cursor between `before` and `after`."""
     before = before[-LOOKED_AT_MAX:]
     file = _FILE_COMES.match(before)
     if file:

@@ -1,4 +1,4 @@
-"""The names of databases, tables and columns, for completion.  Read on a connection of their own, beside the user's."""
+"""Database, table and column names for completion, read on a separate connection."""
 
 from __future__ import annotations
 
@@ -18,9 +18,11 @@ WAIT_S: Final = 2.0
 
 @dataclass(slots=True)
 class Names:
-    """current    the database that names without one are in
-    tables     of each database
-    columns    of each table in the current one
+    """The names available for completion.
+
+    current    the default database
+    tables     the tables of each database
+    columns    the columns of each table in the current database
     """
 
     current: str | None = None
@@ -29,7 +31,7 @@ class Names:
     columns: dict[str, list[str]] = field(default_factory=dict)
 
     def fitting(self, wanted: Wanted) -> Iterator[str]:
-        """Those that could stand there, the likely ones first."""
+        """Yield the names that fit the context, the likeliest first."""
         if wanted.kind == "database":
             yield from self.databases
         elif wanted.kind == "table":
@@ -44,7 +46,7 @@ class Names:
                 yield from self._columns(table)
             yield from wanted.tables
             yield from self.tables.get(self.current or "", ())
-            if not wanted.tables:  # they are still to come: SELECT is typed before FROM
+            if not wanted.tables:  # no tables yet: SELECT is typed before FROM
                 for columns in self.columns.values():
                     yield from columns
 
@@ -55,7 +57,7 @@ class Names:
 
 
 class NameReader:
-    """Reads names in the background; `names` waits a moment for those that are being read."""
+    """A background loader of names. `names` waits briefly for a load in progress."""
 
     def __init__(self, connect: Callable[[], Link]) -> None:
         self._connect = connect
@@ -64,7 +66,7 @@ class NameReader:
         self._ready.set()
 
     def refresh(self, database: str | None) -> None:
-        """Read them again, unless somebody does."""
+        """Reload the names, unless a load is in progress."""
         if self._ready.is_set():
             self._ready.clear()
             threading.Thread(target=self._read, args=(database,), name="names", daemon=True).start()
@@ -81,7 +83,7 @@ class NameReader:
             finally:
                 link.close()
         except (FaunaError, OSError):
-            pass  # completion is a help, and no reason to disturb
+            pass  # a failure of completion must not disturb the user
         finally:
             self._ready.set()
 

@@ -1,4 +1,4 @@
-"""What the shell has been told about how to behave."""
+"""The shell's options."""
 
 from __future__ import annotations
 
@@ -9,16 +9,18 @@ from fauna.client.shell.plain import Look
 
 @dataclass(slots=True)
 class Options:
-    """style             'tabs', 'csv', 'table', 'vertical', 'html', 'xml' or 'json'
-    look              of values in the plain styles
-    screen            results are for somebody's eyes: what could move the cursor is shown as an escape
-    chatty            say "Query OK", row counts and times, as on a terminal
-    verbose           1: also each statement, 2: also row counts, 3: also times
-    force             go on after an error
-    stop_source       an error in a file that `source` runs ends it
-    line_numbers      errors of a script name the line
-    warnings          show them after each statement
-    as_is             of a script: see `Reader`
+    """The options that control the shell's behaviour.
+
+    style             'tabs', 'csv', 'table', 'vertical', 'html', 'xml' or 'json'
+    look              the formatting of values in the plain styles
+    screen            the output goes to a screen, so control characters are escaped
+    chatty            print "Query OK", row counts and times, as on a terminal
+    verbose           1 adds each statement, 2 row counts, 3 times
+    force             continue after an error
+    stop_source       stop a file run with `source` at its first error
+    line_numbers      errors in a script name the line
+    warnings          show warnings after each statement
+    as_is             preserve a script's line endings; see `Reader`
     """
 
     style: str = "tabs"

@@ -1,4 +1,4 @@
-"""Where the shell writes: standard output, a file beside it, and on a terminal a pager for what does not fit."""
+"""The shell's output: standard output, an optional tee file, and a pager for results that do not fit the terminal."""
 
 from __future__ import annotations
 
@@ -18,12 +18,11 @@ from fauna.client.tables import width
 # Long lines are scrolled, not folded; what fits is shown as if there were no pager; colours are kept.
 LESS: Final = "-SRXF"
 _AS_THEY_CAME: Final = "fauna_as_they_came"
-HELD_LINES_MAX: Final = 1000  # looked at before it is decided that a pager is needed
+HELD_LINES_MAX: Final = 1000  # buffered to decide whether a pager is needed
 
 
 def speak(stream: TextIO, encoding: str | None = None) -> None:
-    """Write text to `stream` in that encoding: bytes that stand in it as surrogates leave as they came, and "?" is written for a
-    character that the encoding does not have."""
+    """Set the encoding of `stream`. Surrogates are written as their original bytes, and unencodable characters as "?"."""
     if isinstance(stream, io.TextIOWrapper):
         stream.reconfigure(encoding=encoding, errors=_AS_THEY_CAME)
 
@@ -38,7 +37,7 @@ codecs.register_error(_AS_THEY_CAME, _as_it_came)
 
 
 class Output:
-    """out: results and answers; err: errors.  tee: a file that gets both too.  pager: a command line, '' for none."""
+    """The shell's output streams: `out` for results, `err` for errors, and a tee file for both. `pager` is a command or ''."""
 
     def __init__(self, out: TextIO | None = None, err: TextIO | None = None, pager: str = "") -> None:
         self.out = out or sys.stdout
@@ -61,7 +60,7 @@ class Output:
             self._tee.write(line + "\n")
 
     def show(self, texts: Iterable[str]) -> None:
-        """A result, through the pager if there is one and the window is too small for it."""
+        """Write a result, through the pager if there is one and the result does not fit the window."""
         rest = iter(texts)
         held = list(islice(rest, HELD_LINES_MAX)) if self.pager else []
         if held and not _fits(held):
@@ -84,13 +83,13 @@ class Output:
                             self._tee.write(text)
                         process.stdin.write(text.encode("utf-8", "surrogateescape"))
                     process.stdin.close()
-                except BrokenPipeError:  # left before the end
+                except BrokenPipeError:  # the user quit the pager early
                     pass
         finally:
             signal.signal(signal.SIGINT, before)
 
     def tee(self, name: str) -> None:
-        """Write to the end of that file too; OSError when it cannot be."""
+        """Also append the output to this file; raise OSError if it cannot be opened."""
         private = os.open(os.path.expanduser(name), os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
         file = open(private, "a", encoding="utf-8", errors="surrogateescape")  # noqa: SIM115 (until `no_tee`)
         self.no_tee()
@@ -107,12 +106,12 @@ class Output:
 
 
 def default_pager() -> str:
-    """PAGER, or less where there is one."""
+    """Return PAGER, or less if it is installed."""
     return os.environ.get("PAGER") or ("less" if shutil.which("less") else "")
 
 
 def _fits(texts: Sequence[str]) -> bool:
-    """A window of unknown size has room for everything."""
+    """Return whether the texts fit the window. They always fit a window of unknown size."""
     try:
         columns, lines = os.get_terminal_size()
     except OSError:

@@ -1,6 +1,6 @@
-"""Results as the mariadb client writes them to a pipe or a file, byte for byte.  Pure functions from rows to text.
+"""The mariadb client's output formats for pipes and files, byte for byte, as pure functions from rows to text.
 
-Text holds the server's bytes: what is no UTF-8 in them stands as surrogates (PEP 383) and is written as it came.
+Text preserves the server's bytes: invalid UTF-8 is held as surrogates (PEP 383) and written back unchanged.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from fauna.client.statements import CHARACTERS, Piece
 from fauna.link.interface import Shape
 
 RIGHT_CODES: Final = frozenset({0, 1, 2, 3, 4, 5, 6, 8, 9, 13, 246})
-COLUMN_MAX: Final = 1024  # cells that a column is filled up to; a longer value is whole all the same
+COLUMN_MAX: Final = 1024  # maximum padded width of a column; longer values are not truncated
 _ESCAPED: Final = {"\\": "\\\\", "\t": "\\t", "\n": "\\n", "\0": "\\0"}
 _SPECIAL: Final = re.compile(r"[\\\t\n\0]")
 _MARKUP: Final = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "\0": " "})
-# What the client counts two cells for; it knows the Unicode of 2003.
+# The characters that the mariadb client counts as two cells wide, according to the Unicode of 2003.
 _WIDE: Final = re.compile(
     "[\u1100-\u1159\u115f\u2329-\u232a\u2e80-\u2e99\u2e9b-\u2ef3\u2f00-\u2fd5\u2ff0-\u2ffb\u3000-\u303e\u3041-\u3096"
     "\u3099-\u30ff\u3105-\u312c\u3131-\u318e\u3190-\u31b7\u31f0-\u321e\u3220-\u3243\u3250-\u327d\u327f-\u32fe\u3300-\u4db5"
@@ -31,8 +31,13 @@ _NO_CHARACTER: Final = re.compile("[\udc80-\udcff]")
 
 @dataclass(frozen=True, slots=True)
 class Look:
-    """header: columns have their names; raw: tabs and line ends in values are not escaped; hexadecimal: binary values are
-    0x…; charset: of the results."""
+    """Formatting options for values.
+
+    header       print column names
+    raw          do not escape tabs and newlines
+    hexadecimal  print binary values as 0x…
+    charset      the character set of the results
+    """
 
     header: bool = True
     raw: bool = False
@@ -53,7 +58,7 @@ def _text(value: Any, look: Look) -> str:
 
 
 def tabs(shape: Shape, rows: Rows, look: Look, piece: Piece) -> Iterator[str]:
-    """A line for each row.  Without rows there is nothing at all."""
+    """Yield a tab-separated line per row, and nothing for an empty result."""
     escaped = _escaping(look)
     beginning = look.header
     for row in rows:
@@ -69,7 +74,7 @@ def _escaping(look: Look) -> Callable[[str], str]:
     wide = CHARACTERS.get(look.charset)
     if wide is None:
         return lambda text: _SPECIAL.sub(_escape, text) if _SPECIAL.search(text) else text
-    pattern = re.compile(wide + rb"|[\\\t\n\0]")  # a character's second byte is none of them
+    pattern = re.compile(wide + rb"|[\\\t\n\0]")  # do not escape the second byte of a multibyte character
 
     def escaped(text: str) -> str:
         data = text.encode("utf-8", "surrogateescape")
@@ -85,7 +90,7 @@ def _escape(match: re.Match[str]) -> str:
 
 
 def cells(text: str, charset: str = "utf8mb4") -> int:
-    """Those that the client counts: outside of UTF-8 one for each byte."""
+    """Return the width that the mariadb client computes: one cell per byte outside UTF-8."""
     if text.isascii():
         return len(text)
     if not charset.startswith("utf8"):
@@ -98,7 +103,7 @@ def _bytes(text: str) -> int:
 
 
 def table(shape: Shape, rows: Rows, look: Look, piece: Piece) -> Iterator[str]:
-    """A frame around all of it.  A column is as wide as its longest value has bytes."""
+    """Yield a framed table. A column's width is the byte length of its longest value."""
     listed = list(rows)
     if not listed:
         return
@@ -130,7 +135,7 @@ def _line(texts: Sequence[str], widths: Sequence[int], right: Sequence[bool], ch
 
 
 def vertical(shape: Shape, rows: Rows, look: Look, piece: Piece) -> Iterator[str]:
-    """A line for each value."""
+    """Yield a line per value."""
     widest = max(map(_bytes, shape.names), default=0)
     names = [" " * (widest - _bytes(name)) + name + ": " if look.header else "" for name in shape.names]
     for number, row in enumerate(rows, 1):
@@ -139,7 +144,7 @@ def vertical(shape: Shape, rows: Rows, look: Look, piece: Piece) -> Iterator[str
 
 
 def html(shape: Shape, rows: Rows, look: Look, piece: Piece) -> Iterator[str]:
-    """A table of HTML, all in one line."""
+    """Yield an HTML table on a single line."""
     beginning = "<TABLE BORDER=1>"
     if look.header:
         heads = [name.translate(_MARKUP) or " &nbsp; " for name in shape.names]
@@ -153,7 +158,7 @@ def html(shape: Shape, rows: Rows, look: Look, piece: Piece) -> Iterator[str]:
 
 
 def xml(shape: Shape, rows: Rows, look: Look, piece: Piece) -> Iterator[str]:
-    """A document for each result, also for one without rows."""
+    """Yield an XML document per result, even an empty one."""
     statement = piece.sql.decode("utf-8", "surrogateescape").translate(_MARKUP) + ("\n" if piece.unended else "")
     yield f'<?xml version="1.0"?>\n\n<resultset statement="{statement}" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance">'
     heads = [f'\t<field name="{name.translate(_MARKUP)}"' for name in shape.names]

@@ -1,4 +1,4 @@
-"""Shows the answers of statements, each in the form that was asked for."""
+"""The printer of statement results in the selected style."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _ON_SCREEN: Final = {"table": table, "vertical": vertical}
 
 
 class Printer:
-    """wants_all: the rows of a result are to be there all at once."""
+    """The printer of results. `wants_all` says that it needs all rows of a result at once."""
 
     def __init__(self, options: Options, output: Output) -> None:
         self._options = options
@@ -33,7 +33,7 @@ class Printer:
         return self._options.chatty or self._options.style in ("table", "json")
 
     def show(self, answer: Answer, piece: Piece, begun: float) -> None:
-        """begun: the time of `time.perf_counter` when the statement was sent."""
+        """Print a result. `begun` is the `time.perf_counter` value at which the statement was sent."""
         if self._options.style == "json":
             self._documents.append(_document(answer))
             return
@@ -66,11 +66,11 @@ class Printer:
         self._output.say("")
 
     def speaks(self, charset: str) -> None:
-        """The character set of results from now on."""
+        """Set the character set of later results."""
         self._options.look = replace(self._options.look, charset=charset)
 
     def finish(self) -> None:
-        """Write what is kept back until the end (the JSON document)."""
+        """Write the output that is buffered until the end (the JSON document)."""
         if self._options.style == "json":
             self._output.say(printable_json(json.dumps(self._documents, ensure_ascii=False, indent=1, default=str)))
 
@@ -101,7 +101,7 @@ def _document(answer: Answer) -> dict[str, Any]:
 
 
 def _json_value(value: Any) -> Any:
-    """Numbers and text as they are; DECIMAL, dates and times as text, so that nothing is rounded; bytes as 0x…"""
+    """Convert a value for JSON: DECIMAL, dates and times become text, so that nothing is rounded, and bytes become 0x…"""
     if value is None or isinstance(value, (bool, int, float, str)):
         return value
     return "0x" + value.hex().upper() if isinstance(value, bytes) else str(value)

@@ -1,4 +1,4 @@
-"""What is typed or piped into the shell, as statements and commands of the shell's own, read as the mariadb client reads it."""
+"""The input reader, which splits typed or piped input into statements and shell commands as the mariadb client does."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ COMMAND_BYTES_MAX: Final = 8192
 _WORD: Final = re.compile(rb"\s*([a-z]++|\?)(?:[ \t]++(\S[\s\S]*?))?\s*\Z", re.IGNORECASE)
 _LONG: Final = re.compile(rb"\\(" + b"|".join([name.letter.encode() for name in LONG]) + rb")(?![a-z])")
 _SANDBOX: Final = re.compile(rb"\s*/\*M?!\d*+\\-[^*]*+\*/")  # the first line of mariadb-dump's files
-_WHOLE_LINE: Final = frozenset("!P")  # a program's own line may hold the delimiter
+_WHOLE_LINE: Final = frozenset("!P")  # a program's command line may contain the delimiter
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,9 +27,9 @@ class Command(Piece):
 
 
 class Reader(Splitter):
-    """A Splitter that finds commands too: words where a statement may begin, and a letter behind a backslash anywhere.
+    """A Splitter that also finds shell commands: a word at the start of a statement, or a backslash and a letter anywhere.
 
-    as_is  lines that end as on Windows are left so, also in strings
+    as_is  preserve Windows line endings, also inside strings
     """
 
     def __init__(self, delimiter: bytes = b";", *, as_is: bool = False) -> None:
@@ -60,7 +60,7 @@ class Reader(Splitter):
         return last if command is None else next(self._obeyed(command), None)
 
     def _command_of(self, text: bytes, line: int) -> Command | None:
-        """The command that `text` is when it begins with a word that is one."""
+        """Return the command if `text` begins with a command word."""
         match = _WORD.match(text) if len(text) <= COMMAND_BYTES_MAX else None
         name = WORDS.get(match[1].decode().lower()) if match else None
         if match is None or name is None or (match[2] and not name.argument and name.letter not in "?h"):
@@ -68,7 +68,7 @@ class Reader(Splitter):
         return Command(text, line, letter=name.letter, argument=_text(match[2] or b""))
 
     def _obeyed(self, command: Command) -> Iterator[Command]:
-        """What is about reading is done here; a DELIMITER that is none is left to be complained about."""
+        """Apply the commands that affect reading. An invalid DELIMITER is passed on, so that its action reports it."""
         new = unquoted(command.argument)
         if command.letter == "d" and new and "\\" not in new:
             self.delimiter = new.split()[0].encode("utf-8", "surrogateescape")
@@ -96,7 +96,7 @@ class Reader(Splitter):
 
 
 def unquoted(text: str) -> str:
-    """An argument without the quotes that it may be in."""
+    """Strip the quotes, if any, from an argument."""
     for quote in "`'\"":
         if len(text) > 1 and text.startswith(quote) and text.endswith(quote):
             return text[1:-1].replace(quote * 2, quote)
@@ -104,7 +104,7 @@ def unquoted(text: str) -> str:
 
 
 def pieces(reader: Reader, lines: Iterable[bytes]) -> Iterator[Piece]:
-    """All of `lines`."""
+    """Yield all statements and commands in `lines`."""
     for line in lines:
         yield from reader.feed(line)
     last = reader.finish()
@@ -113,12 +113,12 @@ def pieces(reader: Reader, lines: Iterable[bytes]) -> Iterator[Piece]:
 
 
 def lines_of(text: bytes) -> Iterator[bytes]:
-    """They end with \\n alone: another character that ends lines is a part of its string."""
+    """Split at \\n only; other line separators belong to their string literals."""
     return iter(io.BytesIO(text))
 
 
 def complete(text: str, delimiter: bytes = b";") -> bool:
-    """Whether Enter should run `text`: a command, nothing at all, or statements of which the last has ended."""
+    """Return whether Enter should run `text`: it is a command, is empty, or ends with a complete statement."""
     reader = Reader(delimiter)
     for line in lines_of(text.encode("utf-8", "surrogateescape")):
         for _ in reader.feed(line):

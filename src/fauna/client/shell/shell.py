@@ -1,4 +1,4 @@
-"""Runs statements, scripts and commands on one link, and reports errors as the mariadb client does."""
+"""The shell's core, which runs statements, scripts and commands on one link and reports errors as the mariadb client does."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from fauna.link.interface import Answer, Link
 
 LOST: Final = frozenset({2006, 2013})
 _NO_LOCAL_FILE: Final = frozenset({1148, 3948, 4166})
-# A statement after which text may be read in another way.
+# Statements that may change how later text is read.
 _SETS_TEXT: Final = re.compile(
     rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/))*+\*/)*+(?:/\*M?!\d*+\s*+)?set\s"
     rb"(?=[\s\S]{0,4000}?(?:names|charset|character|sql_mode))",
@@ -32,7 +32,7 @@ _DROP: Final = re.compile(r"drop\s+(?:database|schema)\s+(?:if\s+exists\s+)?(\S[
 
 
 class Failed(Exception):
-    """The command could not be done: why, unless that has been said."""
+    """The failure of a shell command, with the reason unless that was already reported."""
 
 
 class Leave(Exception):
@@ -40,12 +40,14 @@ class Leave(Exception):
 
 
 class Shell:
-    """link      the connection; `connect` makes another one
-    actions   what the commands do, by what is typed behind the backslash
-    ran       is told each statement that ran
-    database  the current one, as far as the shell was told
-    last      the statement that was run last
-    sandbox   a script has asked for it: no command reaches a file or a program any more
+    """The state of a shell session.
+
+    link      the connection; `connect` opens another one
+    actions   the commands' implementations, by the name after the backslash
+    ran       a callback that receives each executed statement
+    database  the current database, as far as the shell has seen
+    last      the last statement that was run
+    sandbox   set by a script; no command may access files or programs afterwards
     """
 
     def __init__(
@@ -68,7 +70,7 @@ class Shell:
     # ── input ──────────────────────────────────────────────────────────────────────────────────────────────────
 
     def run_lines(self, lines: Iterable[bytes], *, force: bool | None = None) -> bool:
-        """Run a script, whose bytes are sent as they are; False when it stopped at an error.  force: instead of the option."""
+        """Run a script, sending its bytes unchanged; return False if it stopped at an error. `force` overrides the option."""
         reader = Reader(self.delimiter, as_is=self.options.as_is)
         self._learn(reader)
         force = self.options.force if force is None else force
@@ -80,7 +82,7 @@ class Shell:
         return True
 
     def run_typed(self, lines: Iterable[bytes]) -> None:
-        """Run what was typed, to the first error."""
+        """Run interactive input up to the first error."""
         reader = Reader(self.delimiter)
         for piece in pieces(reader, lines):
             if not self._run_one(piece, reader, ""):
@@ -96,7 +98,7 @@ class Shell:
         return done
 
     def _learn(self, reader: Reader) -> None:
-        """What the server will take for a character and for an escape in what comes next."""
+        """Update the reader with the character set and escape rules that the server will apply next."""
         reader.charset, reader.backslash_escapes = self.link.text_rules()
         self.printer.speaks(reader.charset)
 
@@ -136,7 +138,7 @@ class Shell:
         except Error as problem:
             self._report(problem, place)
             failed = problem.errno
-        except KeyboardInterrupt:  # of a script, which ends here: the server is not to go on with it
+        except KeyboardInterrupt:  # this ends the script, so stop the statement on the server too
             with contextlib.suppress(Error):
                 self.link.interrupt()
             raise
@@ -152,7 +154,7 @@ class Shell:
         return self.link.run_bytes(sql, as_text=self.options.style != "json", stream=not self.printer.wants_all)
 
     def _follow(self, sql: str) -> None:
-        """Know the current database without asking: the answer to SHOW WARNINGS is that of the user's statement."""
+        """Track the current database without a query, which would replace the user's statement for SHOW WARNINGS."""
         used, dropped = _USE.match(sql), _DROP.match(sql)
         if used:
             self.database = unquoted(used[1].strip())
@@ -160,7 +162,7 @@ class Shell:
             self.database = None
 
     def _show_warnings(self, failed: int | None) -> None:
-        """failed: the error's number, which has been said."""
+        """Print the warnings. `failed` is the number of the error that was already reported, if any."""
         try:
             rows = list(self.link.run("SHOW WARNINGS").rows)
         except Error:
@@ -171,7 +173,7 @@ class Shell:
             self.output.say(f"{level} (Code {code}): {shown(message)}")
 
     def _interruptible(self, call: Callable[[], Answer]) -> Answer:
-        """`call()` in a thread, so that Ctrl-C reaches us while it waits and can stop it on the server."""
+        """Run `call()` in a thread, so that Ctrl-C can be caught during the wait and can stop the statement on the server."""
         if not self.options.chatty:
             return call()
         outcome: list[Answer | BaseException] = []
@@ -185,7 +187,7 @@ class Shell:
             done.set()
 
         threading.Thread(target=work, name="statement", daemon=True).start()
-        while not done.is_set():  # not join(): interrupted once, a thread counts as ended
+        while not done.is_set():  # not join(): after an interrupt, it treats the thread as ended
             try:
                 done.wait()
             except KeyboardInterrupt:
@@ -198,7 +200,7 @@ class Shell:
     def _report(self, problem: Error, place: str) -> None:
         self.output.complain(error_line(problem, place))
         if self.options.screen and (problem.errno in _NO_LOCAL_FILE or "LOAD DATA LOCAL is switched off" in problem.message):
-            self.output.complain("--local-infile, where the shell is started, lets it read this machine's files.")
+            self.output.complain("Start the shell with --local-infile to let it read this machine's files.")
         if problem.errno in LOST and self.options.chatty:
             self.output.say("Connecting again; an open transaction is rolled back.")
             try:
@@ -207,7 +209,7 @@ class Shell:
                 self.output.complain(error_line(again))
 
     def connect_again(self) -> None:
-        """With a new session, in the same database."""
+        """Reconnect with a new session in the same database."""
         made = self.connect()
         self.link.close()
         self.link = made
@@ -215,7 +217,7 @@ class Shell:
             self.use(self.database)
 
     def use(self, name: str) -> None:
-        """Change the current database; the error when there is none of that name."""
+        """Change the current database; raise an error if it does not exist."""
         self.link.run_bytes(b"USE " + quote_name(name).encode("utf-8", "surrogateescape"))
         self.database = name
         self.ran("use")
@@ -226,12 +228,12 @@ class Shell:
 
 
 Action = Callable[[Shell, str], None]
-"""It gets the shell and what was typed behind the command, and raises `Failed` or a link's error."""
+"""A command's implementation. It receives the shell and the argument text, and may raise `Failed` or a link's error."""
 
 _LINE_ENDS: Final = re.compile(r"([\n\t])")
 
 
 def error_line(problem: Any, place: str = "") -> str:
-    """As the mariadb client has it.  The message keeps its lines; what else could move the cursor is shown as an escape."""
+    """Format an error as the mariadb client does. Line breaks are kept; other control characters are escaped."""
     message = "".join([part if part in ("\n", "\t") else shown(part) for part in _LINE_ENDS.split(problem.message)])
     return f"ERROR {problem.errno} ({problem.sqlstate}){place}: {message}" if problem.errno else f"ERROR{place}: {message}"

@@ -22,7 +22,7 @@ _CHANGES_NAMES: Final = re.compile(r"\s*(create|alter|drop|rename|use)\b", re.IG
 
 
 def history_path() -> Path:
-    """Where the shell remembers what was typed: FAUNADB_HISTORY, or the user's state directory."""
+    """Return the path of the history file: FAUNADB_HISTORY, or a file in the user's state directory."""
     given = os.environ.get("FAUNADB_HISTORY")
     if given:
         return Path(given)
@@ -31,7 +31,7 @@ def history_path() -> Path:
 
 
 class Prompt:
-    """form: with \\d for the database, \\u for the user, \\h for the host.  typed: what stands there already at the next one."""
+    """The prompt. In `form`, \\d is the database, \\u the user and \\h the host. `typed` prefills the next input."""
 
     def __init__(self, form: str, user: str, host: str) -> None:
         self.form = form
@@ -47,13 +47,13 @@ class Prompt:
         shell.output.say(f"PROMPT set to '{self.form}'")
 
     def edit(self, shell: Shell, argument: str) -> None:
-        """The last statement in the user's editor; what it leaves is at the prompt, to be run or not."""
+        """Open the last statement in the user's editor, and put the edited text at the prompt without running it."""
         editor = os.environ.get("VISUAL") or os.environ.get("EDITOR") or "vi"
         with tempfile.NamedTemporaryFile("w+", suffix=".sql", encoding="utf-8") as file:
             file.write(shell.last)
             file.flush()
             if subprocess.run([*shlex.split(editor), file.name], check=False).returncode:
-                raise Failed(f"'{editor}' failed; EDITOR names another one")
+                raise Failed(f"'{editor}' failed; set EDITOR to use another editor")
             text = Path(file.name).read_text("utf-8", "surrogateescape").strip()
         self.typed = text if complete(text, shell.delimiter) else text + shell.delimiter.decode("utf-8", "surrogateescape")
 
@@ -93,10 +93,10 @@ def interact(shell: Shell, form: str = "", greeting: str = "") -> int:
 
 
 def _prompt(shell: Shell, form: str) -> Prompt:
-    """Asks for the current database too, before the user's first statement."""
+    """Create the prompt, querying the user and the current database before the user's first statement."""
     try:
         (user, database), = shell.link.run("SELECT CURRENT_USER(), DATABASE()").rows  # fmt: skip
-    except Error:  # an expired password: there is one statement that helps
+    except Error:  # with an expired password, only changing it is allowed
         user, database = "", None
     shell.database = database if database is None else str(database)
     name, _, host = str(user).rpartition("@")
@@ -113,7 +113,7 @@ def _bindings(shell: Shell, completer: Any) -> Any:
     def _enter(event: Any) -> None:
         buffer = event.current_buffer
         if buffer.complete_state is not None and buffer.complete_state.current_completion is not None:
-            buffer.complete_state = None  # takes what was chosen
+            buffer.complete_state = None  # accept the selected completion
         elif complete(buffer.text, shell.delimiter):
             buffer.validate_and_handle()
         else:
@@ -121,7 +121,7 @@ def _bindings(shell: Shell, completer: Any) -> Any:
 
     @bindings.add("tab")
     def _tab(event: Any) -> None:
-        """At once, also when what is offered while typing is still being looked for."""
+        """Complete immediately, even while the as-you-type completions are still being computed."""
         buffer = event.current_buffer
         if buffer.complete_state is not None:
             buffer.complete_next()
