@@ -8,8 +8,10 @@ Without MariaDB those halves are skipped, and the summary says so.
 
 from __future__ import annotations
 
+import contextlib
 import os
 import socket
+import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -19,11 +21,13 @@ import pytest
 from fauna.txn.statistics import StatisticsGatherer
 from tests.alone import machine
 from tests.harness import NotAvailable, Server, faunadb, mariadb
+from tests.harness.forking import ForkServer, forked_starts
 from tests.router.cluster import cluster
 from tools.compile import stale
 
 LONG_MAX_S = 7200
 STARTUP = str(Path(__file__).with_name("startup"))
+FORK_SERVER = pytest.StashKey[ForkServer]()
 
 # The same examples each time: a failure is the change's.  HYPOTHESIS_PROFILE=default looks for new ones.
 hypothesis.settings.register_profile("repeatable", derandomize=True)
@@ -101,11 +105,15 @@ def pytest_configure(config: pytest.Config) -> None:
     paths = os.environ.get("PYTHONPATH", "").split(os.pathsep)
     if STARTUP not in paths:
         os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [*paths, STARTUP]))
+    config.stash[FORK_SERVER] = ForkServer()
+    config.add_cleanup(config.stash[FORK_SERVER].close)
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)  # outside the test's time limit
 def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
-    with machine(alone=item.get_closest_marker("alone") is not None):
+    forks = sys.platform == "linux" and os.environ.get("FAUNA_TEST_FORK") != "0" and not item.get_closest_marker("real_start")
+    starts = forked_starts(item.config.stash[FORK_SERVER]) if forks else contextlib.nullcontext()
+    with machine(alone=item.get_closest_marker("alone") is not None), starts:
         return (yield)
 
 

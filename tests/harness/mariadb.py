@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import functools
 import os
 import pwd
@@ -43,7 +44,7 @@ def start(*options: str, host: str = "127.0.0.1") -> Server:
     if user:
         shutil.chown(directory, user)
         shutil.chown(init, user)
-    _make_data(data, user)
+    subprocess.run(["cp", "-a", _initial_data(user), data], check=True)
     port = free_port(host)
     command = [
         daemon, "--no-defaults", *([f"--user={user}"] if user else []),
@@ -80,6 +81,17 @@ def unprivileged_user() -> str | None:
             continue
         return name
     raise NotAvailable("running as root and there is no user mysql or nobody to run MariaDB as")
+
+
+@functools.cache
+def _initial_data(user: str | None) -> Path:
+    """Return a fresh data directory to copy: mariadb-install-db takes seconds, so each test process runs it once."""
+    directory = Path(tempfile.mkdtemp(prefix="fauna-mariadb-initial-"))
+    atexit.register(shutil.rmtree, directory, ignore_errors=True)
+    if user:
+        shutil.chown(directory, user)
+    _make_data(directory / "data", user)
+    return directory / "data"
 
 
 def _make_data(data: Path, user: str | None) -> None:

@@ -295,6 +295,7 @@ def test_point_selects_beside_a_long_scan(own_server: Server) -> None:
     assert p99 < 0.1, f"p99 {p99:.3f} s beside a scan"
 
 
+@pytest.mark.real_start
 def test_an_idle_server_is_small(own_server: Server) -> None:
     assert own_server.memory_mib() < 88  # the aim is 80; routines, triggers and search have added 10
 

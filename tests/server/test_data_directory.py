@@ -164,6 +164,7 @@ def test_no_more_room_by_a_limit(tmp_path: Path) -> None:
 
 
 @pytest.mark.alone("it measures how long a start takes")
+@pytest.mark.real_start
 @pytest.mark.long
 def test_start_on_existing_data_is_quick(data: Path) -> None:
     start = time.monotonic()

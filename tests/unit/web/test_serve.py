@@ -18,6 +18,8 @@ from tests.harness import Server, faunadb, free_port
 from tests.harness.faunadb import READY, command, environment, http_port
 from tests.unit.web.running_web import basic
 
+pytestmark = pytest.mark.real_start  # one test measures the memory of the shared server
+
 
 @pytest.fixture(scope="module")
 def both_ports() -> Iterator[Server]:

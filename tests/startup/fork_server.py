@@ -1,0 +1,76 @@
+"""The fork server: imports FaunaDB once, and forks a process for each request on its socket.
+
+tests/harness/forking.py starts this script and sends the requests. The script imports nothing from the tests, so that a forked
+process holds only what `python -m fauna` would have imported.
+"""
+
+import ctypes
+import gc
+import importlib
+import io
+import json
+import os
+import runpy
+import signal
+import socket
+import sys
+import time
+
+PRELOADED = ("fauna.cli.serve", "fauna.cli.sql", "fauna.server.standalone", "fauna.database", "fauna.client.embedded_link")
+REQUEST_BYTES_MAX = 1 << 17
+PR_SET_PDEATHSIG = 1
+
+
+def serve(channel):
+    """Fork twice for each request. Return the request and its descriptors in the new process, and exit when the socket closes."""
+    while True:
+        message, descriptors, _, _ = socket.recv_fds(channel, REQUEST_BYTES_MAX, 3)
+        if not message:
+            os._exit(0)
+        intermediate = os.fork()
+        if not intermediate:
+            if os.fork():
+                os._exit(0)
+            return json.loads(message), descriptors
+        os.waitpid(intermediate, 0)
+        for descriptor in descriptors:
+            os.close(descriptor)
+
+
+def become(request, descriptors):
+    """Give this process the state in which `exec` would have started it."""
+    while os.getppid() != request["parent"]:  # adoption follows the exit of the intermediate process and has no event
+        time.sleep(0.0005)
+    if request["ends_with_parent"]:
+        ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+    if request["new_session"]:
+        os.setsid()
+    os.umask(request["umask"])
+    os.chdir(request["cwd"])
+    os.environ.clear()
+    os.environ.update(request["environment"])
+    for number, descriptor in enumerate(descriptors):
+        os.dup2(descriptor, number)
+        os.close(descriptor)
+    sys.stdin = sys.__stdin__ = open(0, encoding=sys.stdin.encoding, errors=sys.stdin.errors, newline="\n", closefd=False)
+    sys.stdout = sys.__stdout__ = reopened(sys.stdout, 1)
+    sys.stderr = sys.__stderr__ = reopened(sys.stderr, 2)
+    sys.path[0] = request["cwd"]
+    sys.argv[1:] = request["arguments"]
+
+
+def reopened(stream, descriptor):
+    unbuffered = bool(os.environ.get("PYTHONUNBUFFERED"))
+    binary = open(descriptor, "wb", 0 if unbuffered else -1, closefd=False)
+    return io.TextIOWrapper(binary, stream.encoding, stream.errors, "\n", descriptor == 2, unbuffered)
+
+
+if __name__ == "__main__":
+    for name in PRELOADED:
+        importlib.import_module(name)
+    gc.freeze()  # a collection in a forked process would copy every page of the imported modules
+    with socket.socket(fileno=int(sys.argv[1])) as channel:
+        request, descriptors = serve(channel)
+        become(request, descriptors)
+        channel.send(str(os.getpid()).encode())
+    runpy.run_module(request["module"], run_name="__main__", alter_sys=True)
