@@ -70,13 +70,11 @@ def mailboxes(password: str) -> Iterator[int]:
         )
         names = {"run": directory / "run", "directory": directory, "user": user.pw_name, "group": group, "password": password}
         (directory / "dovecot.conf").write_text(SETTINGS.format(**names, uid=user.pw_uid, gid=user.pw_gid, port=port))
-        granted_privileges = {}
+        credentials = {}
         if os.geteuid() == 0:
             subprocess.run(["chown", "-R", f"{user.pw_uid}:{user.pw_gid}", str(directory)], check=True)
-            granted_privileges = {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []}
-        process = subprocess.Popen(
-            [dovecot, "-F", "-c", str(directory / "dovecot.conf")], start_new_session=True, **granted_privileges
-        )
+            credentials = {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []}
+        process = subprocess.Popen([dovecot, "-F", "-c", str(directory / "dovecot.conf")], start_new_session=True, **credentials)
         try:
             _wait_for(port, process, directory / "dovecot.log")
             yield port

@@ -81,12 +81,12 @@ def site(source: Path, files: dict[str, str]) -> Iterator[Site]:
 def _served(directory: Path, root: Path, user: pwd.struct_passwd | None) -> Iterator[str]:
     port = free_port()
     settings = [word for name, value in SETTINGS.items() for word in ("-d", f"{name}={value.format(directory=directory)}")]
-    granted_privileges = {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []} if user else {}
+    credentials = {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []} if user else {}
     with open(directory / "php.log", "wb") as log:
         process = subprocess.Popen(
             ["php", *settings, "-S", f"127.0.0.1:{port}", "-t", str(root)], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
             cwd=root, env={"PATH": os.environ["PATH"], "TMPDIR": str(directory), "PHP_CLI_SERVER_WORKERS": "3"},
-            start_new_session=True, **granted_privileges,
+            start_new_session=True, **credentials,
         )  # fmt: skip
     try:
         _wait_for(f"http://127.0.0.1:{port}/", process)

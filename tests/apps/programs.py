@@ -64,11 +64,11 @@ class Home:
         user = unprivileged_user()
         if user:
             subprocess.run(["chown", "-hR", f"{user.pw_uid}:{user.pw_gid}", self.directory], check=True)
-        granted_privileges = {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []} if user else {}
+        credentials = {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []} if user else {}
         with open(self.directory / f"{name}.log", "wb") as log:
             process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.directory, env=self.environment,
-                start_new_session=True, **granted_privileges,
+                start_new_session=True, **credentials,
             )  # fmt: skip
         try:
             yield process

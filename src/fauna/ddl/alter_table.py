@@ -303,7 +303,7 @@ def _set_options(alteration: Alteration, action: ast.SetTableOptions) -> None:
     if options.policies:
         raise unsupported("POLICY in ALTER TABLE; CREATE POLICY makes one")
     if options.row_security is not None or options.row_security_forced is not None:
-        alteration.work.context.granted_privileges.must_govern(alteration.old)
+        alteration.work.context.definer_privileges.must_govern(alteration.old)
     draft.table = policies.with_options(with_options(draft.table, options), options, alteration.work.context)
     if options.shard_key is not None or options.placement or options.partition_by:
         alteration.placement = options
@@ -378,7 +378,7 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
         policies.qualify_names(work, statement.table)
     old = work.must_get_table(statement.table)
     if old.row_security.enabled:
-        work.context.granted_privileges.must_govern(old)  # it works on all rows, and its errors show values of theirs
+        work.context.definer_privileges.must_govern(old)  # it works on all rows, and its errors show values of theirs
     alteration = Alteration(work, old)
     alteration.added_names = {each.column.name.lower() for each in statement.actions if isinstance(each, ast.AddColumn)}
     for action in sorted(statement.actions, key=lambda each: _ORDER_SHARED.get(type(each), _ORDER[type(each)])):

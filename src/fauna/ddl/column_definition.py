@@ -39,7 +39,7 @@ def define_column(definition: ast.ColumnDef, number: int, table_collation: str, 
     """The column that a definition asks for.  What depends on other columns (keys, expressions) is checked later."""
     check_column_name(definition.name)
     if definition.secret.startswith("ENCRYPTED"):
-        context.granted_privileges.must_have_master_key()
+        context.definer_privileges.must_have_master_key()
     if len(definition.comment) > COMMENT_MAX:
         if context.strict:
             raise error("TOO_LONG_FIELD_COMMENT", definition.name, COMMENT_MAX)

@@ -73,7 +73,7 @@ def warn_of_plain_defaults(old: Table, new: Table, context: DdlContext, notes: N
 
 
 def _may_decrypt(table: Table, column: Column, context: DdlContext) -> bool:
-    return context.granted_privileges.may_decrypt(table.schema, table.name, column.name)
+    return context.definer_privileges.may_decrypt(table.schema, table.name, column.name)
 
 
 def _is_converted(old: Column, new: Column) -> bool:

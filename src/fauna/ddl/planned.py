@@ -108,7 +108,7 @@ class DdlContext:
     collation_server: str = field(default=DEFAULT_COLLATION, kw_only=True)
     engine: str = field(default="InnoDB", kw_only=True)
     temporary_engine: str | None = field(default=None, kw_only=True)
-    granted_privileges: DefinerPrivileges = DefinerPrivileges()
+    definer_privileges: DefinerPrivileges = DefinerPrivileges()
     character_set_client: str = "utf8mb4"
     collation_connection: str = DEFAULT_COLLATION
     user: tuple[str, str] = ("root", "localhost")

@@ -176,7 +176,7 @@ def _check_name(name: str) -> None:
 
 def _grantees(work: DdlWork, to: Iterable[AccountName]) -> tuple[tuple[str, str], ...]:
     """() for everybody."""
-    found = tuple([work.context.granted_privileges.grantee(name) for name in to])
+    found = tuple([work.context.definer_privileges.grantee(name) for name in to])
     return () if ("PUBLIC", "") in found else found
 
 
@@ -296,7 +296,7 @@ def check_move(table: Table, catalog: Catalog, context: DdlContext) -> None:
     """Moving a table to another database changes which tables and functions its policies name, so it needs the same rights."""
     conditions = tuple([context.parse_expression(text) for policy in table.row_security.policies for text in policy.texts])
     if table.row_security.enabled and any(_is_in_database(node, table.schema, catalog) for node in walk(conditions)):
-        context.granted_privileges.must_govern(table)
+        context.definer_privileges.must_govern(table)
 
 
 def _is_in_database(node: object, schema: str, catalog: Catalog) -> bool:

@@ -37,7 +37,7 @@ def must_be_alike(work: DdlWork, table: Table, name: ast.TableName) -> Table:
     for each in (table, other):
         must_be_movable(each)
         if each.row_security.enabled:
-            work.context.granted_privileges.must_govern(each)
+            work.context.definer_privileges.must_govern(each)
     return other
 
 

@@ -62,7 +62,7 @@ def ddl_context(session: State) -> DdlContext:
         must_be_setting=must_variable,
         words=lambda: rules_of_new_keys(session),
         row_ids=session.instance.numbers.row_ids,
-        granted_privileges=DefinerPrivileges(
+        definer_privileges=DefinerPrivileges(
             must_govern=lambda table: must_hold(
                 session, [RequiredPrivilege(each, table.schema, table.name) for each in GOVERNING]
             ),

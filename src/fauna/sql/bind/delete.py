@@ -128,7 +128,7 @@ def _delete_targets(context: BindContext, views: ViewMerger, source: Source, sta
         if any(found is each.source for each in targets):
             raise error("NONUNIQ_TABLE", name.name)
         targets.append(_target(context, views, found, name.name))
-        targets[-1].requirements("DELETE")
+        targets[-1].require("DELETE")
     return targets
 
 
@@ -159,5 +159,5 @@ def _target(context: BindContext, views: ViewMerger, source: Source, name: str) 
     if merged.is_join:
         raise error("VIEW_DELETE_MERGE_VIEW", merged.view.schema, merged.view.name)
     written = WrittenTable(context, merged.tables[0], merged)
-    written.requirements("DELETE")
+    written.require("DELETE")
     return written

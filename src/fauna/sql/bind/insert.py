@@ -156,7 +156,7 @@ class InsertBinder:
     def _named_columns(self) -> list[Column]:
         if self.statement.columns is None:
             shown = [c for c in self.target.columns.values() if self.target.is_view or not c.invisible]
-            self.target.written.requirements("INSERT", *shown)
+            self.target.written.require("INSERT", *shown)
             return shown
         named: list[Column] = []
         for name in self.statement.columns:
@@ -172,7 +172,7 @@ class InsertBinder:
 
     def _assigns(self, column: Column) -> None:
         for privilege in ("INSERT", "UPDATE") if self.statement.on_duplicate else ("INSERT",):
-            self.target.written.requirements(privilege, column)
+            self.target.written.require(privilege, column)
 
     def _rows(self, named: list[Column], written: list[Column]) -> tuple[tuple[RowProgram, ...], SelectedRows | None]:
         if self.statement.query is not None:
@@ -229,7 +229,7 @@ class InsertBinder:
         """Require INSERT on the columns that an expression of VALUES names."""
         for name in () if isinstance(expr, (ast.Literal, ast.Marker)) else _names_in(expr):
             if (column := self.target.column(name.parts[-1])) is not None:
-                self.target.written.requirements("INSERT", column)
+                self.target.written.require("INSERT", column)
 
     def _so_far(self, values: dict[str, Typed]) -> Given:
         return [(c, values.get(c.name) or self._placeholder(c)) for c in self.table.columns if not c.generated]
@@ -419,7 +419,7 @@ class InsertBinder:
             if column is None:
                 raise error("BAD_FIELD", assignment.column.parts[-1], "field list")
             for privilege in ("SELECT", "UPDATE"):
-                self.target.written.requirements(privilege, column)
+                self.target.written.require(privilege, column)
             if column.generated:
                 must_be_default(self.context, table, column, assignment.value, ignore=self.statement.ignore)
                 continue

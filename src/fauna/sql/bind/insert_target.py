@@ -39,7 +39,7 @@ class InsertTarget:
             if merged.is_join:  # the other tables have no row here
                 self._view_row.columns[:] = [pair for pair in self._view_row.columns if pair[0] in self.columns]
             for privilege in privileges:
-                self.written.requirements(privilege)
+                self.written.require(privilege)
         self.table = self.written.source.table
         self.is_view = self._view_row is not None
         self._by_name = {name.lower(): column for name, column in self.columns.items()}

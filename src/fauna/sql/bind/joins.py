@@ -11,13 +11,13 @@ from fauna.sql.bind.scope import Place, Scope, ScopeSource, visible_columns
 
 
 def merge_columns(
-    join: ast.Join, lefts: Sequence[ScopeSource], granted_privileges: Sequence[ScopeSource]
+    join: ast.Join, lefts: Sequence[ScopeSource], right_sources: Sequence[ScopeSource]
 ) -> list[tuple[Typed, Typed]]:
     """Make one column of each pair that the join compares, and return the pairs.
 
     `*` shows the common columns first, then the others of the left side, then those of the right.  A RIGHT JOIN is the LEFT JOIN
     with its sides exchanged."""
-    first, second = visible_columns(lefts), visible_columns(granted_privileges)
+    first, second = visible_columns(lefts), visible_columns(right_sources)
     if join.kind == "RIGHT":
         first, second = second, first
     names = list(join.using)
@@ -29,7 +29,7 @@ def merge_columns(
         source.hidden.add(name)
     joined = [place for place in first if _name(place).lower() in pairs]
     joined += [place for place in (*first, *second) if _name(place).lower() not in pairs]
-    for source in (*lefts, *granted_privileges):
+    for source in (*lefts, *right_sources):
         source.joined = joined
     nodes = [(_node(kept), _node(other)) for kept, other in pairs.values()]
     return [(other, kept) for kept, other in nodes] if join.kind == "RIGHT" else nodes

@@ -735,21 +735,21 @@ class QueryBinder:
         middle = len(scope.sources)
         right = self.source(join.left if is_mirrored else join.right, scope, *privileges)
         of_right, scope.allowed, scope.pending = scope.allowed, around, pending
-        lefts, granted_privileges = scope.sources[start:middle], scope.sources[middle:]
+        lefts, right_sources = scope.sources[start:middle], scope.sources[middle:]
         if is_mirrored:
-            left, right, lefts, granted_privileges, of_left, of_right = right, left, granted_privileges, lefts, of_right, of_left
-            scope.sources[start:] = [*lefts, *granted_privileges]
+            left, right, lefts, right_sources, of_left, of_right = right, left, right_sources, lefts, of_right, of_left
+            scope.sources[start:] = [*lefts, *right_sources]
         if join.kind == "LEFT":
-            _make_nullable(granted_privileges)
+            _make_nullable(right_sources)
         elif join.kind == "RIGHT":
             _make_nullable(lefts)
         on = None
         if join.using or join.natural:
             scope.merged = True
-            tests = [self._joined_by(*pair) for pair in merge_columns(join, lefts, granted_privileges)]
+            tests = [self._joined_by(*pair) for pair in merge_columns(join, lefts, right_sources)]
             on = all_of(tests) if tests else None
         elif join.on is not None:
-            inner = Scope([*lefts, *granted_privileges], scope.parent, clause="ON")
+            inner = Scope([*lefts, *right_sources], scope.parent, clause="ON")
             on = to_boolean(ExpressionBinder(self.context, inner, self.subquery).scalar(join.on))
         # Rows that are not allowed are none: an outer join has NULLs in their place.
         if on is not None and self.context.guards > guards:
@@ -765,9 +765,7 @@ class QueryBinder:
             on = all_of([*[each.condition for each in asked], *([on] if on is not None else [])])
         on = on and with_index_conditions(self.context, on, of_outer_join=join.kind != "INNER")
         joined = JoinSource(right, left, "LEFT", on) if is_mirrored else JoinSource(left, right, join.kind, on)
-        check_reach(
-            joined, {source.alias for source in (*scope.sources[:start], *(granted_privileges if is_mirrored else lefts))}
-        )
+        check_reach(joined, {source.alias for source in (*scope.sources[:start], *(right_sources if is_mirrored else lefts))})
         return joined
 
     def _joined_by(self, left: Typed, right: Typed) -> Typed:

@@ -144,8 +144,8 @@ def _assignments(
         target, column = _assigned_column(context, views, source, ref, written)
         alias, table = target.source.alias, target.source.table
         if several:
-            target.requirements("UPDATE")
-        target.requirements("UPDATE", column)
+            target.require("UPDATE")
+        target.require("UPDATE", column)
         earlier = sets.setdefault(alias, [])
         if isinstance(assignment.value, NoArgument):  # IGNORE: the column is named, so ON UPDATE does not set it either
             if column.on_update_now and all(each is not column for each, _ in earlier):
@@ -224,7 +224,7 @@ def _note_reads(target: WrittenTable, value: ast.Expr, assigned: list[Column]) -
     names = {node.parts[-1].lower() for node in walk(value, without=(ast.Query,)) if isinstance(node, ast.Name)}
     for column in assigned:
         if (column.name if target.view is None else target.view.name_of(target.source, column)).lower() in names:
-            target.requirements("SELECT", column)
+            target.require("SELECT", column)
 
 
 def _default(context: BindContext, source: TableSource, column: Column, earlier: Given, *, ignore: bool) -> Typed:

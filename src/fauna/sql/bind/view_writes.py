@@ -86,7 +86,7 @@ class WrittenTable:
             self._needed, self._policies = self._needed.inside(view.view), policies_in(view.view, self._policies)
             view = next((each for each in view.below if any(table.alias == source.alias for table in each.tables)), None)
 
-    def requirements(self, privilege: str, *columns: Column) -> None:
+    def require(self, privilege: str, *columns: Column) -> None:
         """Require the privilege on these columns, or on the table without any."""
         for needed, view in self._levels:
             needed.column(privilege, view.view, *[view.name_of(self.source, column) for column in columns])

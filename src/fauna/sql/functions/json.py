@@ -375,8 +375,8 @@ def _overlaps(left_text: str, right_text: str) -> int:
         members = {key: json_text.equality_key(right[place][1]) for key, place in right.places().items()}
         return int(any(key in members and json_text.equality_key(value) == members[key] for key, value in left))
     lefts = left if isinstance(left, list) and not isinstance(left, Obj) else [left]
-    granted_privileges = right if isinstance(right, list) and not isinstance(right, Obj) else [right]
-    return int(not set(map(json_text.equality_key, lefts)).isdisjoint(map(json_text.equality_key, granted_privileges)))
+    right_items = right if isinstance(right, list) and not isinstance(right, Obj) else [right]
+    return int(not set(map(json_text.equality_key, lefts)).isdisjoint(map(json_text.equality_key, right_items)))
 
 
 def _extract_rule(args: Sequence[ArgInfo]) -> SqlType:
@@ -568,8 +568,8 @@ def _merge_two(left: Any, right: Any) -> Any:
                 merged.append((key, value))
         return merged
     lefts = left if isinstance(left, list) and not isinstance(left, Obj) else [left]
-    granted_privileges = right if isinstance(right, list) and not isinstance(right, Obj) else [right]
-    lefts += granted_privileges  # in place: a key that is repeated merges into the same array again and again
+    right_items = right if isinstance(right, list) and not isinstance(right, Obj) else [right]
+    lefts += right_items  # in place: a key that is repeated merges into the same array again and again
     return lefts
 
 
