@@ -20,6 +20,7 @@ from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.returning import returned_columns, unqualified
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
+from fauna.sql.bind.secret_values import check_conditions
 from fauna.sql.bind.security_barrier import fenced, is_leakproof_over
 from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
@@ -47,6 +48,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     where = condition(queries, scope, statement)
     source, where = views.applied(source, where)
     where = asked_last(context, among_writable(chosen, source, where, "DELETE", joined=bool(statement.targets)), source)
+    check_conditions(context, BoundSelect((), source, where, ctes=ctes))
     returning: tuple[ResultColumn, ...] | None = None
     returned: tuple[Typed, ...] = ()
     if statement.returning:
@@ -73,6 +75,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
             return DeletePlan(source.table, written, match, reads, returning, statement.ignore, point, spread=spread, route=route)
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or chosen[0].order(limited=limit is not None)
+    check_conditions(context, BoundSelect((), source, order_by=order, limit=limit, ctes=ctes))
     outputs: list[OutputColumn] = []
     deletes = []
     for target in targets:

@@ -226,7 +226,8 @@ def _hashed(name: str, loads: bool, value: Stored) -> Stored:
 def _with_hashes(node: Typed) -> Typed:
     """Return an expression that chooses among hashes and texts with those hashes unmasked, and marked as hashes."""
     if (stored := hidden(node)) is not None:
-        return Op(node.type, node.nullable, "HASH", (stored,), Ours("marked_hash"))
+        # A row version from before the column became HASHED holds plaintext, which is hashed like any other text.
+        return Op(node.type, node.nullable, "HASH", (stored,), Ours("marked_if_hash"))
     if (given := _given(node)) is not None:
         steps = given.convert if isinstance(given, (Slot, SessionValue)) else ()
         is_made = any(isinstance(each, partial) and each.func is _hashed for each in steps)

@@ -770,6 +770,8 @@ class QueryBinder:
 
     def _joined_by(self, left: Typed, right: Typed) -> Typed:
         """Compare two columns that USING or NATURAL makes one."""
+        self.context.needed.read(left)
+        self.context.needed.read(right)
         return compare(self.context, "=", *[read_column(column_in_session_zone(self.context, side)) for side in (left, right)])
 
 

@@ -7,6 +7,7 @@ how many there are, does not.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
 from fauna.access.privileges import RequiredPrivilege
@@ -27,10 +28,12 @@ from fauna.ir.expressions import (
     Typed,
     WindowOp,
 )
-from fauna.ir.operations import Among, Between, Comparison, Count, Is, Like, Logic, NotZero, OneValue, OnlyValue
+from fauna.ir.operations import Among, Between, Comparison, Count, Is, Like, Logic, NotZero, OneValue, OnlyValue, Ours
 from fauna.parser.privilege_words import DECRYPT
+from fauna.shard.sqlite.compile.secrets import referring, searched
+from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
-from fauna.sqltypes import BOOL_TYPE
+from fauna.sqltypes import BOOL_TYPE, CHARS
 
 Found = Mapping[tuple[str, str, str], Table]
 """Database, table and name of columns, with the table."""
@@ -44,6 +47,7 @@ class _Rows:
 
     def __init__(self, around: _Rows | None, is_secret: Callable[[Column], bool]) -> None:
         self.is_secret = is_secret
+        self.tested: list[Found] | None = None if around is None else around.tested  # see `check_conditions`
         self.assigned: list[Found] = [] if around is None else around.assigned  # what `:=` is given
         self.columns: dict[str, Mapping[str, Found]] = {} if around is None else dict(around.columns)
         self.ctes: dict[str, Mapping[str, Found]] = {} if around is None else dict(around.ctes)
@@ -52,6 +56,7 @@ class _Rows:
 def check_written(context: BindContext, values: BoundQuery, table: Table, targets: Sequence[Column]) -> None:
     """Require DECRYPT on the ENCRYPTED values that are written, since a mask would be written otherwise, and warn where they
     become plain.  Record the hashes that are copied."""
+    check_conditions(context, values, table)
     for found, target in zip(secrets_of(values), targets, strict=False):
         for (_, name, column), source in found.items():
             context.needed.column(DECRYPT, source, column)
@@ -65,6 +70,18 @@ def check_written(context: BindContext, values: BoundQuery, table: Table, target
                     RequiredPrivilege(DECRYPT, schema, name, (column,)),
                 )
                 context.needed.hashes.copies[copy] = None
+
+
+def check_conditions(context: BindContext, rows: BoundQuery, target: Table | None = None) -> None:
+    """Require DECRYPT on the ENCRYPTED values that decide which rows a write affects, or which values it stores.
+
+    A mask would otherwise decide: `DELETE … WHERE n IS NULL` would delete every row. `target` is a table whose columns `rows`
+    may name although it is no row source."""
+    if context.needed.has_secrets() or target is not None and any(column.is_encrypted for column in target.columns):
+        scope = _Rows(None, lambda each: each.is_encrypted)
+        scope.tested = []
+        _origins(rows, scope)
+        _require(context, _all(scope.tested))
 
 
 def check_result(context: BindContext, query: BoundQuery, *, into: bool) -> None:
@@ -107,18 +124,46 @@ def _origins(query: BoundQuery, around: _Rows) -> list[Found]:
             rows.ctes[cte.name] = dict(zip(cte.columns, _origins(cte.query, rows), strict=False))
     if isinstance(query, BoundSetOperation):
         sides = _origins(query.left, rows), _origins(query.right, rows)
+        if rows.tested is not None and not query.op.endswith("UNION ALL"):
+            rows.tested += [*sides[0], *sides[1]]
         return [_all(each) for each in zip(*sides, strict=True)]
     if not isinstance(query, BoundSelect):
         return [_all([_of(node, rows) for node in column]) for column in zip(*query.rows, strict=True)]
     if query.source is not None:
         _add(query.source, rows)
+    if rows.tested is not None:
+        _test([query.where, query.having, *_deciding_keys(query)], rows)
     return [_of(output.expr, rows) for output in query.outputs]
+
+
+def _deciding_keys(query: BoundSelect) -> list[Typed | None]:
+    """Return the expressions by which a query merges rows or selects its first ones."""
+    keys = query.group_by if query.limit is None else (*query.group_by, *query.order_by)
+    found = [key.expr or query.outputs[key.position - 1].expr for key in keys]
+    return [*found, *[output.expr for output in query.outputs if query.distinct]]
+
+
+def _test(nodes: Iterable[Typed | None], rows: _Rows) -> None:
+    """Record the masked values that these expressions read, if `check_conditions` is collecting them."""
+    if rows.tested is not None:
+        rows.tested.append(_all([_of(node, rows) for node in nodes if node is not None]))
+
+
+def _masked_operands(node: Op | AggregateOp) -> Sequence[Typed]:
+    """Return the operands of a test for which a mask can give another result than the value."""
+    if node.name in ("IS NULL", "COUNT") and not getattr(node, "distinct", False):
+        return [each for each in node.args if not isinstance(each, ColumnRef) or each.type.kind not in CHARS]
+    if referring(node.operation, node.args) is not None:
+        return ()
+    by_ciphertext = searched(node.operation, node.args)
+    return [each for each in node.args if each is not by_ciphertext]
 
 
 def _add(source: Source, rows: _Rows) -> None:
     if isinstance(source, JoinSource):
         _add(source.left, rows)
         _add(source.right, rows)
+        _test([source.on], rows)
     elif isinstance(source, DerivedSource) and source.unpacked:
         (packed,) = _origins(source.query, rows)
         rows.columns[source.alias] = {f"k{number}": packed for number in range(1, source.unpacked + 1)}
@@ -135,19 +180,45 @@ def _add(source: Source, rows: _Rows) -> None:
 def _of(node: Typed, rows: _Rows) -> Found:
     if isinstance(node, ColumnRef):
         if node.table is not None and node.column is not None and rows.is_secret(node.column):
-            is_given = node.unmasked and node.column.is_encrypted
+            is_given = (node.unmasked or bool(node.authority) and rows.tested is not None) and node.column.is_encrypted
             return {} if is_given else {(node.table.schema, node.table.name, node.column.name): node.table}
         return rows.columns.get(node.source, {}).get(node.physical, _NOTHING)
     if isinstance(node, WindowOp):
+        _test([*node.partition_by, *[key.expr for key in node.order_by]], rows)
         return _of(node.function, rows)
     if isinstance(node, QueryOp):
-        return _origins(node.query, rows)[0] if isinstance(node.operation, (OneValue, OnlyValue)) else _NOTHING
-    if not isinstance(node, (Op, AggregateOp)) or isinstance(node.operation, _TESTS) or node.type is BOOL_TYPE:
+        return _of_subquery(node, rows)
+    if not isinstance(node, (Op, AggregateOp)):
         return _NOTHING
+    if isinstance(node.operation, _TESTS) or node.type is BOOL_TYPE:
+        if rows.tested is not None:
+            _test(_masked_operands(node), rows)
+        return _NOTHING
+    if isinstance(node.operation, Ours) and node.operation.name == "shown_":
+        return _encrypted_later(node, rows)
     found = _all([_of(each, rows) for each in node.args])
     if node.name == ":=":
         rows.assigned.append(found)
     return found
+
+
+def _of_subquery(node: QueryOp, rows: _Rows) -> Found:
+    if isinstance(node.operation, (OneValue, OnlyValue)):
+        return _origins(node.query, rows)[0]
+    if rows.tested is not None:
+        outputs = _origins(node.query, rows)
+        rows.tested += outputs if node.args else []  # EXISTS has no operands, and ignores the outputs
+        _test(node.args, rows)
+    return _NOTHING
+
+
+def _encrypted_later(node: Op | AggregateOp, rows: _Rows) -> Found:
+    """Return the column of a past value that was stored in plaintext, and is masked because the column is ENCRYPTED now."""
+    for part in everything(node.args):
+        if isinstance(part, ColumnRef) and part.table is not None and part.column is not None:
+            if rows.is_secret(replace(part.column, secret="ENCRYPTED")):
+                return {(part.table.schema, part.table.name, part.column.name): part.table}
+    return _NOTHING
 
 
 def _all(found: Iterable[Found]) -> Found:

@@ -46,7 +46,7 @@ from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_defau
 from fauna.sql.bind.row_queries import if_present, row_query
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
-from fauna.sql.bind.secret_values import check_written
+from fauna.sql.bind.secret_values import check_conditions, check_written
 from fauna.sql.bind.security_barrier import fenced, is_leakproof, is_leakproof_over
 from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.stored_functions import calls_have_effects, calls_read_tables
@@ -81,9 +81,11 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     tables = {alias: each.source for alias, each in written.items()}
     if several:
         _must_keep_keys(tables, sets)
+        named, context.needed.columns = context.needed.columns, {}  # a table is refused before the columns of a join
         for table in table_sources(source):
             if table.alias not in written:
                 context.needed.also("SELECT", table.table)
+        context.needed.columns.update(named)
     set_requirements, context.needed.columns = context.needed.columns, {}
     source, where = views.applied(source, condition(queries, scope, statement))
     where = asked_last(context, among_writable([*written.values()], source, where, "UPDATE", joined=several), source)
@@ -91,7 +93,9 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     context.needed.columns.update(set_requirements)  # the columns of WHERE are refused first
     for alias, each in sets.items():
         outputs = tuple([OutputColumn("", "", value) for _, value in each])
-        check_written(context, BoundSelect(outputs, source, ctes=ctes), tables[alias].table, [column for column, _ in each])
+        check_written(
+            context, BoundSelect(outputs, source, where, ctes=ctes), tables[alias].table, [column for column, _ in each]
+        )
     sets = {alias: with_on_update(context, tables[alias].table, s) for alias, s in sets.items()}
     sets = {alias: with_assigned(context, tables[alias], s) for alias, s in sets.items()}
     for alias, target in written.items():
@@ -123,6 +127,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     if context.guards and where is not None and not is_leakproof_over(where, source):
         source = fenced(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
+    check_conditions(context, rows)
     plan = _rowwise_update(context, rows, written, sets, ignore=statement.ignore)
     return replace(plan, notes=tuple(context.notes), match=match, is_multi=not isinstance(statement.source, ast.NamedTable))
 

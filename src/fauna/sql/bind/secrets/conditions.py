@@ -174,11 +174,10 @@ class _Unmasking:
     def query(self, query: BoundQuery, wanted: Sequence[_Wanted]) -> BoundQuery:
         """Return the query with its conditions and the wanted outputs unmasked."""
         if isinstance(query, BoundSelect):
-            query = self._select(query, wanted)
+            query = self._select(query, _with_all_outputs(query, wanted) if query.distinct else wanted)
         elif isinstance(query, BoundSetOperation):
-            if "UNION" not in query.op or query.order_by and query.limit is not None:  # all values decide which rows there are
-                others = set(range(len(query.outputs))) - {each.position for each in wanted}
-                wanted = [*wanted, *[_Wanted(position, NOBODY) for position in others]]
+            if not query.op.endswith("UNION ALL") or query.order_by and query.limit is not None:
+                wanted = _with_all_outputs(query, wanted)
             query = replace(query, left=self.query(query.left, wanted), right=self.query(query.right, wanted))
         else:
             query = replace(query, rows=tuple([self._row(row, wanted) for row in query.rows]))
@@ -241,6 +240,12 @@ class _Unmasking:
                 for each in versions
             ])  # fmt: skip
         return replace(source, table=table, past=replace(source.past, versions=versions))
+
+
+def _with_all_outputs(query: BoundQuery, wanted: Sequence[_Wanted]) -> list[_Wanted]:
+    """Want every output unmasked, for a query in which all values decide which rows there are."""
+    others = set(range(len(query.outputs))) - {each.position for each in wanted}
+    return [*wanted, *[_Wanted(position, NOBODY) for position in others]]
 
 
 def _takes_copies(query: BoundQuery) -> bool:
