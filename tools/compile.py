@@ -41,30 +41,29 @@ MADE = ROOT / ".venv" / ".compiled"  # how make knows that there is something co
 MODULES = [
     f"fauna/{name}.py"
     for name in """
-    access/secrets/column_secrets chain/encoding chain/merkle chain/packing client/embedded_statements clock
+    access/secrets/column_secrets bounded_cache chain/encoding chain/merkle chain/packing client/embedded_statements clock
     cluster/failover/fence cluster/proxy/listener cluster/proxy/tls_connection coordinator/decision_records
     coordinator/local_decisions coordinator/local_file coordinator/local_rows execute/auto_increment execute/executor
     execute/inserting execute/point_writes execute/row_numbering execute/run execute/scatter_gather execute/short_sort
     execute/triggered_inserting execute/writing link/interface link/placeholders link/stored_values parser/multi_statements
     parser/normalize plan/context plan/distribution plan/parameters plan/placement plan/plan plan/query plan/references
     plan/required_privileges plan/steps plan/writing result/__init__ result/packets router/backend/connection
-    router/backend/response_parser router/backend/session router/backend/session_state router/commands router/offload
-    router/dispatch session/lifecycle
-    router/prepared router/route_cache router/session serving/awaited_calls serving/blocking_calls serving/driver
+    router/backend/response_parser router/backend/session router/backend/session_state router/commands router/dispatch
+    router/offload router/prepared router/route_cache router/session serving/awaited_calls serving/blocking_calls serving/driver
     serving/loop_driver serving/wakeups session/audit/rules session/binding session/diagnostics session/digest_plans
     session/embedded_shards session/fastpath/autocommit_insert session/fastpath/embedded_select session/fastpath/guard
-    session/fastpath/point_write session/fastpath/select session/instance/table_locks session/locking_reads
+    session/fastpath/point_write session/fastpath/select session/instance/table_locks session/lifecycle session/locking_reads
     session/next_transaction session/plan_cache session/plan_scope session/prepared_statement session/prepared_statements
     session/privileges/security_context session/reading session/run_plans session/sequences session/session
     session/session_values session/state session/state_changes session/statement session/statements/dispatch
     session/statements/transaction session/statements/xa session/temporary_tables session/transactions session/variables
     shard/conflict shard/deadlines shard/interrupt shard/keyed_change shard/memory_rows shard/row_locks shard/sqlite/branch
     shard/sqlite/chain/block_sealer shard/sqlite/chain/blocks shard/sqlite/chain/captured shard/sqlite/chain/netting
-    shard/sqlite/chain/rows_to_read shard/sqlite/chain/sealed_tables shard/sqlite/connection shard/sqlite/history/version_tables
-    shard/sqlite/history/versions shard/sqlite/mvcc/change_capture shard/sqlite/mvcc/matched_rows
-    shard/sqlite/mvcc/recent_commits shard/sqlite/mvcc/row_locks shard/sqlite/mvcc/savepoints shard/sqlite/mvcc/snapshot
-    shard/sqlite/mvcc/lock_waits shard/sqlite/mvcc/pending_writes shard/sqlite/mvcc/write_set shard/sqlite/open_results
-    shard/sqlite/fastpath_reader shard/sqlite/read_transactions shard/sqlite/reader_pool shard/sqlite/settings shard/sqlite/shard
+    shard/sqlite/chain/rows_to_read shard/sqlite/chain/sealed_tables shard/sqlite/connection shard/sqlite/fastpath_reader
+    shard/sqlite/history/version_tables shard/sqlite/history/versions shard/sqlite/mvcc/change_capture
+    shard/sqlite/mvcc/lock_waits shard/sqlite/mvcc/matched_rows shard/sqlite/mvcc/pending_writes shard/sqlite/mvcc/recent_commits
+    shard/sqlite/mvcc/row_locks shard/sqlite/mvcc/savepoints shard/sqlite/mvcc/snapshot shard/sqlite/mvcc/write_set
+    shard/sqlite/open_results shard/sqlite/read_transactions shard/sqlite/reader_pool shard/sqlite/settings shard/sqlite/shard
     shard/sqlite/shard_parts shard/sqlite/statements shard/sqlite/two_phase/prepared_branches
     shard/sqlite/two_phase/prepared_writes shard/sqlite/two_phase/recorded_texts shard/sqlite/wal/checkpoint
     shard/sqlite/wal/group_commit shard/sqlite/wal/preallocate shard/sqlite/wal/syncs_in_python shard/sqlite/writer

@@ -42,6 +42,7 @@ LAYERS = """
     parser
     parser.ast
     result sqltypes metrics encryption errors settings clock printable progress directories ticket operating_system long_strings
+    bounded_cache
 """
 LAYER_OF = {name: number for number, line in enumerate(LAYERS.split("\n")) for name in line.split()}
 

@@ -10,6 +10,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
+from fauna.bounded_cache import BoundedCache
+
+_ALLOWED_MAX: Final = 4096
 GRANT_OPTION: Final = "GRANT OPTION"
 Privileges = frozenset[str]
 NONE: Final[Privileges] = frozenset()
@@ -71,7 +74,7 @@ class GrantedPrivileges:
     """
 
     of: tuple[Grants, ...]
-    allowed: set[object] = field(default_factory=set, compare=False, repr=False)
+    allowed: BoundedCache[object, bool] = field(default_factory=lambda: BoundedCache(_ALLOWED_MAX), compare=False, repr=False)
 
     def lacks(self, requirement: RequiredPrivilege) -> bool:
         return self._lacks(requirement.privilege, requirement) and all(

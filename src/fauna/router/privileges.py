@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import Final, TypeVar
 
 from fauna.access.privileges import RequiredPrivilege
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.schema import Procedure, Table, View
 from fauna.errors import error, unsupported
 from fauna.parser import ast, parse, parse_expression
@@ -56,7 +57,7 @@ class Permission:
         self._session = session
         self._hashed = hashed
         self.needs_barrier = False  # the text of the last check may: see `view_barriers`
-        self._allowed: dict[tuple[str, int, str | None], tuple[bool, bool]] = {}
+        self._allowed: BoundedCache[tuple[str, int, str | None], tuple[bool, bool]] = BoundedCache(_ALLOWED_MAX)
         self._known: tuple[object, object, object] = (None, None, None)
         self._asking: list[Procedure] = []  # routines of which it is being asked
 
@@ -79,11 +80,9 @@ class Permission:
             found = self._allowed.get((digest, flags, session.database))
             if found is None:
                 found = on_one_catalog(session, lambda: self._ask(text, flags))
-            if len(self._allowed) >= _ALLOWED_MAX:
-                self._allowed.clear()
-            self._allowed[digest, flags, session.database] = found
+            self._allowed.put((digest, flags, session.database), found)
             if len(text) <= TEXT_CHARACTERS_MAX:
-                self._allowed[text, flags, session.database] = found
+                self._allowed.put((text, flags, session.database), found)
         secured, self.needs_barrier = found
         return secured
 

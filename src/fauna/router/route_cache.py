@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
+from fauna.bounded_cache import BoundedCache
 from fauna.parser import parse_full
 from fauna.parser.normalize import normalize
 from fauna.router.classify import Route, RouteKind, route_of
@@ -24,8 +25,8 @@ class Routes:
     Short texts that came lately are kept as they are, too: to find a shape takes most of the time between two packets."""
 
     def __init__(self) -> None:
-        self._by_digest: dict[tuple[str, int, str], Route] = {}
-        self._by_text: dict[tuple[str, int, str], Route] = {}
+        self._by_digest: BoundedCache[tuple[str, int, str], Route] = BoundedCache(ROUTES_MAX)
+        self._by_text: BoundedCache[tuple[str, int, str], Route] = BoundedCache(TEXTS_MAX)
 
     def find(self, text: str, flags: int, database: str | None) -> Route:
         """SqlError for what is no statement, or is refused."""
@@ -36,9 +37,7 @@ class Routes:
         route = self._by_text.get(asked)
         if route is None:
             route = self._by_its_digest(text, flags, system)
-            if len(self._by_text) >= TEXTS_MAX:
-                self._by_text.clear()
-            self._by_text[asked] = route
+            self._by_text.put(asked, route)
         return route
 
     def _by_its_digest(self, text: str, flags: int, system: str) -> Route:
@@ -49,9 +48,7 @@ class Routes:
         route = self._by_digest.get(key)
         if route is None:
             route = _route(normalized.text, flags, system)
-            if len(self._by_digest) >= ROUTES_MAX:
-                self._by_digest.pop(next(iter(self._by_digest)), None)
-            self._by_digest[key] = route
+            self._by_digest.put(key, route)
         return route
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from fauna.bounded_cache import BoundedCache
 from fauna.parser import Parsed, ast, parse_full
 
 TEXTS_MAX: Final = 512
@@ -19,7 +20,7 @@ class ParseCache:
     """Used by one thread at a time under the GIL's atomic dictionary operations; a lost entry is only parsed again."""
 
     def __init__(self) -> None:
-        self._texts: dict[tuple[str, int], Parsed] = {}
+        self._texts: BoundedCache[tuple[str, int], Parsed] = BoundedCache(TEXTS_MAX)
 
     def parse(self, text: str, flags: int) -> Parsed:
         """The text without markers, under the parser's flags."""
@@ -27,7 +28,5 @@ class ParseCache:
         if found is None:
             found = parse_full(text, flags, markers=False)
             if len(text) <= CHARACTERS_MAX and type(text) is str and isinstance(found.statement, _KEPT):
-                if len(self._texts) >= TEXTS_MAX:
-                    self._texts.pop(next(iter(self._texts)), None)
-                self._texts[text, flags] = found
+                self._texts.put((text, flags), found)
         return found

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 from typing import Final
 
+from fauna.bounded_cache import BoundedCache
 from fauna.parser import ast
 from fauna.parser.normalize import Normalized, Spelling
 from fauna.plan.plan import CachedPlan, Plan
@@ -26,13 +27,12 @@ class PlanCache:
     """Used by one thread at a time under the GIL's atomic dictionary operations; a lost entry is only bound again."""
 
     def __init__(self, plans_max: int) -> None:
-        self._plans_max = plans_max
         self.texts = ParseCache()
-        self._plans: dict[tuple[str, int], list[CachedPlan]] = {}
-        self._past: dict[tuple[str, int], list[CachedPlan]] = {}  # of statements that name times
-        self.settings: dict[tuple[str, int], tuple[ast.SetSystemVariable, ...] | None] = {}
-        """Of SET STATEMENT … FOR, by shape and the parser's flags; None: of a text that is something else."""
-        self.variables: dict[tuple[str, int], tuple[VariableRead, ...]] = {}
+        self._plans: BoundedCache[tuple[str, int], list[CachedPlan]] = BoundedCache(plans_max)
+        self._past: BoundedCache[tuple[str, int], list[CachedPlan]] = BoundedCache(plans_max)  # of statements that name times
+        self.settings: BoundedCache[tuple[str, int], tuple[tuple[ast.SetSystemVariable, ...] | None]] = BoundedCache(plans_max)
+        """The settings of SET STATEMENT … FOR, by digest and parser flags; `(None,)` for any other text."""
+        self.variables: BoundedCache[tuple[str, int], tuple[VariableRead, ...]] = BoundedCache(plans_max)
         """The system variables whose values the plans of a shape hold: these are kept under `with_variables`."""
         self._long: dict[tuple[str, int], int] = {}  # the characters of long ones, oldest first
         self._scopes: dict[Hashable, int] = {}
@@ -73,24 +73,17 @@ class PlanCache:
 
     def find_past(self, digest: str, scope: int) -> Sequence[CachedPlan]:
         """The plans of a shape that names times: which of them serves a text depends on those, too."""
-        return tuple(self._past.get((digest, scope), ()))
+        return tuple(self._past.get((digest, scope)) or [])
 
     def serves(self, normalized: Normalized, scope: int, plan: Plan, rows: Sequence[Sequence[object]]) -> bool:
         """Check whether `plan` is also valid for further rows of an INSERT; an uncached plan is valid only for its own."""
-        for cached in self._plans.get((normalized.digest, scope), ()):
+        for cached in self._plans.get((normalized.digest, scope)) or []:
             if cached.plan is plan:
                 return all(cached.serves(row, normalized.text) for row in rows)
         return not rows
 
     def keep_variables(self, digest: str, scope: int, variables: tuple[VariableRead, ...]) -> None:
-        if len(self.variables) >= self._plans_max:
-            self.variables.pop(next(iter(self.variables)), None)
-        self.variables[digest, scope] = variables
-
-    def keep_settings(self, key: tuple[str, int], settings: tuple[ast.SetSystemVariable, ...] | None) -> None:
-        if len(self.settings) >= self._plans_max:
-            self.settings.pop(next(iter(self.settings)), None)
-        self.settings[key] = settings
+        self.variables.put((digest, scope), variables)
 
     def _has_room(self, key: tuple[str, int], characters: int) -> bool:
         """Whether a long plan may be kept; older ones go for it."""
@@ -99,8 +92,9 @@ class PlanCache:
         long = self._long
         while long and sum(list(long.values())) + characters > LONG_CHARACTERS_MAX:
             oldest = next(iter(list(long)), key)
-            for kept in (long, self._plans, self._past):
-                kept.pop(oldest, None)
+            long.pop(oldest, None)
+            self._plans.discard(oldest)
+            self._past.discard(oldest)
         long[key] = long.get(key, 0) + characters
         return True
 
@@ -110,8 +104,5 @@ class PlanCache:
         if characters > LONG_CHARACTERS and not self._has_room((digest, scope), characters):
             return
         plans = self._past if cached.moments else self._plans
-        if len(plans) >= self._plans_max:
-            plans.pop(next(iter(plans)), None)
-        variants = plans.setdefault((digest, scope), [])
-        variants[:] = [v for v in variants if v.key != cached.key][-(VARIANTS_MAX - 1) :]
-        variants.append(cached)
+        others = [other for other in plans.get((digest, scope)) or [] if other.key != cached.key]
+        plans.put((digest, scope), [*others[1 - VARIANTS_MAX :], cached])

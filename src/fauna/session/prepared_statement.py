@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.schema import Table
 from fauna.parser import ast
 from fauna.plan.plan import CachedPlan, Plan
@@ -17,6 +18,7 @@ from fauna.sql.parameter_substitution import deciding, filled
 from fauna.sqltypes import ResultColumn, SqlType, Stored
 
 PLANS_MAX: Final = 32  # combinations of parameter types kept for one statement
+VARIANTS_MAX: Final = 64  # of one statement, by which of its parameters are absent
 PAST_PLANS_MAX: Final = 16  # for one of these, of those that differ in the catalogs of the times that it names
 
 
@@ -83,9 +85,9 @@ class PreparedStatement:
         self.param_count = param_count
         self.home: Home | None = None
         self.deciding = deciding(statement) if param_count else frozenset()
-        self.decided: dict[tuple[tuple[SqlType, Stored], ...], PreparedStatement] = {}
+        self.decided: BoundedCache[tuple[tuple[SqlType, Stored], ...], PreparedStatement] = BoundedCache(PLANS_MAX)
         self.columns: tuple[ResultColumn, ...] | None = None
-        self.plans: dict[tuple[int, tuple[SqlType, ...]], Plan] = {}
+        self.plans: BoundedCache[tuple[int, tuple[SqlType, ...]], Plan] = BoundedCache(PLANS_MAX)
         # Of `plans`, the one that ran last: to compare costs less than to look up.
         self.last_plan: Plan | None = None
         self.last_scope = 0
@@ -93,8 +95,10 @@ class PreparedStatement:
         self.written_by: Plan | None = None
         self.written_with = b""
         self.last_types: tuple[SqlType, ...] = ()
-        self.past_plans: dict[tuple[int, tuple[SqlType, ...]], list[CachedPlan]] = {}  # when it names times
-        self.variants: dict[frozenset[tuple[int, Absent]], PreparedStatement] = {}  # for a bulk, by what is absent
+        # The plans of a statement that reads past states.
+        self.past_plans: BoundedCache[tuple[int, tuple[SqlType, ...]], list[CachedPlan]] = BoundedCache(PLANS_MAX)
+        # The forms of a bulk statement, by the parameters that are absent.
+        self.variants: BoundedCache[frozenset[tuple[int, Absent]], PreparedStatement] = BoundedCache(VARIANTS_MAX)
 
     def like(self, statement: ast.Statement) -> PreparedStatement:
         """One with the same parameters."""
@@ -105,23 +109,18 @@ class PreparedStatement:
         params = {index: (types[index], args[index]) for index in self.deciding}
         found = self.decided.get(tuple(params.values()))
         if found is None:
-            if len(self.decided) >= PLANS_MAX:
-                self.decided.clear()
-            found = self.decided[tuple(params.values())] = self.like(filled(self.statement, params))
+            found = self.decided.put(tuple(params.values()), self.like(filled(self.statement, params)))
         return found
 
     def keep(self, key: tuple[int, tuple[SqlType, ...]], cached: CachedPlan) -> None:
         if not cached.moments:
-            if len(self.plans) >= PLANS_MAX or self.plans and len(self.text) > LONG_CHARACTERS:
+            if len(self.text) > LONG_CHARACTERS:
                 self.plans.clear()
-            self.plans[key] = cached.plan
+            self.plans.put(key, cached.plan)
             self.last_plan, (self.last_scope, self.last_types) = cached.plan, key
             return
-        if len(self.past_plans) >= PLANS_MAX:
-            self.past_plans.clear()
-        kept = self.past_plans.setdefault(key, [])
-        kept[:] = [other for other in kept if other.key != cached.key][1 - PAST_PLANS_MAX :]
-        kept.append(cached)
+        others = [other for other in self.past_plans.get(key) or [] if other.key != cached.key]
+        self.past_plans.put(key, [*others[1 - PAST_PLANS_MAX :], cached])
 
 
 class Home(NamedTuple):

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
+from fauna.bounded_cache import BoundedCache
 from fauna.errors import SqlError, error
 from fauna.parser import Parsed, ast, parse_full
 from fauna.plan.query import QueryPlan
@@ -45,7 +46,7 @@ class PreparedStatements:
         self._by_name: dict[str, PreparedStatement] = {}
         self._anonymous_characters = 0
         self._anonymous: OrderedDict[tuple[str, int], PreparedStatement] = OrderedDict()
-        self._inner: OrderedDict[int, PreparedStatement] = OrderedDict()
+        self._inner: BoundedCache[int, PreparedStatement] = BoundedCache(INNER_MAX)
         self._next = 1
 
     def add(self, text: str) -> PreparedStatement:
@@ -122,9 +123,7 @@ class PreparedStatements:
         found = self._inner.get(id(statement))
         if found is None or found.statement is not statement:
             found = PreparedStatement(0, "", statement, 0)
-            if len(self._inner) >= INNER_MAX:
-                self._inner.popitem(last=False)
-            self._inner[id(statement)] = found
+            self._inner.put(id(statement), found)
         return found
 
     @contextmanager

@@ -477,7 +477,7 @@ class Session(State):
             raise MustMove
         if statement.deciding:
             return self.plan_prepared(statement.with_values(types, args), types, args)
-        kept = statement.past_plans.get(key, ()) if cached_serve else ()
+        kept = statement.past_plans.get(key) if cached_serve else None
         plan = system_time.cached_plan(self, kept, args) if kept else None
         if plan is not None:
             return plan

@@ -34,6 +34,7 @@ from fauna.access.secrets.value_ciphers import (
     place,
     unpacked,
 )
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.schema import MASK, Catalog
 from fauna.encryption import keyring
 from fauna.errors import StartError, error
@@ -80,8 +81,8 @@ class ColumnSecrets:
         self._forgotten = 0  # how often; what was found before is not kept after it
         self.keys: RowKeys | None = None
         self._wrapping: dict[tuple[str, str], bytes] = {}  # by master key and column
-        self._by_number: dict[bytes, Cipher | None] = {}  # None: it was destroyed
-        self._by_place: dict[tuple[Any, ...], Cipher] = {}
+        self._by_number: BoundedCache[bytes, tuple[Cipher | None]] = BoundedCache(_KNOWN_MAX)  # None: it was destroyed
+        self._by_place: BoundedCache[tuple[Any, ...], Cipher] = BoundedCache(_KNOWN_MAX)
         if self._path.exists():
             self.keys = RowKeys(self._path)
             try:
@@ -216,23 +217,22 @@ class ColumnSecrets:
     def _cipher_of(self, stored: bytes) -> Cipher | None:
         """What decrypts a value; None: its key was destroyed."""
         number = number_of_key(stored)
-        if number in self._by_number:
-            return self._by_number[number]
+        cached = self._by_number.get(number)
+        if cached is not None:
+            return cached[0]
         self.must_have_master()
         forgotten = self._forgotten
         key = self.keys.find(number) if self.keys is not None else None
         if key is None and not (self.keys is not None and self.keys.is_shredded(number)):
             raise error("ENCRYPTED_VALUE_DAMAGED", f"a value whose key {number.hex()} is not in {FILE}")
         cipher = CIPHERS[stored[0]](number, self._unwrapped(key)) if key is not None else None
-        self._keep(self._by_number, number, cipher, forgotten)
+        self._keep(self._by_number, number, (cipher,), forgotten)
         return cipher
 
-    def _keep(self, known: dict[Any, Any], name: object, cipher: Cipher | None, forgotten: int) -> None:
+    def _keep(self, known: BoundedCache[Any, Any], name: object, entry: object, forgotten: int) -> None:
         with self._lock:
             if forgotten == self._forgotten:
-                if len(known) >= _KNOWN_MAX:
-                    known.clear()
-                known[name] = cipher
+                known.put(name, entry)
 
     # -- values
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.schema import Catalog, Procedure, View
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.errors import SqlError, unsupported
@@ -41,18 +42,19 @@ class RoutineDdl:
     def __init__(self, session: Session) -> None:
         self._session = session
         self._catalog: Catalog | None = None
-        self._cached: dict[tuple[Called, str], Effects] = {}
+        self._cached: BoundedCache[tuple[Called, str], Effects] = BoundedCache(_CACHED_MAX)
 
     def effects(self, called: Called) -> Effects:
         catalog, database = self._session.storage.catalog, self._session.database or ""
-        if catalog is not self._catalog or len(self._cached) >= _CACHED_MAX:
-            self._catalog, self._cached = catalog, {}
+        if catalog is not self._catalog:
+            self._catalog = catalog
+            self._cached.clear()
         found = self._cached.get((called, database))
         if found is None:
             seen: set[tuple[int, str]] = set()
             every = [each for schema, name in called for each in self._of_call(schema or database, name, "", seen)]
             found = Effects([each for each in every if each is not None], None in every)
-            self._cached[called, database] = found
+            self._cached.put((called, database), found)
         return found
 
     def check(self, called: Called) -> None:

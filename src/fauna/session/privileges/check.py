@@ -22,13 +22,10 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-ALLOWED_MAX: Final = 4096
-
-
 def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
     """Errors 1142, 1143, 1356: the session may not run the plan that needs this."""
     granted_privileges = session.security.granted_privileges
-    if granted_privileges is not None and requirements in granted_privileges.allowed:
+    if granted_privileges is not None and granted_privileges.allowed.get(requirements):
         requirements.held_by = granted_privileges
         return
     if granted_privileges is not None:
@@ -52,9 +49,7 @@ def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
     if not requirements.views:
         requirements.held_by = granted_privileges
         if granted_privileges is not None:
-            if len(granted_privileges.allowed) >= ALLOWED_MAX:
-                granted_privileges.allowed.clear()
-            granted_privileges.allowed.add(requirements)
+            granted_privileges.allowed.put(requirements, True)
 
 
 def must_keep_masks(session: State, copies: Iterable[tuple[RequiredPrivilege, RequiredPrivilege]]) -> None:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections import OrderedDict
 from collections.abc import Callable
 from typing import Any, Final, TypeVar
 
+from fauna.bounded_cache import BoundedCache
 from fauna.sqltypes import Stored
 
+_HOPS_MAX: Final = 64
 KEPT_MAX: Final = 128
 Linked = TypeVar("Linked")
 
@@ -26,8 +27,8 @@ class RoutineCache:
         self.running: list[object] = []
         self.frame: Any = None  # a Frame, which knows the session in its turn
         self.nested = 0
-        self.hops: dict[object, object] = {}
-        self._kept: OrderedDict[int, tuple[object, Any]] = OrderedDict()
+        self.hops: BoundedCache[object, object] = BoundedCache(_HOPS_MAX)
+        self._kept: BoundedCache[int, tuple[object, Any]] = BoundedCache(KEPT_MAX)
 
     def variable(self, slot: int) -> Stored:
         value: Stored = self.frame.values[slot][1]
@@ -37,8 +38,6 @@ class RoutineCache:
         """Of a routine, a trigger or an event of the catalog; link: makes it."""
         found = self._kept.get(id(defined))
         if found is None or found[0] is not defined:
-            if len(self._kept) >= KEPT_MAX:
-                self._kept.popitem(last=False)
-            found = self._kept[id(defined)] = defined, link()
+            found = self._kept.put(id(defined), (defined, link()))
         linked: Linked = found[1]
         return linked

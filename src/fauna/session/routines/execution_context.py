@@ -13,7 +13,6 @@ if TYPE_CHECKING:
     from fauna.session.plan_scope import PlanScope
     from fauna.session.state import State
 
-_HOPS_MAX: Final = 64
 
 # What a routine has of its own, as MySQL has it: the caller's are as they were when it is over.
 OWN: Final = ("sql_mode", "character_set_client", "character_set_connection", "collation_connection", "sql_select_limit")
@@ -73,8 +72,6 @@ def exchange(session: State, other: Inside) -> Inside:
     session.scope_changed()
     if is_current:
         scope = session.current_scope()
-        if len(hops) >= _HOPS_MAX:
-            hops.clear()
-        hops[other] = Hop(origin, acl, scope, security.granted_privileges, security.audited)
-        hops[present] = Hop(scope, acl, origin, granted_privileges, audited)
+        hops.put(other, Hop(origin, acl, scope, security.granted_privileges, security.audited))
+        hops.put(present, Hop(scope, acl, origin, granted_privileges, audited))
     return present

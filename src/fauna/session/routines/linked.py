@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.values import text_of
 from fauna.ddl.column_definition import define_type
 from fauna.ddl.planned import Notes
@@ -56,7 +57,7 @@ class Linked:
         self.quick: dict[int, Any] = {}
         self._prepared: dict[int, PreparedStatement] = {}
         self._types: dict[int, SqlType] = {}
-        self._conversions: dict[tuple[SqlType, SqlType, str], Convert] = {}
+        self._conversions: BoundedCache[tuple[SqlType, SqlType, str], tuple[Convert]] = BoundedCache(_CONVERSIONS_MAX)
 
     def statement(self, node: ast.Statement, parameters: int) -> PreparedStatement:
         """What keeps the plans of a statement.  The code keeps the node, so that its identity is its own."""
@@ -99,12 +100,10 @@ class Linked:
         if source.kind is Kind.FLOAT and is_stored_as_shown(source, target):
             source, value = _SHOWN, text_of(source)(value)
         key = source, target, name
-        try:
-            convert = self._conversions[key]
-        except KeyError:
-            if len(self._conversions) >= _CONVERSIONS_MAX:
-                self._conversions.clear()
-            convert = self._conversions[key] = store_conversion(source, target, StoreLabel("", "", name))
+        cached = self._conversions.get(key)
+        if cached is None:
+            cached = self._conversions.put(key, (store_conversion(source, target, StoreLabel("", "", name)),))
+        convert = cached[0]
         return value if convert is None else convert(value)
 
 

@@ -34,7 +34,6 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 INLINE_ROWS_MAX: Final = 16
-VARIANTS_MAX: Final = 64  # of one statement, by which of its parameters are absent
 _POINT: Final = "fauna_bulk"
 Args = Sequence[Stored]
 
@@ -91,14 +90,13 @@ def _grouped(planned: list[tuple[Plan, Args]]) -> list[tuple[InsertPlan, list[Ar
 def without_absent(statement: PreparedStatement, absent: dict[int, Absent]) -> PreparedStatement:
     """Return the statement with DEFAULT or IGNORE where a value is absent."""
     key = frozenset(absent.items())
-    if key not in statement.variants:
-        if len(statement.variants) >= VARIANTS_MAX:
-            statement.variants.clear()
+    variant = statement.variants.get(key)
+    if variant is None:
         tree = _without(statement.statement, absent)
         if any(True for marker in _markers(tree) if marker.index in absent):
             raise error("INVALID_DEFAULT_PARAM")
-        statement.variants[key] = statement.like(tree)
-    return statement.variants[key]
+        variant = statement.variants.put(key, statement.like(tree))
+    return variant
 
 
 def _without(tree: ast.Statement, absent: dict[int, Absent]) -> ast.Statement:

@@ -26,9 +26,10 @@ def settings_of(session: State, normalized: Normalized) -> Settings | None:
     """What a text sets; None: it is no SET STATEMENT … FOR a query, or one whose plan is not kept."""
     flags, plans = session.current_scope().flags, session.instance.plans
     key = (normalized.digest, flags)
-    if key not in plans.settings:
-        plans.keep_settings(key, _kept(parse_full(normalized.text, flags, markers=False)))
-    found = plans.settings.get(key)
+    cached = plans.settings.get(key)
+    if cached is None:
+        cached = plans.settings.put(key, (_kept(parse_full(normalized.text, flags, markers=False)),))
+    found = cached[0]
     return None if found is None else tuple([_with_literals(item, normalized.literals) for item in found])
 
 

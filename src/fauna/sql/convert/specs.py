@@ -18,6 +18,7 @@ from urllib.parse import quote, unquote
 import apsw
 
 from fauna import native
+from fauna.bounded_cache import BoundedCache
 from fauna.plan.context import current
 from fauna.sql.convert.modes import NO_LABEL, Mode, StoreLabel
 from fauna.sql.convert.operand import Converter, operand_conversion
@@ -102,7 +103,7 @@ def spec(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel | None 
     return text + ";" + ".".join(_quoted(name) for name in (label.schema, label.table, label.column))
 
 
-_by_spec: dict[str, Converter] = {}
+_by_spec: BoundedCache[str, Converter] = BoundedCache(SPECS_MAX)
 
 
 def _converter_of(text: str) -> Converter:
@@ -113,9 +114,7 @@ def _converter_of(text: str) -> Converter:
         schema, table, column = (unquote(name) for name in rest[0].split("."))
         label = StoreLabel(schema, table, column)
     converter = _conversion(_type_of_spec(source), _type_of_spec(target), Mode(mode[-1]), label, mode[0] == "r") or _same
-    if len(_by_spec) >= SPECS_MAX:
-        _by_spec.clear()
-    _by_spec[text] = converter
+    _by_spec.put(text, converter)
     return converter
 
 

@@ -13,6 +13,7 @@ import re
 from dataclasses import replace
 from typing import Final
 
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog import foreign_keys
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.collation_revisions import public_name
@@ -33,7 +34,7 @@ _QUOTED: Final = re.compile(r"""'(?:[^'\\]|\\.)*'|`((?:[^`]|``)*)`""", re.DOTALL
 _BARE: Final = re.compile(r"[A-Za-z_$][\w$]*")
 _KEPT_MAX: Final = 2048
 _KEPT_CHARACTERS_MAX: Final = 4096  # of a text that is kept
-_kept: Final[dict[int, tuple[Table, str]]] = {}
+_kept: Final[BoundedCache[int, tuple[Table, str]]] = BoundedCache(_KEPT_MAX)
 
 
 def show_create_table(table: Table, next_auto_increment: int = 0, *, bare: bool = False) -> str:
@@ -49,9 +50,7 @@ def _body(table: Table) -> str:
         return known[1]
     text = _made_body(table)
     if len(text) <= _KEPT_CHARACTERS_MAX:
-        if len(_kept) >= _KEPT_MAX:
-            _kept.clear()
-        _kept[id(table)] = table, text
+        _kept.put(id(table), (table, text))
     return text
 
 
