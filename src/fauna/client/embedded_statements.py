@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
 
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError, unsupported
 from fauna.link.exceptions import error_of, from_sql_error
@@ -47,9 +48,9 @@ class EmbeddedStatements:
     def __init__(self, session: Session, *, local_infile: bool, multi_statements: bool) -> None:
         self._session = session
         self._guard = Guard()
-        self._decodings: dict[int, _Decoding] = {}
-        self._inserts: dict[str, KeyedWrite] = {}  # fast-path INSERTs, by statement text
-        self._selects: dict[str, CachedSelect] = {}  # fast-path SELECTs, by statement text
+        self._decodings: BoundedCache[int, _Decoding] = BoundedCache(SHAPES_MAX)
+        self._inserts: BoundedCache[str, KeyedWrite] = BoundedCache(INSERTS_MAX)  # fast-path INSERTs, by statement text
+        self._selects: BoundedCache[str, CachedSelect] = BoundedCache(SELECTS_MAX)  # fast-path SELECTs, by statement text
         self._local_infile = local_infile
         self._multi_statements = multi_statements
         self._calls = BlockingCalls()
@@ -95,9 +96,7 @@ class EmbeddedStatements:
         """Cache the fast path of a statement that returned no rows, if it has one."""
         kept = cached_insert(self._session, statement)
         if kept is not None:
-            if len(self._inserts) >= INSERTS_MAX:
-                self._inserts.clear()
-            self._inserts[sql] = kept
+            self._inserts.put(sql, kept)
 
     def _inserted_again(self, sql: str, params: Any) -> Answer | None:
         """Run a cached INSERT on the fast path; return None if the fast path does not apply."""
@@ -111,9 +110,7 @@ class EmbeddedStatements:
 
     def _keep_select(self, sql: str, kept: CachedSelect | None) -> None:
         if kept is not None:
-            if len(self._selects) >= SELECTS_MAX:
-                self._selects.clear()
-            self._selects[sql] = kept
+            self._selects.put(sql, kept)
 
     def _selected_again(self, kept: CachedSelect, params: Any) -> Answer | None:
         """Run a cached SELECT on the fast path; return None if the fast path does not apply."""
@@ -192,10 +189,8 @@ class EmbeddedStatements:
         found = self._decodings.get(id(columns))
         if found is not None and found.columns is columns:
             return found
-        if len(self._decodings) >= SHAPES_MAX:
-            self._decodings.clear()
         found = _Decoding(columns, Shape.of([_description(column) for column in columns]), decoder(columns))
-        self._decodings[id(columns)] = found
+        self._decodings.put(id(columns), found)
         return found
 
     def _streamed(

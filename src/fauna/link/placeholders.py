@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
+from fauna.bounded_cache import BoundedCache
 from fauna.link.exceptions import ProgrammingError
 
 Params = Sequence[Any] | Mapping[str, Any] | None
@@ -42,7 +43,7 @@ class Statement:
         return len(self.parts) - 1
 
 
-_cache: dict[str, Statement] = {}
+_cache: BoundedCache[str, Statement] = BoundedCache(CACHED_MAX)
 
 
 def statement_of(sql: str) -> Statement:
@@ -50,9 +51,7 @@ def statement_of(sql: str) -> Statement:
     found = _cache.get(sql)
     if found is None:
         found = _scan(sql)
-        if len(_cache) >= CACHED_MAX:
-            _cache.clear()
-        _cache[sql] = found
+        _cache.put(sql, found)
     return found
 
 

@@ -11,6 +11,7 @@ from operator import call, length_hint
 from struct import Struct
 from typing import TYPE_CHECKING, Final
 
+from fauna.bounded_cache import BoundedCache
 from fauna.errors import SqlError
 from fauna.result import Result
 from fauna.session.charset import BINARY, UTF8MB4, Charset, charset_of_collation, collation_id
@@ -424,15 +425,13 @@ class Formats:
         self._binary = binary
         self._charset = charset
         self._extended = extended
-        self._known: dict[int, ResultFormat] = {}
+        self._known: BoundedCache[int, ResultFormat] = BoundedCache(FORMATS_MAX)
 
     def of(self, columns: tuple[ResultColumn, ...]) -> ResultFormat:
         known = self._known.get(id(columns))
         if known is not None and known.columns is columns:
             return known
-        if len(self._known) >= FORMATS_MAX:
-            self._known.clear()
-        made = self._known[id(columns)] = ResultFormat(columns, self._binary, self._charset, self._extended)
+        made = self._known.put(id(columns), ResultFormat(columns, self._binary, self._charset, self._extended))
         return made
 
 
