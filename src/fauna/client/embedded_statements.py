@@ -42,6 +42,16 @@ class _Decoding:
     decode: Decode | None
 
 
+class _Select:
+    """A fast-path SELECT together with its decoding, so that running it takes one cache lookup."""
+
+    __slots__ = ("cached", "decoding")
+
+    def __init__(self, cached: CachedSelect, decoding: _Decoding) -> None:
+        self.cached = cached
+        self.decoding = decoding
+
+
 class EmbeddedStatements:
     """The statement runner of one embedded session. `end_stream` closes the open streamed result, if any."""
 
@@ -50,7 +60,7 @@ class EmbeddedStatements:
         self._guard = Guard()
         self._decodings: BoundedCache[int, _Decoding] = BoundedCache(SHAPES_MAX)
         self._inserts: BoundedCache[str, KeyedWrite] = BoundedCache(INSERTS_MAX)  # fast-path INSERTs, by statement text
-        self._selects: BoundedCache[str, CachedSelect] = BoundedCache(SELECTS_MAX)  # fast-path SELECTs, by statement text
+        self._selects: BoundedCache[str, _Select] = BoundedCache(SELECTS_MAX)  # fast-path SELECTs, by statement text
         self._local_infile = local_infile
         self._multi_statements = multi_statements
         self._calls = BlockingCalls()
@@ -79,7 +89,7 @@ class EmbeddedStatements:
                 result = self._run_prepared(statement, bound)
                 if result.columns is None:
                     self._keep_insert(sql, statement)
-                elif values is params and (kept is None or kept.plan is not statement.last_plan):
+                elif values is params and (kept is None or kept.cached.plan is not statement.last_plan):
                     self._keep_select(sql, cached_select(session, statement, values, bound))
             if result.then is None and not texts:
                 return self._text_answer(result, stream, None) if as_text else self._answer(result, stream, None)
@@ -110,14 +120,14 @@ class EmbeddedStatements:
 
     def _keep_select(self, sql: str, kept: CachedSelect | None) -> None:
         if kept is not None:
-            self._selects.put(sql, kept)
+            self._selects.put(sql, _Select(kept, self._decoding(kept.plan.columns)))
 
-    def _selected_again(self, kept: CachedSelect, params: Any) -> Answer | None:
+    def _selected_again(self, kept: _Select, params: Any) -> Answer | None:
         """Run a cached SELECT on the fast path; return None if the fast path does not apply."""
-        rows: Any = select_again(self._session, kept, params) if type(params) is tuple or type(params) is list else None
+        rows: Any = select_again(self._session, kept.cached, params) if type(params) is tuple or type(params) is list else None
         if rows is None:
             return None
-        decoding = self._decoding(kept.plan.columns)
+        decoding = kept.decoding
         if decoding.decode is not None:
             rows = list(decoding.decode(rows))
         return Answer(decoding.shape, rows, len(rows), 0, self._session.diagnostics.context.warnings_count)
