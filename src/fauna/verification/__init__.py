@@ -1,29 +1,28 @@
-"""Verification: is everything that is stored what was sealed?
+"""Verification of the stored data against the hash chains.
 
-For      checking the files of a data directory against their chains, at rest (`faunadb verify`) or while a server goes on writing
-         (`CALL fauna.verify`), and naming what differs: shard, block, table, row.
-Not for  proofs for outsiders, and checkpoints (chain); repairing.
+The package checks the files of a data directory, offline (`faunadb verify`) or while a server writes (`CALL fauna.verify`),
+and names the shard, block, table and row that differ. It repairs nothing. Proofs and checkpoints are in `fauna.chain`.
 
-    verify.py     hands out tasks, joins what they find, has it compared
-    tasks.py      what is to be read of a shard; shard_found.py and joined_chain.py: what was found out about it
-    engine_tables.py, rows.py, row_versions.py, retention.py, across_shards.py    compare, each what it is named by
-    work.py       what is done at once, on one snapshot of each file; worker.py is a process that does so
-    sums.py       two sets of rows are the same when the sums of their keyed hashes are
-    fold.py       what blocks add up to; folded_changes.py: their changes
-    narrow.py     which rows it is, when sums differ
+    verify.py          distributes the tasks, merges their results and runs the comparisons
+    tasks.py           the read tasks of a shard; shard_findings.py and joined_chain.py collect their results
+    work.py            runs tasks on one snapshot of each file; worker.py and worker_pool.py do so in subprocesses
+    sums.py            multiset hashes, which compare two sets of rows
+    fold.py            the sums over a range of blocks; folded_changes.py: over their changes
+    locate.py          finds the rows that differ when the sums do
+    engine_tables.py, rows.py, row_versions.py, retention.py, across_shards.py: the comparisons
 
 Invariants
-  - Nothing in the data directory is changed, and nobody who writes is kept waiting.
+  - Nothing in the data directory is changed, and writers never wait.
   - Memory is bounded, however long the chain is and however large the tables are.
-  - What is told is so: whatever a crash, a checkpoint of the log, or a server that goes on can leave behind is no finding.
+  - There are no false findings: no state left by a crash, a WAL checkpoint or a running server is reported.
 
 Known limits
-  - A chain that was rewritten from some block to its end, with the rows that follow from it, is consistent in itself, and so is
-    one whose end was cut off: only a checkpoint that somebody has kept tells.
-  - Rows whose changes are pruned are compared with their versions alone: who edits both alike is not found.
-  - What no block seals cannot be compared: statistics of ANALYZE.  definition_script, the records of prepared transactions and
-    the rows of coordinator.db have a digest of their own, and decisions must fit the shards.
+  - A chain that was truncated, or rewritten from some block onward together with its rows, is consistent in itself. Only a
+    checkpoint kept outside the server reveals that.
+  - Rows whose changes are pruned are compared only with their row versions: an identical edit of both is not detected.
+  - Data that no block seals, such as the statistics of ANALYZE, cannot be compared. definition_script, the records of
+    prepared transactions and the rows of coordinator.db have their own hashes, and decisions must agree with the shards.
   - Bytes that SQLite does not read (free pages, gaps in pages) may change without a finding.
-  - While it reads, the write-ahead log cannot start over.  A directory that cannot be written, with a log that a crash has left,
-    cannot be verified.
+  - The write-ahead log cannot restart during verification. A read-only directory with a log left by a crash cannot be
+    verified.
 """

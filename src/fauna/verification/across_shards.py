@@ -1,4 +1,4 @@
-"""Whether the files of several shards, and the coordinator's, fit together."""
+"""Consistency checks across the shard files and the coordinator file."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ from fauna.verification.work import Engine
 
 
 def check_across(scope: Scope, shards: Mapping[int, ShardFound]) -> None:
-    """They are of one database, have its definitions, and show the same transactions."""
+    """Check that the shards belong to one database, have its definitions and show the same transactions."""
     databases = {s.engine.meta.get("database") for s in shards.values() if s.engine is not None}
     if len(databases) > 1:
-        scope.find(-1, "the files are of several databases")
+        scope.find(-1, "the files belong to several databases")
     scope.report.database = str(next(iter(databases), None) or "")
     for number, shard in shards.items():
         if shard.engine is not None:
@@ -36,7 +36,7 @@ def check_across(scope: Scope, shards: Mapping[int, ShardFound]) -> None:
     for number, shard in shards.items():
         for other, buckets in shard.chain.pairs.items():
             if other not in shards:
-                scope.find(number, f"transactions are said to be also on shard {other}, which there is not")
+                scope.find(number, f"transactions refer to shard {other}, which does not exist")
                 continue
             there = shards[other].chain.pairs.get(number, [0] * BUCKETS)
             differ = {i for i, (a, b) in enumerate(zip(buckets, there, strict=True)) if a != b}
@@ -45,7 +45,7 @@ def check_across(scope: Scope, shards: Mapping[int, ShardFound]) -> None:
 
 
 def _apart(scope: Scope, shard: ShardFound, other: int, differ: set[int]) -> None:
-    """Transactions in these buckets, one by one: is each on the other shard too, or about to be?"""
+    """Check that each transaction in these buckets is on the other shard too, or is about to be."""
     decisions = _coordinator_file(scope).decisions()
     here = scope.fresh(shard.number)
     there = scope.fresh(other)
@@ -55,7 +55,7 @@ def _apart(scope: Scope, shard: ShardFound, other: int, differ: set[int]) -> Non
             try:
                 header = decode_header(reader.header(height) or b"")
             except (apsw.Error, FaunaError, TypeError):
-                continue  # it has been told
+                continue  # already reported
             value = scope.own.hashes.of(header.gtrid, header.time_us, *header.shards)
             if other not in header.shards or value % BUCKETS not in differ:
                 continue
@@ -64,47 +64,49 @@ def _apart(scope: Scope, shard: ShardFound, other: int, differ: set[int]) -> Non
                 if any((each.time_us, each.shards) == (header.time_us, header.shards) for each in found):
                     continue
                 if there.execute("SELECT 1 FROM fauna_prepared WHERE gtrid = ?1", (header.gtrid,)).fetchall():
-                    continue  # it will be when the server goes on
+                    continue  # it is completed when the server resumes
                 if header.gtrid in decisions and decisions[header.gtrid].writes:
-                    continue  # so it will
+                    continue  # likewise
             except (apsw.Error, FaunaError, TypeError):
-                pass  # damaged: so it is not there
-            what = f"the transaction is not on shard {other}, or was at another time there"
+                pass  # damaged, so it counts as missing
+            what = f"the transaction is not on shard {other}, or has a different commit time there"
             scope.find(shard.number, what, block=header.height, transaction=header.transaction)
 
 
 def _ddl_count(scope: Scope, number: int, engine: Engine, first: Engine | None) -> None:
-    """Counted on each of several shards; one that a crash has kept from following the first is one behind."""
+    """Check a shard's count of DDL statements. After a crash it may be one behind that of the first shard."""
     if _may_lack(scope, engine.counts) and _may_lack(scope, engine.scripts):
         return
     count, wanted = _count(engine), _count(first) if first is not None else None
     if count is None:
-        scope.find(number, "it does not say how many changes of definitions it has had", table="definition_count")
+        scope.find(number, "the count of DDL statements is missing", table="definition_count")
     elif scope.setup.at_rest and count is not None and wanted is not None:
         if count not in (wanted, wanted - 1):
-            what = f"it has had {count} changes of definitions, the first shard {wanted}"
+            what = f"this shard has run {count} DDL statements, but the first shard has run {wanted}"
             scope.find(number, what, table="definition_count")
         elif count and scope.has_one_shard:
-            what = f"it has had {count} changes of definitions with other shards, and there never were any"
+            what = f"this shard counts {count} cross-shard DDL statements, but the database never had other shards"
             scope.find(number, what, table="definition_count")
     scripts = engine.scripts or []
     if scope.setup.at_rest and scope.has_one_shard and scripts and [tuple(row) for row in scripts] != [(1, NO_SCRIPT)]:
-        scope.find(number, "it has a script for other shards, and there never were any", table="definition_script")
+        scope.find(
+            number, "this shard has a DDL script for other shards, but the database never had any", table="definition_script"
+        )
         return
     try:
         if [(row[0], type(json.loads(without_digest(row[1])))) for row in scripts] != [(1, dict)]:
             raise ValueError
     except (ValueError, TypeError):
-        scope.find(number, "the script of the latest change of definitions cannot be read", table="definition_script")
+        scope.find(number, "the script of the latest DDL statement cannot be read", table="definition_script")
 
 
 def _may_lack(scope: Scope, rows: list[Any] | None) -> bool:
-    """Whether it is as it must be that there are none: before the tables are made, and on a follower."""
+    """Return whether the rows may be absent: before their tables are created, and on a follower."""
     return rows is None or not rows and (scope.directory / FOLLOWER_FILE).exists()
 
 
 def _count(engine: Engine) -> int | None:
-    """How many changes of definitions a shard has had; None when it does not say."""
+    """Return the number of DDL statements that a shard has run, or None if it is not recorded."""
     if engine.counts is None or len(engine.counts) != 1 or engine.counts[0][0] != 1 or not isinstance(engine.counts[0][1], int):
         return None
     return engine.counts[0][1]
@@ -115,7 +117,7 @@ def _coordinator_file(scope: Scope) -> CoordinatorFile:
 
 
 def check_decisions(scope: Scope, shards: Mapping[int, ShardFound]) -> None:
-    """The coordinator's file, and that decisions are those that the shards show."""
+    """Check the coordinator file, and that its decisions agree with the shards."""
     if scope.only is not None:
         return
     file = _coordinator_file(scope)

@@ -35,7 +35,7 @@ Kind = Literal["duplicates", "orphans", "copies", "unenforced", "unchecked", "we
 
 @dataclass(frozen=True, slots=True)
 class BrokenKey:
-    """`count` rows of `table` break the key called `key`.  `rows` describes the first of them, each as an SQL condition."""
+    """A violated key: `count` rows of `table` violate `key`. `rows` describes the first of them, each as an SQL condition."""
 
     kind: Kind
     table: str

@@ -1,13 +1,13 @@
-"""`coordinator.db`: whether its rows are as they were written, and whether its decisions and the shards say the same.
+"""Checks of `coordinator.db`: its rows are unmodified, and its decisions agree with the shards.
 
-No block seals a decision; but what was decided can be seen on the shards.  A decision is recorded when a transaction is prepared
-on all of its shards, and forgotten when all of them show it or have rolled it back.  So in every moment
+No block seals a decision, but its outcome is visible on the shards. A decision is recorded when a transaction is prepared on
+all of its shards, and deleted when all of them have committed it or rolled it back. So at every moment:
 
-    decided to commit   each of its shards has it prepared, or has its block; or the decision has what is to be written
-    decided to abort    no shard has its block
-    prepared on one shard, while another has its block   it is decided to commit
+- If the decision is to commit, each shard has the transaction prepared or has its block, or the decision contains the writes.
+- If the decision is to abort, no shard has its block.
+- If it is prepared on one shard while another has its block, the decision is to commit.
 
-A decision that is removed, or made up, while a transaction is prepared on all of its shards contradicts nothing.
+A decision that is removed or forged while a transaction is prepared on all of its shards cannot be detected.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ from fauna.verification.files import log_of, open_to_read
 _OBJECTS: Final = "SELECT name, sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'"
 _META: Final = "SELECT key, value FROM coordinator_meta"
 _OF_GTRID: Final = f"{SELECT_PREPARED} WHERE gtrid = ?1"
-# What reading a file that somebody has edited can end with.
+# The exceptions that reading a tampered file can raise.
 _DAMAGED: Final = (apsw.Error, FaunaError, ValueError, TypeError, KeyError)
 
 Contradiction = tuple[int, int, str, str]
-"""The shard, the block (0: none), the transaction, and what contradicts what."""
+"""The shard, the block (0: none), the transaction and a description of the contradiction."""
 
 
 class CoordinatorFile:
@@ -49,27 +49,27 @@ class CoordinatorFile:
         self._at_rest = at_rest
 
     def problems(self) -> list[str]:
-        """What is wrong with the file alone."""
+        """Return the problems of the file itself, regardless of the shards."""
         if not self._path.exists():
-            return []  # it is made with the second shard
+            return []  # the file is created with the second shard
         found = log.problems(log_of(self._path)) if self._at_rest else []
         try:
             with closing(self._open()) as connection:
                 for what in _problems(connection):
                     found.append(what)
         except _DAMAGED as problem:
-            found.append(f"it cannot be read: {problem}")
+            found.append(f"the file cannot be read: {problem}")
         return found
 
     def decisions(self) -> dict[str, Decision]:
-        """By gtrid; those that can be read."""
+        """Return the readable decisions by gtrid."""
         if not self._path.exists():
             return {}
         try:
             with closing(self._open()) as connection:
                 return local_rows.decisions(connection)
         except _DAMAGED:
-            return {}  # `problems` says so
+            return {}  # `problems` reports it
 
     def _open(self) -> apsw.Connection:
         return open_to_read(self._path, self._configure, at_rest=self._at_rest)
@@ -82,10 +82,10 @@ def _problems(connection: apsw.Connection) -> Iterator[str]:
             yield f"the file's structure is damaged: {line}"
     meta = connection.execute(_META).fetchall()
     if meta == [("format", 1)]:
-        yield "it is of format 1, in which nothing is known of its rows: start the server once"
+        yield "the file has format 1, whose rows cannot be verified: start the server once to upgrade it"
         return
     if meta != [("format", local_rows.FORMAT)]:
-        yield f"what it says of itself is {meta!r}, not its format, {local_rows.FORMAT}"
+        yield f"the file's metadata is {meta!r}, but should be just its format, {local_rows.FORMAT}"
     objects = dict(connection.execute(_OBJECTS))
     for name in sorted(objects.keys() | local_rows.TABLES.keys()):
         if objects.get(name) != local_rows.TABLES.get(name):
@@ -95,18 +95,18 @@ def _problems(connection: apsw.Connection) -> Iterator[str]:
 
 
 class Shards:
-    """What shards say of a transaction.  connections: of each shard, outside of transactions: they see what is committed now."""
+    """The state of transactions on the shards. The connections are outside transactions, so they see the latest commits."""
 
     def __init__(self, connections: Mapping[int, apsw.Connection]) -> None:
         self.connections = connections
 
     def sealed(self, shard: int, gtrid: str) -> Header | None:
-        """The header of its block."""
+        """Return the header of the transaction's block, if there is one."""
         try:
             for (encoded,) in self.connections[shard].execute(HEADERS_OF, (gtrid,)).fetchall():
                 return decode_header(encoded)  # type: ignore[arg-type]
         except _DAMAGED:
-            pass  # it has been told
+            pass  # already reported
         return None
 
     def prepared(self, shard: int, gtrid: str) -> PreparedRecord | None:
@@ -114,15 +114,18 @@ class Shards:
             for _, record in self.connections[shard].execute(_OF_GTRID, (gtrid,)).fetchall():
                 return PreparedRecord.load(str(record))
         except _DAMAGED:
-            pass  # it has been told
+            pass  # already reported
         return None
 
 
 def contradictions(
     read: Callable[[], Mapping[str, Decision]], shards: Shards, prepared: Mapping[int, Sequence[str]]
 ) -> Iterator[Contradiction]:
-    """Where decisions and shards do not say the same.  read: the decisions as they are now; prepared: by shard, the gtrids that
-    were prepared a moment ago.  A server may go on meanwhile: questions are asked in an order in which that cannot mislead."""
+    """Yield the contradictions between the decisions and the shards.
+
+    `read` returns the current decisions; `prepared` has, by shard, the gtrids that were prepared a moment ago. The reads are
+    ordered so that a running server cannot cause a false finding.
+    """
     for gtrid, decision in sorted(read().items()):
         if decision.verdict is Verdict.COMMIT:
             yield from _committed(gtrid, decision, shards)
@@ -136,18 +139,18 @@ def contradictions(
 def _committed(gtrid: str, decision: Decision, shards: Shards) -> Iterator[Contradiction]:
     for shard in decision.participants:
         if shard not in shards.connections:
-            yield -1, 0, gtrid, f"it is decided to commit {gtrid!r} on shard {shard}, which there is not"
+            yield -1, 0, gtrid, f"the decision is to commit {gtrid!r} on shard {shard}, which does not exist"
             continue
-        record = shards.prepared(shard, gtrid)  # first: the block comes when this goes
+        record = shards.prepared(shard, gtrid)  # read first: the block appears when this record is deleted
         header = shards.sealed(shard, gtrid) if record is None else None
         if record is None and header is None:
             if decision.writes:
-                continue  # a crash came before it was done here: it will be when the server goes on
-            yield shard, 0, gtrid, f"it is decided to commit {gtrid!r}, which was never prepared here"
+                continue  # a crash interrupted the commit; recovery completes it
+            yield shard, 0, gtrid, f"the decision is to commit {gtrid!r}, which was never prepared here"
             continue
         said = record.shards if record is not None else header.shards if header is not None else ()
         if said and set(said) != set(decision.participants):
-            what = f"it is decided to commit {gtrid!r} on shards {list(decision.participants)}, it is on {list(said)}"
+            what = f"the decision is to commit {gtrid!r} on shards {list(decision.participants)}, but it is on {list(said)}"
             yield shard, header.height if header is not None else 0, gtrid, what
 
 
@@ -155,7 +158,7 @@ def _aborted(gtrid: str, shards: Shards) -> Iterator[Contradiction]:
     for shard in shards.connections:
         header = shards.sealed(shard, gtrid)
         if header is not None:
-            yield shard, header.height, gtrid, f"it is decided to roll {gtrid!r} back, and this block has committed it"
+            yield shard, header.height, gtrid, f"the decision is to roll {gtrid!r} back, but this block has committed it"
 
 
 def _in_doubt(read: Callable[[], Mapping[str, Decision]], shards: Shards, shard: int, gtrid: str) -> Iterator[Contradiction]:
@@ -165,7 +168,7 @@ def _in_doubt(read: Callable[[], Mapping[str, Decision]], shards: Shards, shard:
             continue
         decision = read().get(gtrid)
         decided = decision is not None and decision.verdict is Verdict.COMMIT
-        if not decided and shards.prepared(shard, gtrid) is not None:  # last: a decision is forgotten only after this
-            what = f"{gtrid!r} is committed on shard {other} and prepared here, and nothing says that it is to be committed"
+        if not decided and shards.prepared(shard, gtrid) is not None:  # read last: the decision outlives this record
+            what = f"{gtrid!r} is committed on shard {other} and prepared here, but there is no decision to commit it"
             yield shard, 0, gtrid, what
             return

@@ -1,4 +1,4 @@
-"""What a table's columns hold in rows that are older than they: the chain has such rows without them."""
+"""Default values of added columns, which are absent from the chain's images of older rows."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from fauna.shard.sqlite.history.version_tables import TABLE_DEFINITION
 def defaults_of(
     table: str, shards: Iterable[apsw.Connection], versions: Iterable[apsw.Connection], configure: Configure
 ) -> list[bytes]:
-    """Encoded, by the columns' places in a row.  Of a table that is gone the row versions know its definitions."""
+    """Return the encoded defaults by column position. For a dropped table, the definition comes from the row versions file."""
     for shard in shards:
         found = _read(shard.execute, table)
         if found:

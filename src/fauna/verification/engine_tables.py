@@ -1,4 +1,4 @@
-"""What a shard's file says of itself: the engine's own tables, and the definitions of all the others."""
+"""Checks of a shard file's metadata: the engine's own tables, and the definitions of all other tables."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fauna.verification.scope import Scope
 from fauna.verification.shard_findings import ShardFound
 
 _META: Final = frozenset({"format", "database", "shard", "chain"})
-"""What a file says of itself."""
+"""The keys of `fauna_meta`."""
 
 
 def check_engine(scope: Scope, shard: ShardFound) -> None:
@@ -25,22 +25,22 @@ def check_engine(scope: Scope, shard: ShardFound) -> None:
     if engine.meta.get("format") != FORMAT_VERSION:
         scope.find(number, f"the file's format is {engine.meta.get('format')!r}, not {FORMAT_VERSION}", table="fauna_meta")
     if engine.meta.get("chain") == "off" and not shard.height:
-        raise CannotVerify("this database was made with chain=off: nothing says what it must hold")
+        raise CannotVerify("this database was created with chain=off, so there is nothing to verify it against")
     if engine.meta.get("chain", "on") != "on":
-        scope.find(number, f"the file says of its chain {engine.meta.get('chain')!r}, not 'on'", table="fauna_meta")
+        scope.find(number, f"the file's chain setting is {engine.meta.get('chain')!r}, not 'on'", table="fauna_meta")
     for key in engine.meta.keys() - _META:
-        scope.find(number, f"the file says something that is not known: {key!r}", table="fauna_meta")
+        scope.find(number, f"the file's metadata has an unknown key: {key!r}", table="fauna_meta")
     if str(engine.meta.get("shard")) != str(number):
         scope.find(number, f"the file says that it is shard {engine.meta.get('shard')!r}", table="fauna_meta")
     if "database" not in engine.meta:
-        scope.find(number, "the file does not say of which database it is", table="fauna_meta")
+        scope.find(number, "the file does not record which database it belongs to", table="fauna_meta")
     if engine.lowest < 1:
-        scope.find(number, f"there is a block {engine.lowest}", block=engine.lowest)
+        scope.find(number, f"block {engine.lowest} has an invalid number", block=engine.lowest)
     states = [state for state in shard.chain.states.values() if state.blocks == engine.blocks]
     if not any(state.named == engine.named for state in states or shard.chain.states.values()):
         _named(scope, shard)
     if not any(state.parts == engine.parts for state in states or shard.chain.states.values()):
-        scope.find(number, "there are parts of blocks that belong to none, or some are missing", table="fauna_block_parts")
+        scope.find(number, "some block parts are missing or belong to no block", table="fauna_block_parts")
     for gtrid, record in engine.prepared:
         try:
             PreparedRecord.load(record)
@@ -49,21 +49,21 @@ def check_engine(scope: Scope, shard: ShardFound) -> None:
 
 
 def _named(scope: Scope, shard: ShardFound) -> None:
-    """Which names of transactions are not those of their blocks."""
+    """Report the entries of `fauna_transactions` that do not match their blocks."""
     connection, _ = scope.own.connections(shard.number)
     told = 0
     try:
         for gtrid, height in connection.execute("SELECT gtrid, height FROM fauna_transactions"):
             found = BlockReader(connection).header(int(height)) if isinstance(height, int) else None
             if found is None or decode_header(found).gtrid != gtrid:
-                what = f"the transaction {gtrid!r} is not that of block {height}"
+                what = f"the transaction {gtrid!r} does not match block {height}"
                 scope.find(shard.number, what, block=int(height), table="fauna_transactions")
                 told += 1
         missing = "SELECT header FROM fauna_blocks WHERE height NOT IN (SELECT height FROM fauna_transactions)"
         for (encoded,) in connection.execute(missing):
             header = decode_header(encoded)
             if header.gtrid:
-                what = f"the transaction {header.gtrid!r} is not among those that have a name"
+                what = f"the transaction {header.gtrid!r} is missing from the list of named transactions"
                 scope.find(shard.number, what, block=header.height, transaction=header.transaction, table="fauna_transactions")
                 told += 1
     except Stopped:
@@ -72,11 +72,11 @@ def _named(scope: Scope, shard: ShardFound) -> None:
         scope.find(shard.number, f"the names of transactions cannot be read: {problem}", table="fauna_transactions")
         return
     if not told:
-        scope.find(shard.number, "the names of transactions are not those of the blocks", table="fauna_transactions")
+        scope.find(shard.number, "the names of transactions do not match the blocks", table="fauna_transactions")
 
 
 def check_objects(scope: Scope, shard: ShardFound) -> None:
-    """Tables, indexes and triggers are those that the chain has made."""
+    """Check that tables, indexes and triggers are those that the chain's DDL statements create."""
     found = scope.own.read_objects(shard.number)
     height = scope.own.heights[shard.number]
     if isinstance(found, str):
@@ -86,7 +86,7 @@ def check_objects(scope: Scope, shard: ShardFound) -> None:
     connection, failed = schema_objects.replayed(statements, scope.setup.configure)
     with closing(connection):
         if failed:
-            scope.find(shard.number, f"a definition in the chain cannot be repeated: {failed}")
+            scope.find(shard.number, f"a DDL statement in the chain cannot be replayed: {failed}")
             return
         expected = schema_objects.kept(connection.execute(schema_objects.OBJECTS))
     for table, what in schema_objects.differences(expected, schema_objects.kept(found)):

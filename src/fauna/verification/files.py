@@ -1,4 +1,4 @@
-"""Opening the files of a data directory to read them, whether a server has them open or not."""
+"""Read-only access to the files of a data directory, with or without a running server."""
 
 from __future__ import annotations
 
@@ -19,18 +19,18 @@ from fauna.shard.sqlite_files import connect
 from fauna.verification.findings import CannotVerify, Stop, Stopped, never
 
 _BUSY_TIMEOUT_MS: Final = 10_000
-_STEPS_BETWEEN_LOOKS: Final = 10_000  # of SQLite's virtual machine: about a millisecond
+_STEPS_BETWEEN_LOOKS: Final = 10_000  # steps of SQLite's virtual machine: about a millisecond
 _CACHE_KIB: Final = 4 * 1024
 _SHARD_FILE: Final = re.compile(r"shard-(\d+)\.db")
 
 
 def log_of(path: Path) -> Path:
-    """The write-ahead log of a file."""
+    """Return the path of a file's write-ahead log."""
     return Path(f"{path}-wal")
 
 
 def shard_files(directory: Path) -> dict[int, Path]:
-    """By shard.  CannotVerify when there is no database."""
+    """Return the shard files by number. Raise CannotVerify if there is no database."""
     try:
         found = [(name, _SHARD_FILE.fullmatch(name)) for name in os.listdir(directory)]
     except OSError as problem:
@@ -43,7 +43,7 @@ def shard_files(directory: Path) -> dict[int, Path]:
 
 @contextmanager
 def kept_at_rest(directory: Path) -> Iterator[bool]:
-    """Whether nobody has the directory open; then nobody opens it inside."""
+    """Yield whether no process has the directory open. If so, none can open it until the block ends."""
     try:
         descriptor = os.open(directory / LOCK_FILE, os.O_RDONLY | os.O_CLOEXEC)
     except FileNotFoundError:
@@ -63,8 +63,11 @@ def kept_at_rest(directory: Path) -> Iterator[bool]:
 
 
 def open_to_read(path: Path, configure: Configure, *, at_rest: bool, stop: Stop = never) -> apsw.Connection:
-    """A connection that changes nothing.  at_rest: nobody else has the file open, nor opens it: then SQLite makes no files
-    beside it, unless there is a log to be read.  What reads on it ends with Stopped when `stop` says so."""
+    """Open a read-only connection, whose statements raise Stopped once `stop` returns true.
+
+    `at_rest` means that no other process has the file open or will open it. SQLite then creates no files beside it, unless
+    there is a log to read.
+    """
     log = log_of(path)
     alone = at_rest and not (log.exists() and log.stat().st_size)
     connection = connect(path, flags=apsw.SQLITE_OPEN_READONLY, options="mode=ro" + ("&immutable=1" if alone else ""))
@@ -92,7 +95,7 @@ def _look(stop: Stop) -> bool:
 
 
 def register(connection: apsw.Connection, configure: Configure) -> None:
-    """What definitions may name: `configure`'s, and the engine's own."""
+    """Register the functions and collations that definitions may use: those of `configure` and the engine's own."""
     guard = Guard()
     connection.create_scalar_function("fauna_tick", guard.tick, 0)
     configure(connection)

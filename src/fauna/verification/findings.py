@@ -1,4 +1,4 @@
-"""What verification tells."""
+"""Findings and the report of a verification."""
 
 from __future__ import annotations
 
@@ -11,34 +11,34 @@ from fauna.errors import FaunaError
 FINDINGS_MAX: Final = 1_000
 
 Stop = Callable[[], bool]
-"""Whether nobody wants an answer any more."""
+"""A callback that returns true when the verification is cancelled."""
 Told = Callable[[float, str], None]
-"""How much is done, from 0 to 1, and what is being done."""
+"""A progress callback, which takes the fraction done (0 to 1) and the current activity."""
 
 
 class CannotVerify(FaunaError):
-    """Nothing can be said about the data.  The text says why."""
+    """An error that prevents verification altogether. The message gives the reason."""
 
 
 class Stopped(Exception):
-    """Nobody wants an answer any more.  No `FaunaError`: those say that something cannot be read, which is a finding."""
+    """Cancellation of a verification. It is not a `FaunaError`, because those are caught and reported as findings."""
 
 
 def never() -> bool:
-    """The `Stop` of who waits for the end."""
+    """Return False: the `Stop` of a verification that cannot be cancelled."""
     return False
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """Something that is not as it was sealed.
+    """A difference between the stored data and the sealed data.
 
-    shard        where; -1: the directory as a whole
-    block        the block that is not as it must be, or whose change is not what is stored; 0: none can be named
-    transaction  of that block: its gtrid, or shard:height
-    table        database.table; of the engine's own tables their name; "": none can be named
-    key          which row: its key's columns; "": none can be named
-    what         a sentence
+    shard        the shard; -1 for the directory as a whole
+    block        the damaged block, or the block whose change differs from the stored row; 0 if unknown
+    transaction  that block's gtrid, or shard:height
+    table        database.table, or the name of one of the engine's own tables; "" if unknown
+    key          the key columns of the row; "" if unknown
+    what         a sentence that describes the difference
     """
 
     shard: int
@@ -58,10 +58,10 @@ class Finding:
 
 @dataclass(slots=True)
 class ShardReport:
-    """What was verified of a shard.  `faunadb verify --json` shows the fields by their names.
+    """The summary of one verified shard. `faunadb verify --json` uses the field names as keys.
 
-    height, hash, root   of its chain: its latest block, that block's hash, and the Merkle tree's root over all blocks
-    past_height          up to which block its row versions go; -1: it has no file of them
+    height, hash, root   the latest block, its hash, and the Merkle root over all blocks
+    past_height          the last block that the row versions cover; -1 if there is no row versions file
     """
 
     shard: int
@@ -76,10 +76,12 @@ class ShardReport:
 
 @dataclass(slots=True)
 class Report:
-    """findings  what is wrong; at most `FINDINGS_MAX`, `more` says that there would be others
-    notes     what could not be checked, and why that is as it should be
-    database  its name, hexadecimal digits
-    roots     by (shard, height): the Merkle tree's root over the blocks 1 to height, for each height that was asked for
+    """The result of a verification.
+
+    findings  at most `FINDINGS_MAX` problems; `more` is true if there are others
+    notes     checks that were skipped, with the reason why that is expected
+    database  the database id, in hexadecimal
+    roots     by (shard, height), the Merkle root over blocks 1 to height, for each requested height
     """
 
     findings: list[Finding] = field(default_factory=list)

@@ -1,4 +1,4 @@
-"""What a range of blocks adds up to.  Ranges are folded apart, and joined later (`joined_chain.py`)."""
+"""Sums over a range of blocks. Ranges are folded separately and joined later (`joined_chain.py`)."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ class Forest:
     """The complete subtrees of the Merkle tree over a chain (RFC 9162 §2.1) that a run of its leaves makes up."""
 
     def __init__(self, start: int = 0) -> None:
-        """start: how many leaves come before."""
+        """Start after `start` earlier leaves."""
         self.trees: list[tuple[int, bytes]] = []
         self.size = start
-        """Leaves so far, with those before."""
+        """The number of leaves so far, including the earlier ones."""
 
     def add(self, level: int, root: bytes) -> None:
-        """The next subtree, of 2^level leaves."""
+        """Append a subtree of 2^level leaves."""
         size = self.size
         self.size = size + (1 << level)
         trees = self.trees
@@ -34,7 +34,7 @@ class Forest:
         trees.append((level, root))
 
     def root(self) -> bytes:
-        """Of the whole tree, when the forest began with its first leaf and is not empty."""
+        """Return the root of the whole tree. The forest must start at the first leaf and must not be empty."""
         root = self.trees[-1][1]
         for _, tree in self.trees[-2::-1]:
             root = node_hash(tree, root)
@@ -42,10 +42,10 @@ class Forest:
 
 
 class Fold:
-    """What the blocks of one shard say, from some height on."""
+    """An accumulator that checks and sums the blocks of one shard from a given height."""
 
     def __init__(self, hashes: Hashes, shard: int, height: int, before: bytes, time_us: int, schema: int) -> None:
-        """height: of the block before the first; before: its hash, empty: not known; time_us, schema: of it."""
+        """Start after the block with this `height`, hash (`before`; empty if unknown), `time_us` and `schema`."""
         self._hashes = hashes
         self._shard = shard
         self._height = height
@@ -57,29 +57,29 @@ class Fold:
         self.named = 0
         """The sum over (gtrid, height) of transactions that have a name."""
         self.pairs: dict[int, list[int]] = {}
-        """By another shard: sums over the transactions that this one shares with it, in buckets."""
+        """Bucketed sums over the transactions shared with each other shard."""
         self.size = 0
-        """How many changes there are."""
+        """The number of changes."""
         self.blocks = 0
         self.parts = 0
         self.problems: list[tuple[int, str, str]] = []
-        """(height, transaction, what)."""
+        """Problems as (height, transaction, description)."""
         self.inside = False
-        """A block has been begun, and not ended."""
+        """True between the start and the end of a block."""
 
     @property
     def height(self) -> int:
-        """Of the latest block."""
+        """Return the height of the latest block."""
         return self._height
 
     @property
     def hash(self) -> bytes:
-        """Of the latest block; empty: not known."""
+        """Return the hash of the latest block, or empty bytes if it is unknown."""
         return self._before
 
     @property
     def time_us(self) -> int:
-        """Of the latest block."""
+        """Return the time of the latest block."""
         return self._time_us
 
     def _problem(self, height: int, transaction: str, what: str) -> None:
@@ -87,8 +87,9 @@ class Fold:
             self.problems.append((height, transaction, what))
 
     def block(self, height: int, encoded: bytes, hash_: bytes, pieces: Iterable[bytes], apart: bool) -> None:
-        """The next block: its header, its hash as it is stored beside, and its payload, unpacked, in pieces.  apart: they
-        are stored apart."""
+        """Add the next block: its header, its stored hash and its decompressed payload. `apart`: the pieces are stored
+        separately.
+        """
         if height != self._height + 1:
             missing = f"{self._height + 1}" if height == self._height + 2 else f"{self._height + 1} to {height - 1}"
             self._problem(self._height + 1, "", f"block {missing} is missing")
@@ -104,7 +105,7 @@ class Fold:
             self._before, self._schema = found, -1
             return
         if hash_ != found:
-            self._problem(height, header.transaction, "the block's header is not the one that it was sealed with")
+            self._problem(height, header.transaction, "the block's header does not match the hash that it was sealed with")
         self._check_header(header, height)
         self._before, self._time_us = found, header.time_us
         self.inside = True
@@ -113,7 +114,7 @@ class Fold:
         self._schema = header.schema
 
     def unreadable(self, height: int, why: str) -> None:
-        """The next block cannot be read, or the changes of the one begun cannot."""
+        """Record that the next block, or the changes of the current block, cannot be read."""
         if self.inside:
             self.inside = False
             self._schema = -1
@@ -128,16 +129,18 @@ class Fold:
     def _check_header(self, header: Header, height: int) -> None:
         name = header.transaction
         if header.shard != self._shard:
-            self._problem(height, name, f"the block says that it is of shard {header.shard}")
+            self._problem(height, name, f"the block says that it belongs to shard {header.shard}")
         if header.height != height:
             self._problem(height, name, f"the block says that it is block {header.height}")
         if self._before and header.previous != self._before:
             what = (
-                "the hash of the block before is not what this block says" if height > 1 else "the chain is of another database"
+                "the hash of the previous block differs from the one recorded in this block"
+                if height > 1
+                else "the chain belongs to another database"
             )
             self._problem(height, name, what)
         if header.time_us <= self._time_us:
-            self._problem(height, name, "the block's time is not later than that of the block before")
+            self._problem(height, name, "the block's time is not later than that of the previous block")
         if header.gtrid:
             self.named += self._hashes.of(header.gtrid, height)
         if header.shards:

@@ -1,4 +1,4 @@
-"""What the changes of blocks add up to, table by table.  The hot loop of verification, on bytes alone."""
+"""Per-table sums over the changes of blocks. This is the hot loop of verification, and works on bytes only."""
 
 from __future__ import annotations
 
@@ -25,16 +25,17 @@ from fauna.sqltypes import Stored
 from fauna.verification.sums import Hashes, Sums, row_hash
 
 CATALOG: Final = b"catalog_entries"
-"""The table whose changes are definitions, as SCHEMA is."""
+"""The catalog table. Its changes count as DDL, like SCHEMA changes."""
 
 
 class FoldedChanges:
-    """tables      by name, in UTF-8
-    schema      (height, time, statement) of each change of definitions
-    retentions  (time, the table's id, the retention that it has from then on; None: there is no such table any more), of tables
-                that have one before or after
-    frontier    of the Merkle tree over the changes of the latest block
-    defines     whether definitions are among these
+    """An accumulator for the changes of blocks.
+
+    tables      the sums by UTF-8 table name
+    schema      (height, time, statement) of each DDL statement
+    retentions  (time, table id, new retention or None if dropped), for tables that have a retention before or after
+    frontier    the Merkle frontier over the changes of the latest block
+    defines     whether the latest block contains DDL
     """
 
     def __init__(self, hashes: Hashes) -> None:
@@ -51,7 +52,7 @@ class FoldedChanges:
         self._are: dict[int, str | None] = {}
 
     def begin(self, height: int, time_us: int) -> None:
-        """A block; `end` it, however far it can be read."""
+        """Start a block. Call `end` even if it cannot be read completely."""
         self._height, self._time_us = height, time_us
         self._weight = self._hashes.weight(time_us)
         self.frontier = Frontier()
@@ -64,7 +65,7 @@ class FoldedChanges:
         self._end_retentions()
 
     def add(self, data: bytes) -> None:
-        """Whole changes, one after another, as a payload has them.  Malformed, or IndexError, when they are not."""
+        """Add consecutive whole changes from a payload. Raise Malformed or IndexError if they are invalid."""
         frontier = self.frontier
         at, size = 0, len(data)
         while at < size:
@@ -74,7 +75,7 @@ class FoldedChanges:
                 length, at = read_varint(data, at - 1)
             end = at + length
             if end > size or not length:
-                raise Malformed(f"{length} bytes are announced, {size - at} are there")
+                raise Malformed(f"expected {length} bytes, found {size - at}")
             change = data[at:end]
             at = end
             kind = change[0]
@@ -110,10 +111,10 @@ class FoldedChanges:
             elif kind == DELETE:
                 sums.delta -= row_hash(base, change[begin:])
             else:
-                raise Malformed(f"there is no kind of change {kind}")
+                raise Malformed(f"unknown kind of change {kind}")
 
     def _note_retention(self, encoded: bytes) -> None:
-        """A change of the catalog: what a table's retention was before it, and is after it."""
+        """Record a table's retention before and after a catalog change."""
         change = decode_change(encoded)
         for row, noted in ((change.row_before, self._were), (change.row_after, self._are)):
             found = _retention_in(row) if row is not None else None
@@ -153,11 +154,11 @@ class FoldedChanges:
 
 
 def _retention_in(row: Sequence[Stored]) -> tuple[int, str] | None:
-    """The id and the retention of the table that a row of the catalog defines; None: it defines something else."""
+    """Return the id and retention of the table that a catalog row defines, or None if it defines something else."""
     try:
         if row[0] != "table":
             return None
         definition = json.loads(str(row[3]))
         return int(definition["id"]), str(definition.get("retention", ""))
     except (IndexError, KeyError, TypeError, ValueError):
-        return None  # whoever reads the catalog says so
+        return None  # reported when the catalog is read

@@ -1,10 +1,9 @@
-"""Whether indexes say what the rows do.
+"""Checks that indexes match their tables.
 
-SQLite's own `integrity_check` looks up each row in each index.  That is quick where keys are compared by bytes; a collation of
-ours costs a call of Python for each of some twenty comparisons, a minute for a few million rows.  So a table with such an index
-is looked at otherwise: the entries of the index and what the rows should have as entries are the same multiset (`fold`), and
-each entry is not less than the one before it.  Where an index cannot be read alone (an index on an expression, say), it is
-`integrity_check` after all.
+SQLite's `integrity_check` looks up each row in each index. That is fast for keys compared as bytes, but a FaunaDB collation
+costs a Python call for each of about twenty comparisons: a minute for a few million rows. Such indexes are checked
+differently: their entries must be the same multiset as the entries derived from the rows (`sums.py`), and must be in order.
+An index that cannot be read on its own, such as one on an expression, falls back to `integrity_check`.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ _KINDS: Final = {type(None): 0, int: 1, float: 1, str: 2, bytes: 3}
 
 @dataclass(frozen=True, slots=True)
 class _Index:
-    """columns: quoted, and the rowid; collations and descending: of each column."""
+    """An index definition. `columns` are quoted and include the rowid; `collations` and `descending` are per column."""
 
     name: str
     unique: bool
@@ -36,7 +35,7 @@ class _Index:
 
 
 def problems(connection: apsw.Connection, table: str, hashes: Hashes) -> Iterator[str]:
-    """What is wrong with the indexes of a table."""
+    """Yield the problems of a table's indexes."""
     indexes = _readable(connection, table)
     if indexes is None or all(name == _BINARY for index in indexes for name in index.collations):
         for (line,) in connection.execute(f'PRAGMA integrity_check("{table}")'):
@@ -68,7 +67,7 @@ def _scan(table: str, index: _Index) -> str:
 
 
 def _readable(connection: apsw.Connection, table: str) -> list[_Index] | None:
-    """The indexes of a table; None when one of them cannot be read without the table."""
+    """Return the indexes of a table, or None if one of them cannot be read without the table."""
     found: list[_Index] = []
     # A column that is the rowid is read from the rowid, whatever the index has in its place.
     rowid = read_columns(connection.execute, table).rowid or None
@@ -97,7 +96,7 @@ def _is_known(collation: str) -> bool:
 
 
 def compare_by(collation: str) -> Compare:
-    """-1, 0 or 1, as the index orders two texts."""
+    """Return a function that compares two texts in index order, giving -1, 0 or 1."""
     return _compare_bytes if collation == _BINARY else compare(collation)
 
 
@@ -107,7 +106,7 @@ def _compare_bytes(a: str, b: str) -> int:
 
 
 def _in_order(index: _Index, before: Sequence[Any], entry: Sequence[Any], orders: Sequence[Compare]) -> bool:
-    """Whether an entry may come after another."""
+    """Return whether `entry` may follow `before`."""
     last = len(entry) - 1  # the rowid
     for i in range(last):
         a, b = before[i], entry[i]

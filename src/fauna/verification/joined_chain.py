@@ -1,4 +1,4 @@
-"""What the blocks of a shard add up to: ranges of them, folded apart, are joined in their order."""
+"""Sums over a shard's whole chain, joined in order from separately folded ranges."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fauna.verification.work import Folded
 
 @dataclass(slots=True)
 class ChainState:
-    """What the blocks say up to a height."""
+    """The sums over the blocks up to a given height."""
 
     tables: dict[str, TableSums]
     named: int
@@ -23,18 +23,20 @@ class ChainState:
 
 
 class JoinedChain:
-    """states      by height, where something is to be compared
-    roots       of the Merkle tree, by height, where they are wanted
-    changes     how many there are
-    schema, retentions, pairs   as a `Fold` has them
-    damaged     blocks that are not as they must be
+    """The joined results of the folded ranges of one chain.
+
+    states      the sums at each height where a comparison is made
+    roots       the Merkle roots at the requested heights
+    changes     the number of changes
+    schema, retentions, pairs   as in `Fold`
+    damaged     the blocks with problems
     """
 
     def __init__(self, cuts: Set[int], roots_at: Set[int]) -> None:
-        """cuts: heights of `states`; roots_at: of `roots`.  A range ends at each of them."""
+        """Keep `states` at the heights `cuts` and `roots` at `roots_at`. A range must end at each of them."""
         self._cuts = cuts
         self._roots_at = roots_at
-        self._waiting: dict[int, Folded] = {}  # by first height, for those before them
+        self._waiting: dict[int, Folded] = {}  # by first height; waiting for earlier ranges
         self._height = 0
         self._sums: dict[str, Sums] = {}
         self._forest = Forest()
@@ -48,8 +50,10 @@ class JoinedChain:
         self.damaged: set[int] = set()
 
     def add(self, first: int, found: Folded) -> list[tuple[int, str, str]]:
-        """A range that begins with that block; they may come in any order.  Gives the problems of all that could be joined now:
-        (height, transaction, what)."""
+        """Add the range that starts at block `first`; ranges may arrive in any order.
+
+        Return the problems, as (height, transaction, description), of all ranges that could now be joined.
+        """
         self._waiting[first] = found
         problems: list[tuple[int, str, str]] = []
         while (following := self._waiting.pop(self._height + 1, None)) is not None:

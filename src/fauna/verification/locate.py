@@ -1,7 +1,7 @@
-"""Which rows it is, when the sums of a table differ.
+"""Search for the rows that differ when a table's sums do.
 
-First the sums are taken again in many buckets, by the row's hash; then all rows in some of the buckets that differ are put
-side by side, from the chain and from the file.  Both passes read the whole chain; memory is bounded by the buckets.
+The first pass recomputes the sums in many buckets, by row hash. The second compares all rows in some of the differing buckets
+between the chain and the file. Both passes read the whole chain; memory is bounded by the buckets.
 """
 
 from __future__ import annotations
@@ -34,12 +34,12 @@ TABLES_MAX: Final = 16
 Place = tuple[int, str]
 """A block's height, and its transaction."""
 RowsOf = Callable[[str], Iterator[tuple[Any, ...]]]
-"""By a table's name."""
+"""A function that returns the rows of a table by name."""
 
 
 @dataclass(slots=True)
 class Difference:
-    """Of a row: as the chain says, and as it is stored.  None: not there.  place: the block that says so."""
+    """A row as sealed and as stored (None if absent). `place` is the block that sealed it."""
 
     place: Place
     sealed: tuple[Any, ...] | None
@@ -59,20 +59,20 @@ class _Suspect:
 
 
 class Narrowing:
-    """Of the tables of one shard, whose rows or row versions differ."""
+    """The search for differing rows or row versions in the tables of one shard."""
 
     def __init__(self, blocks: apsw.Connection, hashes: Hashes, tables: Iterable[str], height: int) -> None:
-        """height: up to which the chain is compared."""
+        """Compare with the chain up to `height`."""
         self._reader = BlockReader(blocks)
         self._hashes = hashes
         self._height = height
         names = list(tables)[:TABLES_MAX]
         self._suspects = {name: _Suspect(name, hashes.of_table(name.encode("utf-8", "surrogatepass"))) for name in names}
         self.more: set[str] = set()
-        """Tables of which more rows differ than are told."""
+        """The tables with more differing rows than are reported."""
 
     def rows(self, stored: RowsOf, keys: Callable[[str], Sequence[int]]) -> Iterator[tuple[str, Difference]]:
-        """stored: a table's rows; keys: which columns name a row."""
+        """Yield the rows that differ from the chain. `stored` returns a table's rows and `keys` its key columns."""
         self._sum()
         for suspect in self._suspects.values():
             sums = suspect.alive
@@ -90,7 +90,7 @@ class Narrowing:
     def rows_beside(
         self, known: RowsOf, stored: RowsOf, keys: Callable[[str], Sequence[int]]
     ) -> Iterator[tuple[str, Difference]]:
-        """The same where not the chain says which rows there must be, but `known` does."""
+        """Yield the rows that differ from `known`, which takes the place of the chain."""
         for suspect in self._suspects.values():
             sums = suspect.alive
             for rows, sign in ((known, 1), (stored, -1)):
@@ -105,7 +105,7 @@ class Narrowing:
             yield from self._rows_apart(suspect, there, keys(suspect.table))
 
     def versions(self, stored: RowsOf) -> Iterator[tuple[str, Difference]]:
-        """stored: a table's row versions.  The differences have row_start and row_end as their last columns."""
+        """Yield the row versions in `stored` that differ from the chain, with row_start and row_end as their last columns."""
         self._sum()
         weight = self._hashes.weight
         for suspect in self._suspects.values():
@@ -138,7 +138,7 @@ class Narrowing:
         suspect.differ = frozenset(differ[:BUCKETS_SHOWN])
 
     def _events(self) -> Iterator[tuple[_Suspect, Place, int, int, bytes, bytes]]:
-        """Of each change of a suspect: it, the block, the block's time, the kind, the row before and after."""
+        """Yield (suspect, block, time, kind, old row, new row) for each change to a suspect table."""
         for height in range(1, self._height + 1):
             try:
                 for block in self._reader.blocks(height, height):
@@ -151,7 +151,7 @@ class Narrowing:
                             before, after = (suspect.base.short(row) if row else row for row in (change.before, change.after))
                             yield suspect, place, header.time_us, change.kind, before, after
             except (apsw.Error, FaunaError, TypeError, UnicodeDecodeError):
-                continue  # it has been told
+                continue  # already reported
 
     def _sum(self) -> None:
         weight = self._hashes.weight
@@ -187,7 +187,7 @@ class Narrowing:
                 suspect.places[after] = place
                 suspect.spans.setdefault(after, []).append([time_us, CURRENT])
 
-    # -- side by side
+    # -- row-by-row comparison
 
     def _rows_apart(self, suspect: _Suspect, there: dict[bytes, int], keys: Sequence[int]) -> Iterator[tuple[str, Difference]]:
         sealed: dict[tuple[Any, ...], tuple[bytes, Place]] = {}
@@ -226,12 +226,12 @@ class Narrowing:
 
 
 def _with_spans(rows: Iterable[tuple[Any, ...]]) -> Iterator[tuple[Any, ...]]:
-    """Without those whose time is damaged."""
+    """Filter out the row versions whose times are damaged."""
     return (row for row in rows if isinstance(row[-2], int) and isinstance(row[-1], int))
 
 
 def _joined(spans: Iterable[Sequence[int]]) -> list[list[int]]:
-    """Where one ends as the next begins it is one: a column was added meanwhile."""
+    """Merge adjacent time spans, which arise when a column is added."""
     joined: list[list[int]] = []
     for begin, end in sorted(tuple(span) for span in spans if span[0] != span[1]):
         if joined and joined[-1][1] == begin:

@@ -1,8 +1,8 @@
-"""Whether the write-ahead log of a file at rest is whole (https://www.sqlite.org/fileformat2.html, section 4).
+"""Integrity check of an offline write-ahead log (https://www.sqlite.org/fileformat2.html, section 4).
 
-SQLite takes frames as long as their salts are the header's and their checksums right; the first that is not ends the log, and
-commits after it are lost without a word.  A crash leaves a frame half written, the last one.  So it is a finding when frames with
-the right salts come after one that is not right, and when the change of one byte would make the last one right.
+SQLite accepts frames while their salts match the header and their checksums are right. The first bad frame ends the log, and
+later commits are silently lost. A crash can tear only the last frame. It is therefore a finding if frames with the right
+salts follow a bad frame, or if changing one byte would repair the last frame.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ Sum = tuple[int, int]
 
 
 def problems(log: Path) -> list[str]:
-    """What is wrong, as sentences."""
+    """Return a sentence for each problem of the log."""
     try:
         with log.open("rb") as file:
             return list(_problems(file))
@@ -58,7 +58,8 @@ def _problems(file: BinaryIO) -> Iterator[str]:
         if later:
             yield (
                 f"frame {number} of the write-ahead log is damaged: what was committed in it and in {later} frames after it "
-                "would be lost (or the machine lost power before it was on disk, and nobody was told of these commits)"
+                "would be lost (or the machine lost power before the frame was synced, and these commits were "
+                "never acknowledged)"
             )
         elif _is_one_byte(head, page, running, order, salts):
             what = f"a byte of frame {number} of the write-ahead log, its last, has been changed"
@@ -67,7 +68,7 @@ def _problems(file: BinaryIO) -> Iterator[str]:
 
 
 def _with_salts(file: BinaryIO, page_size: int, salts: Sum) -> int:
-    """How many of the frames that follow belong to this log."""
+    """Count the remaining frames that belong to this log."""
     count = 0
     while len(head := file.read(_FRAME.size)) == _FRAME.size:
         count += _FRAME.unpack(head)[2:4] == salts
@@ -76,7 +77,7 @@ def _with_salts(file: BinaryIO, page_size: int, salts: Sum) -> int:
 
 
 def checksum(data: bytes, running: Sum, order: str) -> Sum:
-    """s0 += x[i] + s1; s1 += x[i+1] + s0 for each pair of words: a sum, whose coefficients depend on the length alone."""
+    """Compute s0 += x[i] + s1; s1 += x[i+1] + s0 over the word pairs, as a sum whose coefficients depend only on the length."""
     words = struct.unpack(f"{order}{len(data) // 4}I", data)
     of_words_0, of_words_1, (a, b, c, d) = _coefficients(len(words))
     s0 = a * running[0] + b * running[1] + sum(map(mul, of_words_0, words))
@@ -86,10 +87,10 @@ def checksum(data: bytes, running: Sum, order: str) -> Sum:
 
 @lru_cache(maxsize=8)
 def _coefficients(words: int) -> tuple[tuple[int, ...], tuple[int, ...], tuple[int, int, int, int]]:
-    """Of each word in s0 and in s1, and of what they were before."""
+    """Return the coefficients of each word in s0 and in s1, and those of their initial values."""
     of_words_0 = [0] * words
     of_words_1 = [0] * words
-    a, b, c, d = 1, 0, 0, 1  # (s0, s1) after the rest, of what they are now
+    a, b, c, d = 1, 0, 0, 1  # the final (s0, s1) in terms of the current ones
     for i in range(words - 2, -1, -2):
         of_words_0[i], of_words_1[i] = (a + b) & _MASK, (c + d) & _MASK
         of_words_0[i + 1], of_words_1[i + 1] = b, d
@@ -98,7 +99,7 @@ def _coefficients(words: int) -> tuple[tuple[int, ...], tuple[int, ...], tuple[i
 
 
 def _is_one_byte(head: bytes, page: bytes, running: Sum, order: str, salts: Sum) -> bool:
-    """Whether another byte in one place would make the frame right."""
+    """Return whether changing a single byte would make the frame valid."""
     _, _, salt_1, salt_2, sum_1, sum_2 = _FRAME.unpack(head)
     expected = checksum(page, checksum(head[:8], running, order), order)
     if expected == (sum_1, sum_2):

@@ -1,4 +1,4 @@
-"""What clients call what the engine stores."""
+"""Translation of physical names into SQL names for findings."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fauna.sqltypes import Stored
 from fauna.verification.findings import Stopped
 
 _SHOWN_MAX: Final = 60
-_SECRET: Final = frozenset({"accounts"})  # tables of which no value is shown
+_SECRET: Final = frozenset({"accounts"})  # tables whose values are never shown
 
 
 class Names:
@@ -22,12 +22,12 @@ class Names:
         self._tables: dict[str, Table] = {table.physical: table for table in catalog.tables()} if catalog is not None else {}
 
     def table(self, name: str) -> str:
-        """database.table, or the engine's name where it has no other."""
+        """Return database.table, or the physical name if the table has no SQL name."""
         found = self._tables.get(name)
         return f"{found.schema}.{found.name}" if found is not None else name
 
     def physical(self, label: str) -> str | None:
-        """The way back."""
+        """Return the physical name for a name that `table` returns."""
         return next((name for name in self._tables if self.table(name) == label), None)
 
     def column(self, table: str, name: str) -> str:
@@ -37,11 +37,11 @@ class Names:
         return name
 
     def key(self, table: str, columns: Sequence[str], keys: Sequence[int], row: Sequence[Stored]) -> str:
-        """columns: of the row, as the engine calls them; keys: which of them name the row."""
+        """Format a row's key. `columns` are physical names, and `keys` the positions of the key columns."""
         return ", ".join([f"{self.column(table, columns[i])}={shown(row[i])}" for i in keys if i < len(row)])
 
     def difference(self, table: str, columns: Sequence[str], sealed: Sequence[Stored], stored: Sequence[Stored]) -> str:
-        """In which columns they differ, and how."""
+        """Describe the columns in which the two rows differ."""
         if len(sealed) != len(stored) or len(columns) != len(sealed):
             return f"it has {len(stored)} columns, {len(sealed)} were sealed"
         parts = []
@@ -60,7 +60,7 @@ def shown(value: Stored) -> str:
 
 
 def read_catalog(connection: apsw.Connection) -> Catalog | None:
-    """None when it cannot be read."""
+    """Return the catalog, or None if it cannot be read."""
     try:
         meta: Any = connection.execute(store.LOAD_META).fetchall()[0]
         entries: Any = connection.execute(store.LOAD_ENTRIES).fetchall()
@@ -72,7 +72,7 @@ def read_catalog(connection: apsw.Connection) -> Catalog | None:
 
 
 def keys_of(connection: apsw.Connection, table: str) -> tuple[list[str], list[int]]:
-    """The stored columns of a table, and which of them name a row: all, when there is no key."""
+    """Return the stored columns of a table and the positions of its key columns (all, if it has no key)."""
     columns = read_columns(connection.execute, table)
     names = [column.name for column in columns.stored]
     return names, [names.index(name) for name in columns.key] or list(range(len(names)))

@@ -1,4 +1,4 @@
-"""Whether what retention has taken out of the chains may be gone, and is noted as it was."""
+"""Retention check: pruned changes must be past their retention and correctly recorded."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from fauna.verification.sums import TableSums
 
 
 def check_retention(scope: Scope, shards: Mapping[int, ShardFound], now_us: int | None) -> None:
-    """now_us: the time by which changes may be gone; None: the system's."""
+    """Check the pruned changes against the retention at `now_us` (None: the system time)."""
     terms = pruned.Terms(shards[0].chain.retentions) if 0 in shards else None
     latest_us = max([shard.chain.states[shard.height].time_us for shard in shards.values()], default=0)
-    # The time of now, not of the beginning: a server may have pruned meanwhile.
+    # Use the current time, not the start time: a server may have pruned meanwhile.
     now_us = max(SystemClock().utc_us() if now_us is None else now_us, latest_us)
     for shard in shards.values():
         for table, sums in sorted(shard.chain.states[shard.height].tables.items()):
@@ -24,7 +24,7 @@ def check_retention(scope: Scope, shards: Mapping[int, ShardFound], now_us: int 
                 continue
             _note_pruned(scope, shard, table, sums)
             if not pruned.number_of(table):
-                what = f"{sums.pruned_all} changes are pruned, which are never"
+                what = f"{sums.pruned_all} changes are pruned, but this table is never pruned"
             else:
                 what = pruned.disallowed(table, sums, terms, now_us) if terms is not None else ""
             if what:
@@ -43,11 +43,11 @@ def _note_pruned(scope: Scope, shard: ShardFound, table: str, sums: TableSums) -
 
 
 def _noted(scope: Scope, shard: ShardFound) -> list[tuple[str, int, str]]:
-    """The table, the block and how what is noted of pruned changes differs from what is pruned."""
+    """Return (table, block, description) for each difference between the record of pruning and the chain."""
     if shard.engine is None:
         return []
     found = _noted_in(scope, shard.chain.states[shard.height].tables, shard.engine.pruned, shard.height)
-    if found and not scope.setup.at_rest:  # there may have been pruning in between: compare at one moment
+    if found and not scope.setup.at_rest:  # a prune may have run in between: compare in one snapshot
         found = _noted_in(scope, *scope.own.fold_pruned(shard.number))
     return found
 

@@ -1,4 +1,4 @@
-"""Whether a shard's row versions are those that follow from its chain."""
+"""Comparison of a shard's row versions with its chain."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def check_row_versions(scope: Scope, shard: ShardFound) -> None:
         height, found, time_us = opened.versions
         state = shard.chain.states.get(height)
         if height < 0 or state is None:
-            what = f"the row versions know {height} blocks, the chain ends at block {shard.height}"
+            what = f"the row versions cover {height} blocks, but the chain ends at block {shard.height}"
             scope.find(number, f"{what}: its end is missing (or was lost with the machine's power)", block=shard.height + 1)
             return
         if height and (state.hash, state.time_us) != (found, time_us):
@@ -56,7 +56,7 @@ def _check_schema(scope: Scope, shard: ShardFound) -> None:
     if answer is None or isinstance(answer, str):
         scope.find(shard.number, f"the definitions of the row versions cannot be read: {answer}")
         return
-    # Whichever bench has answered: it saw one of these heights.
+    # The worker that ran the task saw one of these heights.
     problems: list[str] = []
     for height in sorted({each.versions[0] for each in shard.seen if each.versions is not None}):
         problems = _schema_differences(scope, shard, height, answer)
@@ -74,7 +74,7 @@ def _schema_differences(scope: Scope, shard: ShardFound, height: int, answer: An
     except Stopped:
         raise
     except Exception as problem:  # noqa: BLE001 (a definition that the chain has is not one any more)
-        return [f"a definition in the chain cannot be repeated: {problem}"]
+        return [f"a DDL statement in the chain cannot be replayed: {problem}"]
     wanted, found = schema_objects.kept(expected.objects), schema_objects.kept(objects)
     problems = [what for _, what in schema_objects.differences(wanted, found)]
     if list(layouts) != list(expected.layouts):
@@ -85,12 +85,12 @@ def _schema_differences(scope: Scope, shard: ShardFound, height: int, answer: An
 
 
 def _check_pruned(scope: Scope, shard: ShardFound) -> None:
-    """Of tables with pruned changes: their row versions since then, and their rows, of which only these tell."""
+    """Check tables with pruned changes: their later row versions against the chain, and their rows against the versions."""
     seen = shard.seen[0].versions
     assert seen is not None
     lost = _lost(scope, shard)
     for table, sums in shard.chain.states[seen[0]].tables.items():
-        # Pruning has stopped in the middle of a block, or goes on: there is no one moment from which the chain is whole.
+        # Pruning stopped in the middle of a block or is still running, so the chain is not complete from any single moment.
         partly = 0 < sums.whole_height <= sums.pruned_height
         if not sums.pruned_all or table in lost or partly or scope.only not in (None, table):
             continue
@@ -108,26 +108,26 @@ def _check_pruned(scope: Scope, shard: ShardFound) -> None:
 
 
 def _lost(scope: Scope, shard: ShardFound) -> set[str]:
-    """Tables whose row versions could not be made anew: they were dropped, after something of them had been pruned."""
+    """Return the tables whose row versions could not be rebuilt, because they were dropped after being partly pruned."""
     if shard.versions_objects is None or isinstance(shard.versions_objects, str):
         return set()
     dropped = schema_objects.dropped(shard.chain.schema)
     tables = shard.chain.states[shard.height].tables
     for name, until_us in shard.versions_objects[3]:
         if not tables.get(str(name), NOTHING).pruned_all or dropped.get(str(name)) != until_us:
-            what = "row versions: fauna_lost names the table, whose past cannot have been lost"
+            what = "row versions: fauna_lost names the table, but its history cannot have been lost"
             scope.find(shard.number, what, table=scope.names.table(str(name)))
     return {str(name) for name, _ in shard.versions_objects[3]}
 
 
 def _rows_by_versions(scope: Scope, shard: ShardFound, table: str, now: int, known: TableSums) -> None:
-    """now: the sum of the rows that are there by the versions; known: what the chain says up to where those go."""
+    """Compare a table's rows with `now`, the sum of its current row versions. `known` is the chain's sums at their height."""
     answer = shard.rows.get(table)
     if answer is None or isinstance(answer, str):
-        return  # there is no such table any more, or it has been told
+        return  # the table was dropped, or the problem is already reported
     sums = shard.chain.states[answer[0]].tables.get(table, NOTHING)
     if not sums.pruned or sums.pruned_height != known.pruned_height:
-        return  # the chain has told, or the versions do not go far enough
+        return  # the chain was sufficient, or the versions lag behind
     shard.by_versions.add(table)
     if (now + sums.alive - known.alive) % P != answer[1]:
         _tell_rows_by_versions(scope, shard, table)
@@ -152,7 +152,7 @@ def _tell_rows_by_versions(scope: Scope, shard: ShardFound, table: str) -> None:
                 tell_row(scope, shard, table, columns, keys, difference, "")
                 told = True
         except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
-            scope.find(shard.number, f"which rows differ cannot be told: {problem}")
+            scope.find(shard.number, f"cannot determine which rows differ: {problem}")
     if not told:
         scope.find(shard.number, "the rows are not what their versions say", table=scope.names.table(table))
 
@@ -174,14 +174,14 @@ def _tell_versions(scope: Scope, shard: ShardFound, tables: list[str]) -> None:
         for table, difference in narrowing.versions(stored):
             columns, keys = keys_of(connection, table)
             row = difference.sealed or difference.stored or ()
-            if len(columns) != len(row) - 2:  # it is gone, or has other columns now
+            if len(columns) != len(row) - 2:  # the table was dropped, or has other columns now
                 columns, keys = [f"c{i}" for i in range(len(row) - 2)], [0]
             tell_row(scope, shard, table, [*columns, "row_start", "row_end"], [*keys, len(columns)], difference, "row version")
             told.add(table)
     except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
-        scope.find(shard.number, f"which row versions differ cannot be told: {problem}")
+        scope.find(shard.number, f"cannot determine which row versions differ: {problem}")
     for table in tables:
         if table not in told:
             scope.find(shard.number, "the row versions are not what the chain says", table=scope.names.table(table))
         elif table in narrowing.more:
-            scope.find(shard.number, "more row versions of the table differ than are told here", table=scope.names.table(table))
+            scope.find(shard.number, "more row versions of the table differ than are listed here", table=scope.names.table(table))

@@ -1,4 +1,4 @@
-"""Whether a shard's rows are those that its chain says are there, and which are not."""
+"""Comparison of a shard's rows with its chain."""
 
 from __future__ import annotations
 
@@ -51,24 +51,24 @@ def _tell_rows(scope: Scope, shard: ShardFound, tables: list[str]) -> None:
             tell_row(scope, shard, table, columns, keys, difference, "")
             told.add(table)
     except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
-        scope.find(shard.number, f"which rows differ cannot be told: {problem}")
+        scope.find(shard.number, f"cannot determine which rows differ: {problem}")
     for table in tables:
         if table not in told:
             scope.find(shard.number, "the rows are not what the chain says", table=scope.names.table(table))
         elif table in narrowing.more:
-            scope.find(shard.number, "more rows of the table differ than are told here", table=scope.names.table(table))
+            scope.find(shard.number, "more rows of the table differ than are listed here", table=scope.names.table(table))
 
 
 def tell_row(
     scope: Scope, shard: ShardFound, table: str, columns: list[str], keys: list[int], difference: Difference, of_past: str
 ) -> None:
-    """A row that differs.  keys: places of the columns that name it; of_past: what it is called, when it is no row of now."""
+    """Report a row that differs. `keys` are the positions of its key columns; `of_past` is the noun for a historical row."""
     names, (block, transaction) = scope.names, difference.place
     sealed, stored = difference.sealed, difference.stored
     row = sealed if sealed is not None else stored
     assert row is not None
     if sealed is None:
-        what = "is not in the chain" if not block else "is there, and the chain says that it is not any more"
+        what = "is not in the chain" if not block else "exists, but the chain says that it was removed"
     elif stored is None:
         what = "is missing"
     else:

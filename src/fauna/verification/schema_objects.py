@@ -1,4 +1,4 @@
-"""Whether a file's tables, indexes and triggers are those that the chain has made."""
+"""Comparison of a file's tables, indexes and triggers with those that the chain creates."""
 
 from __future__ import annotations
 
@@ -24,36 +24,36 @@ _NUMBERED: Final = re.compile(r"[a-z]+(\d+)", re.ASCII)
 _DROPPED: Final = re.compile(r'\s*DROP TABLE (?:IF EXISTS )?"?(\w+)', re.ASCII)
 
 Object = tuple[Any, ...]
-"""type, name, the table that it belongs to, its statement."""
+"""A row of sqlite_schema: type, name, table and statement."""
 
 
 def is_temporary(table: str) -> bool:
-    """A temporary table's name: it is in no block, and is dropped when its client has gone."""
+    """Return whether this is a temporary table, which is in no block and is dropped when its client disconnects."""
     found = _NUMBERED.match(table)
     return found is not None and int(found[1]) >= TEMPORARY_IDS
 
 
 def kept(objects: Iterable[Object]) -> set[Object]:
-    """Those that the chain must know: not temporary tables, nor what ANALYZE has gathered."""
+    """Return the objects that the chain covers: all but temporary tables and ANALYZE statistics."""
     return {
         each for each in objects if not is_temporary(str(each[2])) and not str(each[2]).startswith("sqlite_stat")
     }  # fmt: skip
 
 
 def replayed(statements: Iterable[str], configure: Configure) -> tuple[apsw.Connection, str]:
-    """The engine's tables and what the statements make of them, without rows; and the statement that does not run, or ""."""
+    """Replay the statements on the engine's empty tables. Return the connection, and the statement that failed or ""."""
     connection = apsw.Connection(":memory:")
     register(connection, configure)
     for statement in (*ENGINE_TABLES, *statements):
         try:
             connection.execute(statement)
-        except (apsw.Error, FaunaError) as problem:  # of ours: a collation or function that there is not
+        except (apsw.Error, FaunaError) as problem:  # FaunaError: an unknown collation or function
             return connection, f"{statement} ({problem})"
     return connection, ""
 
 
 def differences(expected: set[Object], found: set[Object]) -> Iterator[tuple[str, str]]:
-    """The table that it belongs to, and what is wrong with an object."""
+    """Yield (table, description) for each object that differs."""
     wanted = {(each[0], each[1]): each for each in expected}
     there = {(each[0], each[1]): each for each in found}
     for place, each in wanted.items():
@@ -67,13 +67,13 @@ def differences(expected: set[Object], found: set[Object]) -> Iterator[tuple[str
 
 
 def dropped(statements: Iterable[tuple[int, int, str]]) -> dict[str, int]:
-    """When each table was dropped, of (height, time, statement)."""
+    """Return the time at which each table was dropped, given (height, time, statement) tuples."""
     found = ((time_us, _DROPPED.match(statement)) for _, time_us, statement in statements)
     return {each[1]: time_us for time_us, each in found if each is not None}
 
 
 class VersionsFile:
-    """What a file of row versions holds besides versions, after some DDL."""
+    """The expected schema and metadata of a row versions file after the given DDL statements."""
 
     def __init__(self, statements: Iterable[tuple[str, int]], configure: Configure) -> None:
         with keyring.scratch_directory("faunadb-verify-") as scratch:

@@ -1,4 +1,4 @@
-"""What a verification looks at, and the report of what it finds there."""
+"""The scope of a verification, and its report."""
 
 from __future__ import annotations
 
@@ -16,10 +16,12 @@ from fauna.verification.work import Setup, Worker
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """own            the bench of this process: it sees names and definitions, and looks at single rows when something differs
-    names          what tables are called
-    only           the one table that is looked at, by the engine's name; None: all
-    has_one_shard  the database has, and never had more
+    """The context that all checks of one verification share.
+
+    own            this process's worker, which reads names, definitions and the individual rows that differ
+    names          the SQL names of the tables
+    only           the physical name of the only table to check; None for all
+    has_one_shard  the database has never had more than one shard
     """
 
     directory: Path
@@ -32,10 +34,12 @@ class Scope:
     stop: Stop
 
     def find(self, shard: int, what: str, **where: Any) -> None:
-        """As the fields of `Finding`."""
+        """Add a finding. The arguments are the fields of `Finding`."""
         self.report.add(Finding(shard, what, **where))
 
     def fresh(self, number: int) -> apsw.Connection:
-        """What is committed now on a shard, which may be more than any bench sees.  To be closed."""
+        """Open a connection that sees a shard's latest commits, possibly newer than any worker's snapshot. The caller closes
+        it.
+        """
         setup = self.setup
         return open_to_read(setup.files[number], setup.configure, at_rest=setup.at_rest, stop=self.stop)

@@ -1,4 +1,4 @@
-"""What is being found out about one shard."""
+"""Collected task results for one shard."""
 
 from __future__ import annotations
 
@@ -16,17 +16,19 @@ NOTHING: Final = TableSums()
 
 
 class ShardFound:
-    """seen          by each bench
-    cuts          heights at which something is to be compared
-    chain         what its blocks say
-    rows, versions   of each table, what the rows and the row versions add up to; or why they cannot be read
-    engine        the engine's own tables
-    versions_objects  what the file of row versions has besides
-    by_versions   tables with pruned changes whose rows are compared with their row versions
+    """The task results for one shard.
+
+    seen              each worker's view of the shard
+    cuts              the heights at which comparisons are made
+    chain             the sums over its blocks
+    rows, versions    by table, the sum of the rows and of the row versions, or why they cannot be read
+    engine            the engine's own tables
+    versions_objects  the schema and metadata of the row versions file
+    by_versions       tables with pruned changes whose rows are compared with their row versions
     """
 
     def __init__(self, number: int, seen: list[Opened], roots_at: Iterable[int]) -> None:
-        """roots_at: heights at which the root of the tree over the chain is wanted besides."""
+        """Start with the workers' views. `roots_at` are additional heights at which the Merkle root is wanted."""
         self.number = number
         self.seen = seen
         self.height = max(each.height for each in seen)
@@ -43,7 +45,7 @@ class ShardFound:
 
 
 def take(scope: Scope, shard: ShardFound, task: Task, answer: Any) -> None:
-    """What a task has answered."""
+    """Record the result of a task."""
     name, arguments = task
     number = shard.number
     if name == "fold_blocks":
@@ -72,12 +74,12 @@ def take(scope: Scope, shard: ShardFound, task: Task, answer: Any) -> None:
 
 
 def _table_in(scope: Scope, line: str) -> str:
-    """The table that a message of SQLite's is about, if it says."""
+    """Return the table that a SQLite message mentions, or ""."""
     words = line.replace(".", " ").split()
     return next((label for word in words if (label := scope.names.table(_table_of_index(word))) != _table_of_index(word)), "")
 
 
 def _table_of_index(word: str) -> str:
-    """i7_2, and t7, are of t7; h7_3 has versions of it."""
+    """Return the table that a physical name belongs to: t7 for t7, the index i7_2 and the version table h7_3."""
     found = word.split("_")[0]
     return f"t{found[1:]}" if found[:1] in "ith" and found[1:].isdigit() else word

@@ -1,19 +1,20 @@
-"""Sums of keyed hashes: whether two sets of rows are the same, without comparing them.
+"""Multiset hashes, which tell whether two sets of rows are equal without comparing the rows.
 
-The rows that a chain says are there are a multiset: each INSERT puts one row in, each DELETE takes one out.  Two multisets are
-equal when the sums of their elements' keyed hashes are (Bellare and Micciancio's MSet-Add-Hash): the key is fresh in each run and
-leaves no process, so nobody can choose rows whose sums collide.  Sums are added up, so ranges of blocks are folded apart.
+The rows that a chain implies are a multiset: each INSERT adds a row and each DELETE removes one. Two multisets are equal when
+the sums of their elements' keyed hashes are (Bellare and Micciancio's MSet-Add-Hash). The key is new in each run and never
+leaves the verifying processes, so an attacker cannot choose colliding rows. Sums are additive, so ranges of blocks are folded
+separately.
 
     row       H(row) = BLAKE2b-128, keyed, of the table's name and the encoded row, in its short form
     time      G(time) = BLAKE2b-128, keyed, of a commit's time
-    alive     the sum of H over rows that are there                                         mod P
-    versions  the sum of H(row) · (G(row_start) - G(row_end)) over row versions that were   mod P
+    alive     the sum of H over the current rows, mod P
+    versions  the sum of H(row) · (G(row_start) - G(row_end)) over the row versions, mod P
 
-A RESET empties its table.  What that adds to `versions` is the table's `alive` before it times G: it is linear in what was alive
-before the range, so `Sums.follow` can put it in when ranges are joined.
+A RESET empties its table. Its contribution to `versions` is the table's previous `alive` times G. That is linear in `alive`
+before the range, so `Sums.follow` can add it when ranges are joined.
 
-A row that is older than a column reads what the column's definition says, and the chain has it without: so values at a row's end
-that are those of their columns' definitions count as if they were not there.  Rows of one table and as many columns still differ.
+A row that is older than a column reads the column's default, but the chain has the row without it. The short form therefore
+omits trailing values that equal their defaults. Distinct rows of one table with the same number of columns still differ.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ from fauna.chain.encoding import decode_row, encode_row, read_varint, text, valu
 from fauna.sqltypes import Stored
 
 P: Final = (1 << 127) - 1
-"""The prime that sums are taken by."""
+"""The prime modulus of the sums."""
 _WEIGHTS_MAX: Final = 20_000
 
 
@@ -35,8 +36,10 @@ _NULL: Final = b"\x00"
 
 
 class TableHash:
-    """state   of the hash, to begin with
-    ends    how a row may end that has a shorter form
+    """The row hash of one table.
+
+    state   the initial hash state
+    ends    the suffixes of rows that have a shorter form
     """
 
     def __init__(self, state: Any, defaults: Sequence[bytes]) -> None:
@@ -45,7 +48,7 @@ class TableHash:
         self.ends = tuple({_NULL, *defaults})
 
     def short(self, row: bytes) -> bytes:
-        """An encoded row without the values at its end that a row has which is older than their columns."""
+        """Return an encoded row without the trailing values that equal the defaults of added columns."""
         count, at = read_varint(row, 0)
         starts: list[int] = []
         for _ in range(count):
@@ -58,7 +61,7 @@ class TableHash:
         return varint(count) + row[starts[0] : at] if count < len(starts) else row
 
     def whole(self, row: bytes) -> tuple[Stored, ...]:
-        """The values of an encoded row, with those that `short` has left out."""
+        """Decode a row, restoring the values that `short` omitted."""
         values, _ = decode_row(row)
         return (*values, *[decode_row(b"\x01" + default)[0][0] for default in self._defaults[len(values) :]])
 
@@ -67,7 +70,7 @@ class Hashes:
     """The run's keyed hashes."""
 
     def __init__(self, key: bytes, defaults: Callable[[str], Sequence[bytes]] = lambda table: ()) -> None:
-        """defaults: what a table's columns hold, encoded, in rows that are older than they."""
+        """Use this hash key. `defaults` returns the encoded values of a table's columns in rows that predate them."""
         self._key = key
         self._defaults = defaults
         self._bases: dict[bytes, TableHash] = {}
@@ -75,7 +78,7 @@ class Hashes:
         self._time = blake2b(key=key, digest_size=16, person=b"time")
 
     def of_table(self, name: bytes) -> TableHash:
-        """What `row_hash` begins with; name: in UTF-8."""
+        """Return the initial state for `row_hash`. `name` is in UTF-8."""
         base = self._bases.get(name)
         if base is None:
             table = name.decode("utf-8", "surrogatepass")
@@ -84,24 +87,24 @@ class Hashes:
         return base
 
     def weight(self, time_us: int) -> int:
-        """G."""
+        """Return G(time)."""
         found = self._weights.get(time_us)
         if found is None:
             if len(self._weights) >= _WEIGHTS_MAX:
                 self._weights.clear()
-            state = self._time.copy()  # which has the key hashed already
+            state = self._time.copy()  # the key is already hashed
             state.update(time_us.to_bytes(8, "big", signed=True))
             found = int.from_bytes(state.digest(), "big")
             self._weights[time_us] = found
         return found
 
     def of(self, *parts: Stored) -> int:
-        """Of any few values."""
+        """Return the keyed hash of a few values."""
         return int.from_bytes(blake2b(encode_row(parts), key=self._key, digest_size=16, person=b"values").digest(), "big")
 
 
 def row_hash(base: TableHash, row: bytes) -> int:
-    """H: of an encoded row, of the table that `base` is of."""
+    """Return H of an encoded row of the table of `base`."""
     if row.endswith(base.ends):
         row = base.short(row)
     state = base.state.copy()
@@ -110,12 +113,12 @@ def row_hash(base: TableHash, row: bytes) -> int:
 
 
 def row_hash_of(base: TableHash, row: Sequence[Stored]) -> int:
-    """H, of values."""
+    """Return H of a row of values."""
     return row_hash(base, encode_row(row))
 
 
 def add_entries(hashes: Hashes, table: str, rows: Iterable[tuple[Any, ...]], places: Sequence[tuple[int, ...]]) -> list[int]:
-    """Sums of what rows have in indexes, by index.  places: of an index's columns in a row."""
+    """Return, per index, the sum of the entries that the rows should have. `places` are each index's column positions."""
     base = hashes.of_table(table.encode("utf-8", "surrogatepass"))
     totals = [0] * len(places)
     for row in rows:
@@ -125,7 +128,7 @@ def add_entries(hashes: Hashes, table: str, rows: Iterable[tuple[Any, ...]], pla
 
 
 def add_rows(hashes: Hashes, table: str, rows: Iterable[tuple[Any, ...]]) -> tuple[int, int]:
-    """`alive` of stored rows, and how many they are."""
+    """Return `alive` of the stored rows, and their count."""
     base = hashes.of_table(table.encode("utf-8", "surrogatepass"))
     total = count = 0
     for row in rows:
@@ -135,7 +138,7 @@ def add_rows(hashes: Hashes, table: str, rows: Iterable[tuple[Any, ...]]) -> tup
 
 
 def add_versions(hashes: Hashes, table: str, rows: Iterable[tuple[Any, ...]]) -> tuple[int, int, int]:
-    """`versions` of stored ones (their columns, row_start, row_end), how many they are, and how many have no span of time."""
+    """Return `versions` of stored row versions (columns, row_start, row_end), their count, and how many have an invalid span."""
     base = hashes.of_table(table.encode("utf-8", "surrogatepass"))
     total = count = wrong = 0
     for row in rows:
@@ -154,14 +157,17 @@ def add_versions(hashes: Hashes, table: str, rows: Iterable[tuple[Any, ...]]) ->
 
 
 def add_kept_versions(hashes: Hashes, table: str, rows: Iterable[tuple[Any, ...]], pruned_us: int) -> tuple[int, int, int]:
-    """Of versions of a table whose changes are pruned up to the commit of that time: `versions`, without the row_start of those
-    that were there then; the sum of the rows of these; the sum of the rows that are there now."""
+    """Sum the row versions of a table whose changes are pruned up to the commit at `pruned_us`.
+
+    Return `versions` without the row_start of the rows that existed then, the sum of those rows, and the sum of the current
+    rows.
+    """
     base = hashes.of_table(table.encode("utf-8", "surrogatepass"))
     total = then = now = 0
     for row in rows:
         row_start, row_end = row[-2], row[-1]
         if not isinstance(row_start, int) or not isinstance(row_end, int) or row_end <= pruned_us:
-            continue  # the former is told elsewhere; the latter is being forgotten
+            continue  # an invalid time is reported elsewhere; an expired version is being pruned
         value = row_hash(base, encode_row(row[:-2]))
         if row_start > pruned_us:
             total += value * hashes.weight(row_start)
@@ -175,14 +181,14 @@ def add_kept_versions(hashes: Hashes, table: str, rows: Iterable[tuple[Any, ...]
 
 
 class TableSums(NamedTuple):
-    """Of one table, over some blocks.
+    """The sums of one table over a range of blocks.
 
-    alive, versions   see above; after a RESET of the whole table, else what is added to what was before
-    reset             the weight of the first RESET among them; 0: there is none
-    pruned            changes since the last RESET of which only the hash is left
-    pruned_all        the same, of all
-    pruned_height, pruned_us   the last block with such, and its time; 0: there is none
-    whole_height      the first block with other changes of rows; 0: there is none
+    alive, versions   see the module docstring; absolute after a RESET, otherwise increments
+    reset             the weight of the first RESET; 0 if there is none
+    pruned            the number of changes since the last RESET of which only the hash is left
+    pruned_all        the same count over the whole range
+    pruned_height, pruned_us   the last block with pruned changes, and its time; 0 if there is none
+    whole_height      the first block with unpruned row changes; 0 if there is none
     """
 
     alive: int = 0
@@ -197,7 +203,7 @@ class TableSums(NamedTuple):
 
 
 class Sums:
-    """`TableSums` as they are being added up."""
+    """A mutable accumulator for `TableSums`."""
 
     __slots__ = (
         "alive", "delta", "pruned", "pruned_all", "pruned_height", "pruned_reset", "pruned_us", "reset", "touched", "versions",
@@ -224,7 +230,7 @@ class Sums:
         self.touched = False
 
     def empty(self, weight: int, height: int) -> None:
-        """RESET, in a block of this weight."""
+        """Apply a RESET in a block of this weight."""
         self.alive += self.delta
         self.versions = (self.versions + (self.delta - self.alive) * weight) % P
         self.delta = self.alive = self.pruned = 0
@@ -240,7 +246,7 @@ class Sums:
         )  # fmt: skip
 
     def follow(self, later: TableSums) -> None:
-        """Join what `plain` gives of the blocks that come next."""
+        """Append the sums (from `plain`) of the following blocks."""
         if later.reset:
             self.versions = (self.versions + later.versions - self.alive * later.reset) % P
             self.alive, self.pruned = later.alive, later.pruned

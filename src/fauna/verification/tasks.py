@@ -1,4 +1,4 @@
-"""What is to be read of a shard, cut into tasks that several benches can share."""
+"""The reads of a shard, split into tasks that several workers can share."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _UNSEALED: Final = EngineSettings().unsealed
 
 
 def tasks(shard: ShardFound, only: str | None, processes: int) -> Iterator[Task]:
-    """only: the one table that is looked at; None: all.  processes: how many share the tasks."""
+    """Yield the tasks for `processes` workers. `only` is the only table to check, or None for all."""
     number = shard.number
     yield "read_engine", (number,)
     tables = sorted({name for opened in shard.seen for name in opened.tables if _is_sealed(name)})
@@ -68,7 +68,7 @@ def _ranges(shard: ShardFound, processes: int) -> Iterator[tuple[int, int]]:
 
 
 def weight(task: Task) -> float:
-    """How much there is to do, about."""
+    """Estimate the cost of a task."""
     name, arguments = task
     if name == "fold_blocks":
         return float(arguments[2] - arguments[1] + 1)
@@ -76,7 +76,7 @@ def weight(task: Task) -> float:
 
 
 def _versions_of(table: str) -> str:
-    """The table whose versions a table of the row versions' file has; "" for another."""
+    """Return the table whose versions are stored in this table of the row versions file, or "" if there is none."""
     if not table.startswith("h"):
         return ""
     if table.startswith("h_"):

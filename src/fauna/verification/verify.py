@@ -1,4 +1,4 @@
-"""The one engine of `faunadb verify` and `CALL fauna.verify`: hands out tasks, joins what they find, and compares."""
+"""The driver of `faunadb verify` and `CALL fauna.verify`: it distributes tasks, merges their results and compares them."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ _BYTES_HERE_MAX: Final = 8 << 20
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """What is to be checked.
+    """The options of a verification.
 
-    table      database.table: only the rows of this one, and the chains that they rest on
-    roots_at   by shard: heights at which the root of the tree over the chain is wanted besides, for `Report.roots`.  This is
-               where a checkpoint is compared with the chain: its root is that of its height, or the chain was rewritten
-    now_us     the time by which retention may have taken changes out, in microseconds since 1970; None: the system's
+    table      database.table: check only this table's rows and the chains that they depend on
+    roots_at   by shard, the heights whose Merkle roots go into `Report.roots`. A checkpoint's root must equal the root at its
+               height, or the chain was rewritten
+    now_us     the time for the retention check, in microseconds since 1970; None for the system time
     """
 
     table: str = ""
@@ -61,12 +61,12 @@ def verify(
     stop: Stop = never,
     told: Told = lambda done, what: None,
 ) -> Report:
-    """Check a data directory; nothing in it is changed.  CannotVerify when nothing can be said.
+    """Check a data directory without changing it. Raise CannotVerify if no check is possible.
 
-    configure   registers the functions and collations that definitions name; a function that a module has by its name
-    at_rest     False: this process, or another, has it open.  None: find out
-    processes   how many take part; None: one for each core, and none besides this one when there is little to read
-    stop        asked all the time: once it says so, this ends with Stopped
+    configure   registers the functions and collations that definitions use; must be a module-level function
+    at_rest     False if this or another process has the directory open; None to detect that
+    processes   the number of workers; None for one per core, or just this process if there is little to read
+    stop        polled constantly; once it returns true, Stopped is raised
     """
     started = time.monotonic()
     if at_rest is not None:
@@ -125,10 +125,10 @@ class _Verification:
             raise Stopped
         self._progress(done, what)
 
-    # -- what there is
+    # -- discovery
 
     def _scope(self, own: Mapping[int, Opened]) -> Scope:
-        """By the catalog, if it can be read; files that are no shard are left out from here on."""
+        """Build the scope from the catalog, if it is readable, and drop the files that are not shards."""
         catalog = None
         if 0 not in own:
             self._report.add(Finding(-1, f"'{self._directory / 'shard-0.db'}' is missing"))
@@ -146,7 +146,9 @@ class _Verification:
             if number not in self._files:
                 self._report.add(Finding(-1, f"'{self._directory / f'shard-{number}.db'}' is missing"))
         for number in [n for n in self._files if n >= slots.shards and catalog is not None]:
-            self._report.notes.append(f"shard-{number}.db is no shard of this database: it was left half made, and is not read")
+            self._report.notes.append(
+                f"shard-{number}.db is not a shard of this database: it was left incomplete, and is not read"
+            )
             del self._files[number]
         has_one_shard = catalog is not None and slots.shards == 1
         return Scope(self._directory, self._setup, self._own, names, only, has_one_shard, self._report, self._stop)
@@ -165,7 +167,7 @@ class _Verification:
 
     def _logs(self, scope: Scope) -> None:
         if not self._setup.at_rest:
-            return  # a server reads its log by an index in memory, and so do we
+            return  # a server reads its log through an in-memory index, and so does verification
         for number, path in self._files.items():
             for problem in log.problems(log_of(path)):
                 scope.find(number, problem)

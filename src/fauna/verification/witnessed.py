@@ -1,4 +1,4 @@
-"""Comparing chains with checkpoints that somebody outside has kept: whether the chains were only appended to."""
+"""Comparison of chains with checkpoints kept by a witness, which shows that the chains were only appended to."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fauna.verification.findings import CannotVerify, Finding, Report
 
 
 def heights(checkpoints: Iterable[Checkpoint]) -> dict[int, set[int]]:
-    """By shard: the heights whose roots are to be compared, for `Request.roots_at`."""
+    """Return, by shard, the heights whose roots must be compared, for `Request.roots_at`."""
     found: dict[int, set[int]] = {}
     for checkpoint in checkpoints:
         for head in checkpoint.shards:
@@ -19,8 +19,7 @@ def heights(checkpoints: Iterable[Checkpoint]) -> dict[int, set[int]]:
 
 
 def compare(report: Report, checkpoints: Sequence[Checkpoint]) -> None:
-    """Add to the report what is not in the chains as the checkpoints, which are verified, say it was.  CannotVerify for a
-    checkpoint of another database."""
+    """Report where the chains differ from the already verified checkpoints. Raise CannotVerify for one of another database."""
     for checkpoint in checkpoints:
         if checkpoint.database != report.database:
             raise CannotVerify(f"the checkpoint is of the database {checkpoint.database}, this one is {report.database}")

@@ -1,8 +1,8 @@
-"""What is done at once: each task reads a part of one shard, in a process of its own or in this one.
+"""Verification tasks. Each reads a part of one shard, in a subprocess or in this process.
 
-A `Worker` has a read transaction open on each file, from before the first task until after the last; so what it finds is of one
-moment, though a server goes on writing.  Other benches may have begun a moment earlier or later: each tells at which height, and
-the sums of the blocks are taken there.
+A `Worker` holds a read transaction on each file for all of its tasks, so it sees one snapshot even while a server writes.
+Other workers may have slightly different snapshots: each reports its height, and the sums of the blocks are taken at that
+height.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _OF_VERSIONS: Final = re.compile(r"h(\d+)_\d+", re.ASCII)
 
 @dataclass(frozen=True, slots=True)
 class Setup:
-    """files: of the shards, by number; key: of the run's hashes; at_rest: nobody writes the files meanwhile."""
+    """A worker's configuration: the shard files by number, the run's hash key, and whether the files are offline (`at_rest`)."""
 
     files: Mapping[int, Path]
     key: bytes
@@ -50,13 +50,13 @@ class Setup:
 
 @dataclass(slots=True)
 class Opened:
-    """What a bench sees of a shard.
+    """A worker's view of a shard.
 
-    problem   why it cannot be read at all, or ""
-    height    of the latest block
-    versions  the height, hash and time up to which row versions are known; None: there are none
-    versions_problem   why they cannot be read
-    tables    that hold rows
+    problem           why the shard cannot be read at all, or ""
+    height            the latest block
+    versions          the height, hash and time that the row versions reach; None if there are none
+    versions_problem  why the row versions cannot be read
+    tables            the tables that hold rows
     """
 
     problem: str = ""
@@ -69,7 +69,7 @@ class Opened:
 
 @dataclass(slots=True)
 class Folded:
-    """What a `Fold` found in a range of blocks."""
+    """The result of a `Fold` over a range of blocks."""
 
     last: int
     tables: dict[str, TableSums]
@@ -88,7 +88,7 @@ class Folded:
 
 @dataclass(slots=True)
 class Engine:
-    """What the engine's own tables hold."""
+    """The contents of the engine's own tables."""
 
     meta: dict[str, Any]
     lowest: int
@@ -103,7 +103,7 @@ class Engine:
 
 class Worker:
     def __init__(self, setup: Setup, stop: Stop = never) -> None:
-        """stop: tasks end with Stopped when it says so."""
+        """Create a worker whose tasks raise Stopped once `stop` returns true."""
         self._setup = setup
         self._stop = stop
         self._hashes = Hashes(setup.key, self._defaults)
@@ -117,7 +117,7 @@ class Worker:
             connection.close(True)
 
     def run(self, task: str, arguments: Sequence[Any]) -> Any:
-        """A task by its name."""
+        """Run the task with this name."""
         return getattr(self, task)(*arguments)
 
     # -- opening
@@ -152,27 +152,27 @@ class Worker:
             if "fauna_indexed" in opened.version_tables:
                 indexed: Any = connection.execute("SELECT height, hash, time_us, id FROM fauna_indexed").fetchall()
                 if len(indexed) != 1 or indexed[0][3] != 1:
-                    raise ValueError("it does not say up to which block they go")
+                    raise ValueError("the file does not record which blocks it covers")
                 opened.versions = int(indexed[0][0]), bytes(indexed[0][1]), int(indexed[0][2])
         except (apsw.Error, FaunaError, ValueError, TypeError, IndexError) as problem:
-            opened.versions_problem = str(problem) or "what it says of itself is missing"
+            opened.versions_problem = str(problem) or "the file's metadata is missing"
 
     def _reader(self, path: Path) -> apsw.Connection:
         return open_to_read(path, self._setup.configure, at_rest=self._setup.at_rest, stop=self._stop)
 
     def _defaults(self, table: str) -> list[bytes]:
-        """By connections that see what was committed last, for blocks up to then are read."""
+        """Return a table's column defaults as of the latest commit, since blocks are read up to that commit."""
         shards = (*self._blocks.values(), *self._rows.values())
         return defaults_of(table, shards, self._versions.values(), self._setup.configure)
 
     # -- the chain
 
     def fold_blocks(self, number: int, first: int, last: int) -> Folded:
-        """The blocks first to last.  Also of those that were made after this bench has begun to read."""
+        """Fold the blocks from `first` to `last`, including any that are newer than this worker's snapshot."""
         return self._fold_on(self._blocks[number], number, first, last)
 
     def fold_pruned(self, number: int) -> tuple[dict[str, TableSums], list[Any], int]:
-        """What all blocks say of each table, what `fauna_pruned` says at the same moment, and how many blocks there are then."""
+        """Return, from one snapshot, each table's sums over all blocks, the rows of `fauna_pruned`, and the height."""
         connection = self._reader(self._setup.files[number])
         with closing(connection):
             connection.execute("BEGIN")
@@ -198,7 +198,7 @@ class Worker:
         )  # fmt: skip
 
     def _before(self, number: int, first: int, reader: BlockReader) -> tuple[bytes, int, int]:
-        """The hash, time and schema height of the block before; an empty hash and schema -1: not known."""
+        """Return the hash, time and schema height of the previous block; an empty hash and schema -1 if they are unknown."""
         try:
             if first == 1:
                 database = self._blocks[number].execute("SELECT value FROM fauna_meta WHERE key = 'database'").fetchall()
@@ -208,20 +208,20 @@ class Worker:
                 header = decode_header(encoded)
                 return block_hash(encoded), header.time_us, header.schema
         except (apsw.Error, FaunaError, TypeError, UnicodeDecodeError):
-            pass  # whoever reads that says so
+            pass  # reported by the task that reads that block
         return b"", 0, 0 if first == 1 else -1
 
     def _fold(self, fold: Fold, connection: apsw.Connection, reader: BlockReader, first: int, last: int) -> None:
         block, payloads = fold.block, reader.payloads
         for height, header, payload, found in connection.cursor().execute(_BLOCKS, (first, last)):
             if not (isinstance(header, bytes) and isinstance(payload, bytes) and isinstance(found, bytes)):
-                fold.unreadable(int(height), "what is stored is no block")
+                fold.unreadable(int(height), "the stored data is not a block")
                 continue
             pieces = (payload[1:],) if payload[:1] == RAW else payloads(height, payload)
             block(height, header, found, pieces, payload == IN_PARTS)
 
     def _skip(self, fold: Fold, connection: apsw.Connection, reader: BlockReader, problem: str, last: int) -> None:
-        """Reading has failed at the next block, or inside the one just begun: go on behind it."""
+        """Skip the block that could not be read: the next one, or the one just begun."""
         if fold.inside:
             fold.unreadable(fold.height, problem)
             return
@@ -236,7 +236,7 @@ class Worker:
     # -- rows
 
     def scan_rows(self, number: int, table: str) -> tuple[int, int, int] | str:
-        """The height at which this bench sees a table, the sum of its rows, and how many they are; or why it cannot be read."""
+        """Return the height of this worker's snapshot and the sum and count of a table's rows, or why they cannot be read."""
         try:
             columns = stored_columns(self._rows[number], table)
             if not columns:
@@ -247,7 +247,7 @@ class Worker:
             return str(problem)
 
     def scan_versions(self, number: int, table: str, tables: Sequence[str]) -> tuple[int, int, int, int] | str:
-        """The same of a table's row versions, which are in `tables`, and how many of them have no span of time."""
+        """Scan a table's row versions in `tables` like `scan_rows`, and also count those with an invalid time span."""
         total = count = wrong = 0
         connection = self._versions[number]
         try:
@@ -263,7 +263,7 @@ class Worker:
         return height, total, count, wrong
 
     def scan_kept_versions(self, number: int, table: str, tables: Sequence[str], pruned_us: int) -> tuple[int, int, int] | str:
-        """`add_kept_versions` of a table whose row versions are in `tables`."""
+        """Return `add_kept_versions` of a table whose row versions are in `tables`."""
         connection = self._versions[number]
         total = then = now = 0
         try:
@@ -280,7 +280,7 @@ class Worker:
     # -- the rest
 
     def check_structure(self, number: int, versions: bool) -> list[str]:
-        """What SQLite finds wrong with the pages of a file."""
+        """Return the problems that SQLite finds in the pages of a file."""
 
         def messages() -> Iterator[str]:
             for (line,) in self._file(number, versions).execute(f"PRAGMA quick_check({_MESSAGES_MAX})"):
@@ -289,9 +289,9 @@ class Worker:
         return _lines(messages())
 
     def check_indexes(self, number: int, versions: bool, table: str) -> list[str]:
-        """Where the indexes of a table are not what its rows are.
+        """Return the differences between a table's indexes and its rows.
 
-        Workers take their snapshots at different times, so this one may lack a table that another has listed.  That is no
+        Workers take their snapshots at different times, so this one may lack a table that another has listed. That is not
         damage: a table that the chain has and the file lacks is reported when the definitions are compared.
         """
         connection = self._file(number, versions)
@@ -306,7 +306,7 @@ class Worker:
         return (self._versions if versions else self._rows)[number]
 
     def read_engine(self, number: int) -> Engine | str:
-        """The engine's own tables, and the node's that are in no block."""
+        """Read the engine's own tables, and the instance's tables that no block covers."""
         connection = self._rows[number]
         try:
             named = sum(
@@ -337,7 +337,7 @@ class Worker:
             return str(problem)
 
     def read_versions_objects(self, number: int) -> tuple[list[schema_objects.Object], ...] | str:
-        """sqlite_schema, fauna_layouts, fauna_schema and fauna_lost of the row versions."""
+        """Read sqlite_schema, fauna_layouts, fauna_schema and fauna_lost from the row versions file."""
         connection = self._versions[number]
         try:
             wanted = (schema_objects.OBJECTS, schema_objects.LAYOUTS, schema_objects.STATEMENTS, schema_objects.LOST)
@@ -346,7 +346,7 @@ class Worker:
             return str(problem)
 
     def check_subtrees(self, number: int) -> list[str]:
-        """Where the subtrees that are kept of the tree over the blocks are others."""
+        """Return the differences between the stored Merkle subtrees and the blocks."""
         versions, frontier = self._versions[number], Frontier()
         try:
             left = int(_one(versions, "SELECT count(*) FROM fauna_subtrees"))
@@ -361,10 +361,10 @@ class Worker:
                     break
         except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
             return [str(problem)]
-        return [f"fauna_subtrees: {left} hashes are of no blocks"] if left else []
+        return [f"fauna_subtrees: {left} hashes belong to no blocks"] if left else []
 
     def connections(self, number: int) -> tuple[apsw.Connection, apsw.Connection | None]:
-        """The shard's, and that of its row versions."""
+        """Return the connections to the shard and to its row versions."""
         return self._rows[number], self._versions.get(number)
 
     @property
@@ -373,7 +373,7 @@ class Worker:
 
 
 def _lines(found: Iterable[Any]) -> list[str]:
-    """Messages, the last of which may be that there cannot be more."""
+    """Collect messages. An error that ends the iteration becomes the last message."""
     lines: list[str] = []
     try:
         lines += [str(line) for line in found]
@@ -395,7 +395,7 @@ def _one(connection: apsw.Connection, sql: str) -> Any:
 
 
 def rows_as_stored(connection: apsw.Connection, table: str) -> Iterator[tuple[Any, ...]]:
-    """All rows, also where a text is no UTF-8 any more: then with lone surrogates, which no text that was sealed has."""
+    """Yield all rows. Text that is not valid UTF-8 gets unpaired surrogates, which no sealed text has."""
     columns = stored_columns(connection, table)
     if not columns:
         return
@@ -407,12 +407,12 @@ def rows_as_stored(connection: apsw.Connection, table: str) -> Iterator[tuple[An
 
 
 def stored_columns(connection: apsw.Connection, table: str) -> list[str]:
-    """Quoted, in order; none when there is no such table."""
+    """Return the quoted stored columns in order, or none if the table does not exist."""
     return [f'"{column.name}"' for column in read_columns(connection.execute, table).stored]
 
 
 def version_tables(table: str, names: Sequence[str]) -> list[str]:
-    """Those of `names` that hold versions of a table's rows."""
+    """Return the tables among `names` that hold the row versions of `table`."""
     if not (table[0] == "t" and table[1:].isdigit()):
         return [name for name in names if name == f"h_{table}"]
     return [name for name in names if (found := _OF_VERSIONS.fullmatch(name)) is not None and found[1] == table[1:]]

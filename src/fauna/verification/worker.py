@@ -1,6 +1,6 @@
-"""A process that runs tasks of a `Worker`: requests come pickled on standard input, answers go pickled to standard output.
+"""The subprocess that runs a `Worker`. It reads pickled requests from stdin and writes pickled results to stdout.
 
-It is not made by `multiprocessing`, which would run the main module of whoever embeds the database a second time.
+It does not use `multiprocessing`, which would run the embedding program's main module a second time.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from fauna.verification.work import Worker
 
 
 def main() -> int:
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # who has started us ends us
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent process ends this one
     with os.fdopen(os.dup(1), "wb") as answers:
         os.dup2(2, 1)
         requests = sys.stdin.buffer

@@ -1,4 +1,4 @@
-"""Several benches that share the tasks: processes, or one bench in this process when there is little to do."""
+"""Worker pools for verification: subprocesses, or one in-process worker when there is little to do."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fauna.verification.work import Opened, Setup, Worker
 
 Task = tuple[str, tuple[Any, ...]]
 _END_S: Final = 10.0
-_LOOK_S: Final = 0.2  # whether to stop is asked so often while no answer comes
+_LOOK_S: Final = 0.2  # interval for polling `stop` while waiting for a result
 _SECRETS: Final = frozenset({  # which no worker needs
     "FAUNADB_ROOT_PASSWORD", "FAUNADB_PASSWORD", "FAUNADB_ENCRYPT_KEY", "FAUNADB_BACKUP_PASSPHRASE",
 })  # fmt: skip
@@ -27,18 +27,18 @@ _SECRETS: Final = frozenset({  # which no worker needs
 
 class WorkerPool(Protocol):
     def open(self) -> list[dict[int, Opened]]:
-        """What each of them sees."""
+        """Return each worker's view of the shards."""
         ...
 
     def run(self, tasks: Sequence[Task]) -> Iterator[tuple[Task, Any]]:
-        """Each task with its answer, in any order."""
+        """Yield each task with its result, in any order."""
         ...
 
     def close(self) -> None: ...
 
 
 class InProcessPool:
-    """A bench of this process, which is open."""
+    """A pool of one already open worker in this process."""
 
     def __init__(self, worker: Worker) -> None:
         self.worker = worker
@@ -51,12 +51,12 @@ class InProcessPool:
             yield task, self.worker.run(*task)
 
     def close(self) -> None:
-        pass  # it is somebody else's
+        pass  # the caller owns the worker
 
 
 class Processes:
     def __init__(self, setup: Setup, count: int, stop: Stop = never) -> None:
-        """stop: `open` and `run` end with Stopped when it says so; then they are to be closed."""
+        """Start `count` workers. `open` and `run` raise Stopped once `stop` returns true; the pool must then be closed."""
         self._stop = stop
         source = str(Path(__file__).parents[2])
         path = os.pathsep.join([source, *filter(None, [os.environ.get("PYTHONPATH", "")])])
@@ -78,7 +78,7 @@ class Processes:
         return [self._receive(process) for process in self._processes if self._has_answered(process)]
 
     def _has_answered(self, process: subprocess.Popen[bytes]) -> bool:
-        """True, once there is something to receive; Stopped before that when `stop` says so."""
+        """Wait until a result can be read and return True. Raise Stopped if `stop` returns true first."""
         assert process.stdout is not None
         while not readable([process.stdout.fileno()], _LOOK_S):
             if self._stop():
@@ -131,7 +131,7 @@ class Processes:
             pickle.dump(message, process.stdin)
             process.stdin.flush()
         except OSError:
-            raise CannotVerify("a process that was to verify has ended") from None
+            raise CannotVerify("a verification worker process exited unexpectedly") from None
 
     @staticmethod
     def _receive(process: subprocess.Popen[bytes]) -> Any:
@@ -139,9 +139,9 @@ class Processes:
         try:
             done, answer = pickle.load(process.stdout)
         except EOFError:
-            raise CannotVerify("a process that was to verify has ended") from None
+            raise CannotVerify("a verification worker process exited unexpectedly") from None
         if not done:
-            raise CannotVerify(f"a process that was to verify has failed: {answer}")
+            raise CannotVerify(f"a verification worker process failed: {answer}")
         return answer
 
     def close(self) -> None:
