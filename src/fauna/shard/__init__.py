@@ -1,36 +1,33 @@
-"""One shard: rows in one engine, read at snapshots, written by one transaction at a time.
+"""A shard: rows in one storage engine, read through snapshots and written by one transaction at a time.
 
-For      running engine SQL and stored values in transactions: isolation, locks, durability, recovery.
-Not for  MySQL: nothing here parses SQL, decides about types or knows a client.
+The package runs engine SQL on stored values in transactions, and provides isolation, locks, durability and recovery. It does
+not parse SQL, choose types or know about clients. Its input language is in `fauna.ir`.
 
-    shard.py                      the interface (`Shard`, `Branch`) that every engine keeps, and its values
-    chained.py                    a shard with all that a database of today has of it.  Its parts:
-        reading_blocks.py           its chain: reading blocks, and going on with those sealed elsewhere
-        row_versions.py             its past: what rows were, and how long that is kept
-    scratch.py                    a private database for one query over several shards
-    data_directory.py             one process at a time; what the files are called
-    identity.py                   which shard is which
-    write_lock.py, row_locks.py   who may write; deadlocks.py: who waits for whom; deadlines.py ends waits
-    conflict.py                   may a transaction's snapshot move?  Pure
-    atomic_ddl.py                 DDL on all shards or on none
-    engine_errors.py              what the engine says went wrong, in neutral words
-    typed.py                      what an engine is asked: expressions and queries with their types, of `operations.py`;
-                                  statements.py, row_statements.py: what is written.  dialect.py: how an engine says it
-    memory_rows.py, spool.py      results that are in memory; what is too large for it, in a file
-    sqlite_files.py, full_disk.py small files of SQLite beside the shards; what a full disk is known by
-    engines/sqlite                the embedded engine
+    shard.py             the interface (`Shard`, `Branch`) that every engine implements, and its value types
+    chained.py           the extended interface: a shard with a chain (reading_blocks.py) and history (row_versions.py)
+    statistics.py        the interface of planner statistics
+    scratch.py           a private database for one cross-shard query
+    data_directory.py    the directory lock and file names; identity.py checks that each file is the right shard
+    write_lock.py        the write lock; row_locks.py: row locks; deadlocks.py: the wait-for graph; deadlines.py: timeouts
+    conflict.py          the pure rules of conflict detection
+    atomic_ddl.py        crash-safe DDL across shards
+    interrupt.py         cancellation and limits of a statement, with supervisor.py and work_meter.py
+    engine_errors.py     engine-neutral errors; full_disk.py recognizes a full disk
+    memory_rows.py       results in memory; spool.py: a spill file for data that is too large for memory
+    sqlite_files.py      helpers for opening SQLite files; sealed_images.py: encrypted temporary copies of shard files
+    sqlite/              the embedded engine
 
-Invariants (tests/compliance/engine holds every engine to them)
-    - A reader never waits: not for the write lock, not for a commit, not for a checkpoint.
+Invariants (tests/compliance/engine checks them for every engine)
+    - A reader never waits: not for the write lock, a commit or a checkpoint.
     - A commit whose ticket is done survives the loss of the process; one whose ticket failed is never acknowledged.
-    - A failed statement leaves no trace; the transaction goes on, or `Branch.is_open` says that it is gone.
-    - The write lock is handed from its holder to the longest waiter: nobody polls, nobody overtakes.
+    - A failed statement leaves no trace. The transaction continues, unless `Branch.is_open` is false.
+    - The write lock passes from its holder to the longest waiter, without polling or overtaking.
 
 Known limits
-    - A commit is visible a moment before it is on disk: who only reads may be shown what a power cut takes back.
-    - Row locks are of rows and values of unique keys, not of ranges: snapshots do the work of gap locks.
-    - SKIP LOCKED waits for a transaction that has the write lock to its end.
-    - A condition inside a write (UPDATE … WHERE x IN (SELECT …)) is evaluated at the latest state, as InnoDB's is.
+    - A commit is visible shortly before it is durable, so a reader may see data that a power failure then undoes.
+    - Row locks cover rows and values of unique keys, not ranges: snapshots do the work of gap locks.
+    - SKIP LOCKED waits for a transaction that holds the write lock until its end.
+    - A condition inside a write (UPDATE … WHERE x IN (SELECT …)) is evaluated at the latest state, as in InnoDB.
 
 Example
     branch = shard.begin(Terms(Isolation.REPEATABLE_READ, lock_wait_timeout_s=50))

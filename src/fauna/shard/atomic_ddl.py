@@ -1,11 +1,11 @@
-"""DDL on all shards or on none, also through a crash.
+"""Crash-safe atomic DDL across all shards.
 
-The script of a DDL runs on every shard before any of them commits.  The first shard's commit decides: it has the new catalog,
-and in `definition_script` what the other shards ran.  They commit after it is durable; one that a crash kept from that has run
-one DDL statement less than the first, and runs the script when the database is opened again.
+A DDL script runs on every shard before any of them commits. The first shard's commit is the decision: it contains the new
+catalog and, in `definition_script`, the script of the other shards. They commit once it is durable. A shard that a crash kept
+from committing is one DDL statement behind the first, and runs the script when the database is reopened.
 
-    definition_count(count)     how many this shard has run
-    definition_script(script)   on the first shard: what the others ran of the last one, with its digest
+    definition_count(count)     the number of DDL statements that this shard has run
+    definition_script(script)   on the first shard: the other shards' script for the latest one, with its hash
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from fauna.shard.shard import Shard, locked
 from fauna.sqltypes import Stored
 
 NO_SCRIPT: Final = with_digest("{}")
-"""What `definition_script` has at first."""
+"""The initial value of `definition_script`."""
 TABLES: Final[tuple[ScriptLine, ...]] = (
     ("CREATE TABLE IF NOT EXISTS definition_count (id INTEGER PRIMARY KEY CHECK (id = 1), count INTEGER NOT NULL) STRICT", ()),
     ("CREATE TABLE IF NOT EXISTS definition_script (id INTEGER PRIMARY KEY CHECK (id = 1), script TEXT NOT NULL) STRICT", ()),
@@ -30,27 +30,27 @@ TABLES: Final[tuple[ScriptLine, ...]] = (
 )  # fmt: skip
 _COUNT: Final = "SELECT count FROM definition_count"
 COUNTED: Final[ScriptLine] = ("UPDATE definition_count SET count = count + 1", ())
-"""What each shard runs besides."""
+"""The extra statement that each shard runs with a DDL script."""
 
 
 def decision(script: Sequence[ScriptLine], own: Mapping[int, Sequence[ScriptLine]]) -> ScriptLine:
-    """What the first shard runs besides, so that the others can run `script`, and each its own, after a crash."""
+    """Return the statement by which the first shard saves `script` and each shard's `own` lines for crash recovery."""
     saved = {"script": _plain(script), "own": {str(shard): _plain(lines) for shard, lines in own.items() if shard}}
     return ("UPDATE definition_script SET script = ?1", (with_digest(json.dumps(saved)),))
 
 
 def read_script(stored: str) -> dict[str, Any]:
-    """What `decision` has written; StartError when that is damaged."""
+    """Parse the script that `decision` saved. Raise StartError if it is damaged."""
     try:
         saved: dict[str, Any] = json.loads(without_digest(stored))
     except ValueError:
-        problem = "the script of the latest change of definitions is damaged"
+        problem = "the script of the latest DDL statement is damaged"
         raise StartError(problem, "restore all shards from one backup") from None
     return saved
 
 
 def of_other_shards(script: Sequence[ScriptLine]) -> list[ScriptLine]:
-    """A script without what is about temporary tables, which are on the first shard alone."""
+    """Return the script without the lines for temporary tables, which exist only on the first shard."""
     return [(sql, params) for sql, params in script if not _is_temporary(sql, params)]
 
 
@@ -61,9 +61,10 @@ def _is_temporary(sql: str, params: Sequence[Stored]) -> bool:
 
 
 def recover(shards: Sequence[Shard], time_of: Callable[[int], int] = lambda number: 0) -> None:
-    """Have every shard run what the first has run.  StartError when one is further behind than a crash can leave it.
+    """Complete an interrupted DDL statement on every shard. Raise StartError if one lags further than a crash can explain.
 
-    time_of: when the first shard ran its last DDL statement, for the block of another one; 0: now."""
+    `time_of` returns the time of the first shard's latest DDL statement, for the other shards' blocks; 0 means now.
+    """
     first = _read_one(shards[0], _COUNT)
     for number, shard in enumerate(shards):
         count = _read_one(shard, _COUNT)
@@ -85,10 +86,10 @@ def _run(shard: Shard, script: Sequence[ScriptLine], at_us: int) -> None:
 
 
 def _read_one(shard: Shard, sql: str) -> Any:
-    """The one value; StartError when it is gone."""
+    """Return the query's single value. Raise StartError if it is missing."""
     for (value,) in shard.autocommit_query(sql, (), inline=False):
         return value
-    raise StartError("what a shard says of its changes of table definitions is gone", "restore all shards from one backup")
+    raise StartError("a shard's record of its DDL statements is missing", "restore all shards from one backup")
 
 
 def _plain(script: Sequence[ScriptLine]) -> list[Any]:

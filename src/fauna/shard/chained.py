@@ -1,4 +1,4 @@
-"""A shard with all that a database of today has of it: besides rows it has a file, a chain and a past."""
+"""The extended shard interface: rows, plus a file, a hash chain and history."""
 
 from __future__ import annotations
 
@@ -18,10 +18,12 @@ from fauna.shard.write_lock import WriteQueue
 
 
 class ChainedShard(Shard, Protocol):
-    """homes     set when there are several shards
-    path      of its file
-    queue     of those that want to write
-    starts    where new transactions may have to wait; the same for all shards of a node
+    """A shard with a file, a chain and history.
+
+    homes     the row ownership; set when there are several shards
+    path      the shard's file
+    queue     the write lock
+    starts    the gate at which new transactions may have to wait; shared by all shards of an instance
     """
 
     number: int
@@ -33,27 +35,30 @@ class ChainedShard(Shard, Protocol):
     def offload_socket(
         self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]
     ) -> ReadOffload | None:
-        """Have a thread answer these queries on a client's socket from the latest state, while all grounds hold.  None: no
-        thread takes it.  From the loop's thread only."""
+        """Offload a client's socket to a worker thread, which runs these queries at the latest state while `generations`
+        hold.
+
+        Return None if no thread takes it. Call only from the event loop's thread.
+        """
         ...
 
     @property
     def count_offloaded(self) -> OffloadedCounts:
-        """How many statements such threads have answered."""
+        """Return how many statements the worker threads have run."""
         ...
 
     def paging(self) -> Paging:
-        """From any thread; it waits for nobody."""
+        """Return the page statistics. Thread-safe and non-blocking."""
         ...
 
     @property
     def height(self) -> int:
-        """Of the latest block; 0 without one."""
+        """Return the height of the latest block, or 0 if there is none."""
         ...
 
     @property
     def position(self) -> int:
-        """Of the latest commit, for `changes`."""
+        """Return the position of the latest commit, for `changes`."""
         ...
 
     @property
@@ -69,5 +74,5 @@ class ChainedShard(Shard, Protocol):
         ...
 
     def noted(self, key: str, value: str) -> str:
-        """What is noted in its file under `key`: `value` from now on, when nothing was."""
+        """Return the file's metadata value for `key`, first storing `value` if there is none."""
         ...

@@ -1,15 +1,14 @@
-"""May a transaction's snapshot move?  The rules, as pure functions over small values.
+"""Conflict detection: pure functions that decide whether a transaction's snapshot may move forward.
 
-    reads     what the transaction has read: per table, rowid ranges or all of it
-    changed   what others have committed since its snapshot: per table, rowids or all of it
+    reads     what the transaction has read: per table, rowid ranges or the whole table
+    changed   what others have committed since its snapshot: per table, rowids or the whole table
 
-When the transaction first wants to write it holds the write lock, so nothing more can be committed by others.
-Then one of three things happens:
+At its first write the transaction holds the write lock, so others cannot commit. There are three outcomes:
 
-    MOVE    nothing it has read was changed: it goes on at the latest state, as if it had begun now
-    MIX     (REPEATABLE READ) something was: its reads stay at the old snapshot, its writes go to the latest
-            state, and a row that others changed must not be written (first committer wins)
-    ABORT   (SERIALIZABLE) something was: error 1213
+    MOVE    nothing that it read has changed: it continues at the latest state, as if it had begun now
+    MIX     (REPEATABLE READ) something has changed: reads stay at the old snapshot, writes go to the latest state, and a row
+            that others changed must not be written (first committer wins)
+    ABORT   (SERIALIZABLE) something has changed: error 1213
 
     T1: SELECT v FROM t WHERE id = 1      reads {t: [1, 1]}
     T2: UPDATE t SET v = 0 WHERE id = 2   changed {t: {2}}
@@ -28,8 +27,7 @@ from fauna.shard.shard import Isolation, TableAccess
 # Rowids changed per table; None: any row may have been (bulk changes, DDL).
 Changed = Mapping[str, set[int] | None]
 
-# More ranges of one table than this are remembered as the whole table: the check stays cheap, conflicts stay true
-# or become false alarms, never missed.
+# More ranges than this count as the whole table. That keeps the check cheap; it may cause false conflicts, but misses none.
 RANGES_MAX: Final = 64
 TABLES_MAX: Final = 256
 
@@ -38,7 +36,7 @@ _HIGHEST: Final = (1 << 63) - 1
 
 
 class ReadSet:
-    """What a transaction has read so far.  Bounded: it may remember too much, never too little."""
+    """The read set of a transaction. It is bounded, and may overestimate but never underestimates."""
 
     __slots__ = ("_everything", "_tables")
 
@@ -68,7 +66,7 @@ class ReadSet:
         self._tables.clear()
 
     def touched_by(self, changed: Changed) -> bool:
-        """Whether a change may lie in what was read."""
+        """Return whether a change may overlap the read set."""
         if self._everything:
             return bool(changed)
         for table, rowids in changed.items():
@@ -84,7 +82,7 @@ class ReadSet:
 
 
 def _merged(ranges: list[tuple[int, int]]) -> list[tuple[int, int]] | None:
-    """The same rows in fewer ranges; None (the whole table) when that does not help enough."""
+    """Merge ranges. Return None (the whole table) if too many remain."""
     merged: list[tuple[int, int]] = []
     for low, high in sorted(ranges):
         if merged and low <= merged[-1][1] + 1:
@@ -112,7 +110,7 @@ class SnapshotFate(Enum):
 
 
 def decide(isolation: Isolation, reads: ReadSet, changed: Changed | None) -> SnapshotFate:
-    """What becomes of a snapshot at its transaction's first write.  `changed` None: no longer known."""
+    """Decide the fate of a snapshot at its transaction's first write. `changed` is None if it is no longer known."""
     if changed is None:
         return SnapshotFate.ABORT
     if not reads.touched_by(changed):
@@ -121,17 +119,17 @@ def decide(isolation: Isolation, reads: ReadSet, changed: Changed | None) -> Sna
 
 
 class Place(Enum):
-    """Where a read of a transaction in mixed mode finds the right answer."""
+    """The state from which a mixed-mode transaction must read."""
 
-    SNAPSHOT = "snapshot"  # the old reader: I have written none of it
-    LATEST = "latest"  # the writer: others have changed none of it
-    BOTH = "both"  # my writes over the old snapshot: neither has it
+    SNAPSHOT = "snapshot"  # the old snapshot: the transaction has written none of the tables
+    LATEST = "latest"  # the write connection: others have changed none of the tables
+    BOTH = "both"  # its own writes over the old snapshot: neither connection has that state
 
 
 def place_of(tables: Iterable[str], written: Iterable[str], changed: Changed) -> Place:
-    """`tables` are read; `written` by this transaction; `changed` by others since its snapshot.
+    """Choose where to read `tables`, given those `written` by this transaction and `changed` by others since its snapshot.
 
-    A query that names no table it reads is one of ours (a counter, a value of a row to be written): at the latest state.
+    A query that names no table is internal (a counter, or a value of a row to be written) and runs at the latest state.
     """
     tables = set(tables)
     if not tables:
@@ -144,7 +142,7 @@ def place_of(tables: Iterable[str], written: Iterable[str], changed: Changed) ->
 
 
 def is_changed(table: str, rowid: int, changed: Changed) -> bool:
-    """Whether others have changed this row, or may have."""
+    """Return whether others may have changed this row."""
     if table not in changed:
         return False
     rowids = changed[table]
@@ -152,7 +150,7 @@ def is_changed(table: str, rowid: int, changed: Changed) -> bool:
 
 
 def merge(parts: Iterable[Changed]) -> dict[str, set[int] | None]:
-    """The union of what several commits changed."""
+    """Return the union of the changes of several commits."""
     merged: dict[str, set[int] | None] = {}
     for part in parts:
         for table, rowids in part.items():

@@ -1,4 +1,4 @@
-"""The data directory: one process at a time; what its files are called."""
+"""The data directory: its file names, and the lock that admits one process at a time."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fauna.errors import InUse, StartError
 
 LOCK_FILE: Final = "LOCK"
 FOLLOWER_FILE: Final = "follower.db"
-"""That it is there makes a directory a follower's: see `fauna.follow.inbox`."""
+"""The file whose presence marks a follower's directory; see `fauna.follow.inbox`."""
 
 
 class DataDirectory:
@@ -31,11 +31,11 @@ class DataDirectory:
         return self.path / f"shard-{number}.db"
 
     def remove_shard_file(self, number: int) -> None:
-        """The shard's file, with its log, if there is one: it must not be open."""
+        """Remove a shard's file and its log, if they exist. The shard must not be open."""
         remove_database(self.shard_file(number))
 
     def shard_files(self) -> int:
-        """How many there are, without a gap."""
+        """Return the number of consecutively numbered shard files."""
         number = 0
         while self.shard_file(number).exists():
             number += 1
@@ -65,7 +65,7 @@ def _make(path: Path) -> None:
 
 
 def _lock(path: Path) -> int:
-    """The descriptor that holds the lock.  Opening it for writing also shows that the directory is writable."""
+    """Lock the directory and return the descriptor. Opening it for writing also proves that the directory is writable."""
     try:
         descriptor = os.open(path / LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     except OSError as failed:
@@ -84,14 +84,14 @@ def _lock(path: Path) -> int:
         raise InUse(
             f"data directory '{path}' is in use by process {pid}", "stop that process, or give another data directory"
         ) from None
-    with contextlib.suppress(OSError):  # a full disk: the lock is held, only its owner's name is missing
+    with contextlib.suppress(OSError):  # disk full: the lock is held, only the pid is missing
         os.ftruncate(descriptor, 0)
         os.pwrite(descriptor, f"{os.getpid()}\n".encode("ascii"), 0)
     return descriptor
 
 
 def _is_shared(descriptor: int) -> bool:
-    """Whether those who hold the lock share it: `faunadb verify` does."""
+    """Return whether the lock is held in shared mode, as `faunadb verify` holds it."""
     try:
         fcntl.flock(descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
     except OSError:

@@ -1,6 +1,6 @@
-"""When waiting ends: one thread refuses the tickets of a lock table whose time is up (error 1205).
+"""Lock wait timeouts: one thread fails the expired tickets of a lock table with error 1205.
 
-The heap keeps tickets that were granted long ago until their time comes; beyond a bound it is swept.
+Granted tickets stay in the heap until their deadline, or until the heap exceeds a bound and is swept.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ T = TypeVar("T", bound=Waiting)
 
 
 class Deadlines(Generic[T]):
-    """Calls `refuse(ticket)` once a ticket's time is up, outside of its own lock; `refuse` looks again whether it still waits."""
+    """A timer that calls `refuse(ticket)` at a ticket's deadline, without its own lock. `refuse` must recheck that it waits."""
 
     def __init__(self, refuse: Callable[[T], None], clock: Clock, *, timer: bool = True) -> None:
-        """With `timer` False nobody watches but `expire`: for tests with a clock of their own."""
+        """Create the timer. With `timer` False, only `expire` checks deadlines: for tests with their own clock."""
         self._refuse = refuse
         self._clock = clock
         self._lock = threading.Lock()
@@ -56,7 +56,7 @@ class Deadlines(Generic[T]):
         return len(self._heap)
 
     def expire(self) -> float | None:
-        """Refuse every waiter whose time is up; returns when the next one's will be."""
+        """Refuse every expired waiter and return the next deadline."""
         now = self._clock.monotonic_s()
         late: list[T] = []
         with self._lock:
@@ -76,7 +76,7 @@ class Deadlines(Generic[T]):
 
 
 class _Timer:
-    """The thread, started when somebody first waits."""
+    """The timer thread, started at the first wait."""
 
     def __init__(self, expire: Callable[[], float | None], clock: Clock) -> None:
         self._expire = expire
@@ -110,7 +110,7 @@ class _Timer:
                     self.watch(following)
 
     def _is_time(self) -> bool:
-        """Wait until something may have changed; True: a deadline has come."""
+        """Wait until something may have changed. Return True if a deadline has passed."""
         with self._changed:
             if self._stopping:
                 return False

@@ -1,10 +1,10 @@
-"""Who waits for whom, over all locks of all shards of a node: a circle is a deadlock, and is found when it closes.
+"""Deadlock detection with a wait-for graph over all locks of an instance. A cycle is found as soon as it closes.
 
     T1 has a row of shard 0      T2 has a row of shard 1
     T1 wants T2's row: waits     T2 wants T1's: it waits for T1, which waits for T2: error 1213 for T2
 
-A transaction that runs waits at one place; one that commits on several shards may wait for the write locks of all of them.
-Those that it waits for are asked of the lock itself, so they are as they are now.
+A running transaction waits for one lock; one that commits on several shards may wait for all of their write locks. The
+holders are read from the lock itself, so they are always current.
 """
 
 from __future__ import annotations
@@ -17,23 +17,22 @@ Owner = Hashable
 
 
 class Place(Protocol):
-    """Where somebody waits: a ticket."""
+    """A place in a lock queue: a ticket."""
 
     def sacrifice(self) -> None:
-        """Wait no longer, fail with 1213.  Does nothing once the lock is granted, and for who must have it."""
+        """Fail the wait with error 1213. Do nothing if the lock is already granted or the waiter must have it."""
         ...
 
 
 class WaitGraph:
-    """`mutex` guards it, and is held by whoever changes who has a row lock."""
+    """The wait-for graph. `mutex` guards it, and is also held for every change of a row lock's owners."""
 
     def __init__(self) -> None:
         self.mutex = threading.RLock()
         self._waits: dict[Owner, dict[Place | None, Callable[[], set[Owner]]]] = {}
 
     def wait(self, owner: Owner, holders: Callable[[], set[Owner]], place: Place | None = None) -> bool:
-        """`owner` begins to wait, at `place`, for those that `holders` tells; False, and it does not, when they wait for it
-        themselves."""
+        """Record that `owner` waits at `place` for `holders()`. Return False, recording nothing, if that would be a deadlock."""
         with self.mutex:
             seen: set[Owner] = set()
             ahead = holders() - {owner}
@@ -50,7 +49,7 @@ class WaitGraph:
             return True
 
     def must_wait(self, owner: Owner, holders: Callable[[], set[Owner]], place: Place) -> None:
-        """As `wait`, for one that cannot give way: whoever closes a circle by waiting for it does."""
+        """Record a wait that cannot be aborted. If it closes a cycle, a waiter for `owner` is the deadlock victim instead."""
         closing: list[Place] = []
         with self.mutex:
             self._waits.setdefault(owner, {})[place] = holders
@@ -68,7 +67,7 @@ class WaitGraph:
             at.sacrifice()
 
     def stop(self, owner: Owner, place: Place | None = None) -> None:
-        """It waits there no more."""
+        """Record that `owner` no longer waits at `place`."""
         with self.mutex:
             places = self._waits.get(owner)
             if places is not None:
@@ -77,7 +76,7 @@ class WaitGraph:
                     del self._waits[owner]
 
     def places(self, owner: Owner) -> list[tuple[Place | None, set[Owner]]]:
-        """Where it waits, and for whom now."""
+        """Return each place where `owner` waits, with the current holders."""
         with self.mutex:
             return [(place, holders()) for place, holders in self._waits.get(owner, {}).items()]
 

@@ -1,7 +1,7 @@
-"""What an engine says went wrong, in neutral words: physical table and column names, no MySQL numbers.
+"""Engine-neutral errors, with physical table and column names and without MySQL error numbers.
 
-Raised when whoever catches it must put in the catalog's names.  Errors that need none (disk full, interrupted, time-outs) are
-raised as `SqlError` at once.  `sql_error()` is what to answer when nobody knows better.
+They are raised when the caller must substitute the catalog's names. Errors that need no names (disk full, interruption,
+timeouts) are raised directly as `SqlError`. `sql_error()` gives the fallback error for the client.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from fauna.errors import FaunaError, SqlError, error
 
 
 class EngineError(FaunaError):
-    """`row` is the 1-based row of a `write_many` that failed, 0 when it does not apply."""
+    """The base class of engine errors. `row` is the 1-based failed row of a `write_many`, or 0."""
 
     def __init__(self, text: str) -> None:
         super().__init__(text)
@@ -22,7 +22,7 @@ class EngineError(FaunaError):
 
 
 class UniqueViolation(EngineError):
-    """columns: of the violated key in `table`; or `index` names it, when it is over expressions.  `primary`: the rowid."""
+    """A duplicate key in `table`. The key is `columns`, or `index` if it has expressions; `primary` means the rowid."""
 
     def __init__(self, text: str, table: str, columns: tuple[str, ...], index: str = "", *, primary: bool = False) -> None:
         super().__init__(text)
@@ -47,7 +47,7 @@ class NotNullViolation(EngineError):
 
 
 class CheckViolation(EngineError):
-    """name: of the constraint, or its expression's text when it has none."""
+    """A failed CHECK constraint. `name` is its name, or its expression if it has none."""
 
     def __init__(self, text: str, name: str) -> None:
         super().__init__(text)
@@ -67,7 +67,7 @@ class TypeViolation(EngineError):
 
 
 class RaisedByTrigger(EngineError):
-    """`text` is what RAISE(ABORT, text) said: foreign keys are triggers."""
+    """An error from RAISE(ABORT, text) in a trigger, which is how foreign keys are enforced."""
 
 
 class Overflow(EngineError):
@@ -82,11 +82,11 @@ class TooBig(EngineError):
 
 
 class Busy(EngineError):
-    """The file is locked by somebody who should not be there."""
+    """A file lock held by an unexpected connection."""
 
 
 class Corrupt(EngineError):
-    """The file is damaged.  Say so, change nothing."""
+    """A damaged file. It must be reported and left unchanged."""
 
 
 class NoSuchObject(EngineError):

@@ -1,4 +1,4 @@
-"""Knowing a full disk by what it makes fail, wherever that is said."""
+"""Recognition of errors that a full disk causes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _DISK_FULL: Final = error("DISK_FULL", "").errno
 
 
 def means_full(problem: BaseException | None) -> bool:
-    """Whether it was raised because of a full disk, or while such an error was dealt with."""
+    """Return whether the exception was caused by a full disk, or raised while handling such an error."""
     seen: set[int] = set()
     while problem is not None and id(problem) not in seen:
         if isinstance(problem, apsw.FullError) or getattr(problem, "extendedresult", 0) in NO_SPACE:
@@ -34,13 +34,13 @@ def means_full(problem: BaseException | None) -> bool:
 
 @contextmanager
 def room_to_start(path: str | Path) -> Iterator[None]:
-    """StartError that says what to do, when a database in `path` cannot be opened for want of space."""
+    """Turn a full-disk error while opening the database in `path` into a StartError with advice."""
     try:
         yield
     except Exception as problem:
         if not means_full(problem):
             raise
         raise StartError(
-            f"the disk of '{path}' is full, and a start has to write a little",
+            f"the disk of '{path}' is full, and starting needs a little free space",
             "free some megabytes there and start again; what was committed is safe",
         ) from problem

@@ -1,8 +1,8 @@
-"""Which shard is which: each carries the name of its database and its own number.
+"""Shard identity: each file records its database and its own number.
 
-'database'   a random name, the same on all shards of one database
-'shard'      the number
-'chain'      whether its commits are sealed, from the first on
+'database'   a random id, the same on all shards of one database
+'shard'      the shard number
+'chain'      whether all commits, from the first, are sealed
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from fauna.shard.chained import ChainedShard
 
 
 def name_database(first: ChainedShard) -> str:
-    """The database's name, as its first shard has it; given now when it has none."""
+    """Return the database id from the first shard, assigning one if it has none."""
     return first.noted("database", os.urandom(16).hex())
 
 
 def identify(shard: ChainedShard, database: str, number: int) -> None:
-    """Make sure that the file is shard `number` of `database`; a new file becomes that.  StartError when it is another."""
+    """Check that the file is shard `number` of `database`, or mark a new file as such. Raise StartError otherwise."""
     found = shard.noted("database", database), int(shard.noted("shard", str(number)))
     if found == (database, number):
         return
@@ -28,7 +28,7 @@ def identify(shard: ChainedShard, database: str, number: int) -> None:
 
 
 def decide_chain(first: ChainedShard, chain: bool) -> None:
-    """StartError when the database was made the other way: a chain has all commits, or is none."""
+    """Raise StartError if the database was created with the other `chain` setting: a chain must cover all commits."""
     was_on = first.noted("chain", "on" if chain else "off") == "on"
     if was_on != chain:
         raise StartError(

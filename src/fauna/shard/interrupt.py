@@ -1,4 +1,4 @@
-"""How a statement is stopped from outside, and tells what it has taken."""
+"""Cancellation, limits and statistics of a running statement."""
 
 from __future__ import annotations
 
@@ -16,13 +16,14 @@ _GROWTH_PER_BYTE: Final = 8  # at most; growth beyond that is another statement'
 
 
 class Watch:
-    """One per session; handed to every call that may run long.
+    """A session's cancellation token, passed to every call that may run long.
 
-    functions: how many stored functions the engine has called, which are not over: see `Postponed`
-    waited: told for how many seconds a row's lock was waited for
-    stats: of the running statement, or the last; `worked` is told when the next one starts
-    counts_stats: else it would tell of rows that the session may not see
-    memory_max: max_statement_memory, in bytes; 0: none"""
+    functions     the number of stored functions in progress; see `Postponed`
+    waited        called with the seconds spent waiting for a row lock
+    stats         those of the running or latest statement; passed to `worked` when the next one starts
+    counts_stats  false if the statistics would reveal rows that the session may not see
+    memory_max    max_statement_memory, in bytes; 0 for no limit
+    """
 
     __slots__ = (
         "_adding", "counts_stats", "deadline_s", "stats", "functions", "interrupted", "stop_waiting", "waited", "worked",
@@ -31,15 +32,15 @@ class Watch:
 
     def __init__(self, memory_max: int = 0) -> None:
         self.memory_max = memory_max
-        self._held = 0  # by the running statement
+        self._held = 0  # bytes held by the running statement
         self._unmeasured = 0
-        self._used = 0  # by the process at the last measurement; 0: there was none in this statement
+        self._used = 0  # process memory at the last measurement; 0: none in this statement
         self.interrupted = False
         self.functions = 0
         self.deadline_s = 0.0  # on time.monotonic(); 0: none
         self.stop_waiting: Callable[[], None] | None = None  # while a lock is waited for
         self.waited: Callable[[float], None] | None = None
-        self._adding = threading.RLock()  # the collector may close a forgotten result in a thread that has it
+        self._adding = threading.RLock()  # reentrant: the garbage collector may close a result while it is held
         self.counts_stats = True
         self.stats: StatementStats | None = None
         self.worked: Callable[[StatementStats], None] | None = None
@@ -52,7 +53,7 @@ class Watch:
             stop_waiting()
 
     def clear(self, *, max_statement_time_s: float = 0.0) -> None:
-        """A new statement starts."""
+        """Reset the state for a new statement."""
         if self.stats is not None:
             self.report_stats()
         self.interrupted = False
@@ -61,7 +62,7 @@ class Watch:
         self.deadline_s = time.monotonic() + max_statement_time_s if max_statement_time_s else 0.0
 
     def add_stats(self, more: StatementStats) -> None:
-        """From any thread: shards are read at the same time."""
+        """Add statistics. Thread-safe, because shards are read concurrently."""
         if not self.counts_stats:
             return
         with self._adding:
@@ -81,9 +82,10 @@ class Watch:
         return None
 
     def handled(self, size: int) -> None:
-        """Count values that the statement has made or read; raise when it is to stop, or holds too much memory.
+        """Count bytes that the statement has made or read. Raise if it must stop or holds too much memory.
 
-        Nobody reports what is freed, so a statement is charged with the process's growth, as far as its values explain it."""
+        Frees are not reported, so a statement is charged with the process's growth, as far as its values explain it.
+        """
         reason = self.stop_reason()
         self._unmeasured += size
         if reason is None and self._unmeasured >= _MEASURED_BYTES and self.memory_max:

@@ -1,26 +1,26 @@
-"""The change of one row by its rowid, in one call, within a transaction."""
+"""A single-call change of one row by its rowid, within a transaction."""
 
 from __future__ import annotations
 
 from typing import Final
 
 LEFT: Final = 0
-"""Nothing was done, though the row may be locked: something is in the way, or to be said, that the usual way knows."""
+"""Outcome: nothing was done, though the row may be locked. The general path must handle an obstacle or a warning."""
 MISSED: Final = 1
-"""There is no such row."""
+"""Outcome: there is no such row."""
 MATCHED: Final = 2
-"""It is as it should be already."""
+"""Outcome: the row already has the new values."""
 CHANGED: Final = 3
 
 
 class KeyedChange:
-    """An INSERT, UPDATE or DELETE, given the row's rowid.
+    """An INSERT, UPDATE or DELETE of one row by its rowid.
 
-    op        which of them
-    table     its name on the shard
-    select    finds the row: for UPDATE whether it changes, then its new values; else anything
-    write     does it, given the new values, then (except INSERT) the rowid
-    required  positions among the values that may not be NULL
+    op        the operation
+    table     the physical table name
+    select    finds the row; for UPDATE it returns whether the row changes, then the new values
+    write     makes the change, given the new values and then (except for INSERT) the rowid
+    required  the positions of the values that must not be NULL
     """
 
     __slots__ = ("op", "required", "select", "table", "write")

@@ -1,4 +1,4 @@
-"""What others may know of a transaction's locks: how many it has, and what it waits for."""
+"""Lock information for monitoring: a transaction's lock count and its current wait."""
 
 from __future__ import annotations
 
@@ -8,10 +8,12 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class LockWait:
-    """key      a row or a value in a unique key (see `row_locks`); None: the shard, which a large transaction keeps to itself
-    shared   it is to be shared
-    since_s  by the monotonic clock
-    holders  those that are in the way now
+    """A wait for a lock.
+
+    key      a row or a value of a unique key (see `row_locks`); None for the write lock, which a large transaction keeps
+    shared   a shared lock is requested
+    since_s  the start of the wait, on the monotonic clock
+    holders  the current blockers
     """
 
     key: tuple[Hashable, ...] | None

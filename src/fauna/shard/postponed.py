@@ -1,5 +1,7 @@
-"""A write lock cannot be let go in the middle of a stored function: the engine is still at work on the statement that has
-called it, and whoever got the lock would find the connection busy."""
+"""Deferred release of the write lock inside a stored function.
+
+The engine is still running the calling statement, so the next holder of the lock would find the connection busy.
+"""
 
 from __future__ import annotations
 
@@ -7,9 +9,12 @@ from collections.abc import Callable
 
 
 class Postponed(Exception):
-    """Who has begun that statement calls `let_go` when the engine is out of it.  That raises MustWait, or error 1213, or this
-    again in a function further out."""
+    """A request to release the write lock once the engine has left the calling statement.
+
+    The code that started the statement then calls `let_go`, which raises MustWait, error 1213, or Postponed again in an outer
+    function.
+    """
 
     def __init__(self, let_go: Callable[[], object]) -> None:
-        super().__init__("the write lock is to be let go")
+        super().__init__("the write lock must be released")
         self.let_go = let_go

@@ -1,4 +1,4 @@
-"""The memory that this process uses, by which the limit for a statement is enforced."""
+"""Measurement of this process's memory, for enforcing max_statement_memory."""
 
 from __future__ import annotations
 

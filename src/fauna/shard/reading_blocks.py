@@ -1,4 +1,4 @@
-"""A shard's chain: reading its blocks, and going on with blocks that were sealed elsewhere."""
+"""Interfaces for reading a shard's chain and for replaying blocks that were sealed elsewhere."""
 
 from __future__ import annotations
 
@@ -12,33 +12,34 @@ from fauna.errors import FaunaError
 from fauna.sqltypes import Ticket
 
 Changes = Callable[[], Iterable[bytes]]
-"""Gives the encoded changes of a block, in order, each time it is called."""
+"""A function that returns the encoded changes of a block, in order, each time it is called."""
 
 
 class Blocks(Protocol):
-    """Each call reads what is committed when it is made; between two calls nothing is held back, however slow the reader.
+    """A block reader. Each call reads the latest commits, and no snapshot is held between calls, however slow the caller.
 
-    Heights count from 1; headers and changes are encoded.  Malformed when what is there cannot be read."""
+    Heights count from 1; headers and changes are encoded. Unreadable data raises Malformed.
+    """
 
     def head(self) -> Header | None:
-        """Of the latest block; None: the chain is empty."""
+        """Return the header of the latest block, or None if the chain is empty."""
         ...
 
     def header(self, height: int) -> bytes | None: ...
     def must_get_header(self, height: int) -> Header:
-        """Malformed when there is no such block."""
+        """Return a block's header. Raise Malformed if there is no such block."""
         ...
 
     def headers(self, first: int, last: int) -> Iterator[bytes]:
-        """Of the blocks `first` to `last`, both included, as far as they are there."""
+        """Yield the headers of the existing blocks from `first` to `last`, inclusive."""
         ...
 
     def headers_of(self, gtrid: str) -> Sequence[bytes]:
-        """Of the blocks whose transaction has that name."""
+        """Return the headers of the blocks with this gtrid."""
         ...
 
     def height_at(self, time_us: int) -> int:
-        """The height of the latest block that was committed at `time_us` or before; 0: none was."""
+        """Return the height of the latest block committed at or before `time_us`, or 0."""
         ...
 
     def headers_at(self, times_us: list[int]) -> dict[int, Header]:
@@ -46,70 +47,73 @@ class Blocks(Protocol):
         ...
 
     def changes_at(self, height: int) -> Iterator[bytes]:
-        """The changes of a block, in order.  Malformed when there is no such block."""
+        """Yield the changes of a block in order. Raise Malformed if there is no such block."""
         ...
 
     def as_stored(self, first: int, last: int) -> Iterator[tuple[int, int, int, bytes, bytes]]:
-        """The blocks `first` to `last` in the parts that they are stored in: height, number of the part, how many there are, the
-        header with the first of them, and what is stored, packed (`fauna.chain.packing`)."""
+        """Yield the stored parts of the blocks `first` to `last`.
+
+        Each is (height, part number, number of parts, header if it is the first part, payload compressed by
+        `fauna.chain.packing`).
+        """
         ...
 
 
 class OpenBlocks(Blocks, Protocol):
-    """For as long as wanted: whoever opened them closes them."""
+    """A long-lived block reader, which the caller must close."""
 
     def close(self) -> None: ...
 
 
 class DoesNotFit(FaunaError):
-    """A block that is not what comes next here.  The text says which, and what was expected; nothing of it has been applied."""
+    """A block that does not continue this chain. The message names it and what was expected; none of it was applied."""
 
 
 class Applying(Protocol):
-    """Blocks that are being applied; the shard's write lock is held until `commit` or `rollback`.
+    """A replay transaction, which holds the shard's write lock until `commit` or `rollback`.
 
-    changed  the tables that rows of have changed so far"""
+    changed  the tables whose rows have changed so far
+    """
 
     changed: set[str]
 
     def add(self, header: bytes, changes: Changes) -> None:
-        """Apply the next block.  DoesNotFit: nothing of it has been done, and what was added before is as it was.  After
-        any other error only `rollback` is left."""
+        """Apply the next block. DoesNotFit leaves the transaction as it was; after any other error only `rollback` is allowed."""
         ...
 
     def read(self, sql: str) -> list[tuple[Any, ...]]:
-        """What a query gives on the state so far, which others do not see yet."""
+        """Run a query on the uncommitted state."""
         ...
 
     def commit(self) -> Ticket:
-        """Visible on return, durable when the ticket is done."""
+        """Commit. The changes are visible on return and durable when the ticket is done."""
         ...
 
     def rollback(self) -> None: ...
 
 
 class Replay(Protocol):
-    """Takes blocks from elsewhere into one shard.  One thread at a time; the caller sees to it that nobody else writes."""
+    """Replay of another server's blocks into one shard, by one thread at a time. The caller must exclude other writers."""
 
     def begin(self) -> Applying:
-        """Several blocks in one transaction, which others see at once.  DoesNotFit when the shard keeps no chain."""
+        """Begin a transaction for several blocks, which become visible together. Raise DoesNotFit if the shard has no chain."""
         ...
 
 
 class Chain(Protocol):
-    """Of one shard.  Any thread may ask."""
+    """The chain of one shard. Thread-safe."""
 
     def header(self, height: int) -> Header | None: ...
     def blocks_of(self, name: str) -> list[int]:
-        """The heights of the blocks of a transaction: of the latest that has this gtrid, or, named shard:height, that block."""
+        """Return the block heights of a transaction: the latest one with this gtrid, or the block named shard:height."""
         ...
 
     def changes_of(self, height: int) -> Iterator[tuple[Change, int]]:
-        """The changes of a block, with its time."""
+        """Yield each change of a block with the block's time."""
         ...
 
     def reading(self) -> AbstractContextManager[Blocks]:
-        """Its blocks, for a while."""
+        """Return a context manager for reading the blocks."""
         ...
 
     def open(self) -> OpenBlocks: ...

@@ -1,11 +1,11 @@
-"""Who may write which row: locks that a transaction keeps to its end, while the shard's write lock is held only for moments.
+"""Row locks, which a transaction holds until it ends, whereas the shard's write lock is held only briefly.
 
-A key is a tuple that begins with a table's name: (table, rowid) is a row, (table, index, values…) a value in a unique key.
-Locks are exclusive, or shared (FOR SHARE, the parent of a foreign key).  Waiters of a key are served in their order, and own
-it when their ticket is done.  Waiting that could never end, because those waited for wait for oneself, is error 1213.
+A key is a tuple that begins with a table name: (table, rowid) is a row, and (table, index, values…) a value of a unique key.
+Locks are exclusive or shared (FOR SHARE, the parent row of a foreign key). Waiters are served in order, and own the key when
+their ticket is done. A deadlock is error 1213.
 
-Who has the write lock and changes rows without locking each bars their tables meanwhile (`bar`): nobody else locks rows there
-until it ends.
+A holder of the write lock that changes rows without locking each of them bars their tables (`bar`): other transactions cannot
+lock rows there until it ends.
 
     T1 takes (t, 1)         T2 takes (t, 2)
     T1 wants (t, 2): waits  T2 wants (t, 1): it waits for T1, which waits for T2: error 1213 for T2
@@ -36,7 +36,7 @@ class _State(Enum):
 
 
 class RowTicket(OneShot):
-    """A place among those who wait for a key.  Done when the key is ours (`check` passes) or never will be (1205, 1317)."""
+    """A place in a key's queue. It is done when the key is granted (`check` passes) or the wait fails (1205, 1317)."""
 
     __slots__ = ("_locks", "_state", "deadline_s", "key", "owner", "shared", "since_s")
 
@@ -55,24 +55,24 @@ class RowTicket(OneShot):
         return self._state is _State.WAITING
 
     def abandon(self) -> None:
-        """Give the place up.  A key that has just been granted stays its owner's until `release_all`."""
+        """Leave the queue. A key that has just been granted stays with its owner until `release_all`."""
         self._locks._end(self, error("LOCK_WAIT_TIMEOUT"))
 
     def interrupt(self) -> None:
-        """KILL QUERY: wait no longer, fail with 1317.  Does nothing once the key is granted."""
+        """Fail the wait with error 1317, for KILL QUERY. Do nothing once the key is granted."""
         self._locks._end(self, error("QUERY_INTERRUPTED"))
 
     def sacrifice(self) -> None:
-        """As `interrupt`, with 1213: whoever has to end waits for its owner."""
+        """Fail the wait with error 1213, because a transaction that must finish waits for this ticket's owner."""
         self._locks._end(self, error("LOCK_DEADLOCK"))
 
 
-# Of a key that nobody waits for, as nearly all are: a deque takes more memory than all else of it.
+# The shared empty queue of uncontended keys: a deque takes more memory than the rest of a lock.
 _NOBODY: Final[deque[RowTicket]] = deque()
 
 
 class _Lock:
-    """One key, or several that one owner alone has and nobody waits for.  `owners`: exclusively one, or several who share."""
+    """The lock of one key, or of several uncontended keys of one owner. `owners` has several members only if it is shared."""
 
     __slots__ = ("exclusive", "owners", "waiting")
 
@@ -82,18 +82,18 @@ class _Lock:
         self.waiting = _NOBODY
 
     def admits(self, owner: Owner, *, shared: bool) -> bool:
-        """Whether `owner` may have it now, as far as other owners go."""
+        """Return whether the current owners are compatible with this request."""
         if shared and not self.exclusive:
             return True
         return not self.owners or self.owners == {owner}
 
     def is_shared_with(self, owner: Owner) -> bool:
-        """Whether `owner` shares it, or may without passing one who waits."""
+        """Return whether `owner` shares the lock, or can do so without overtaking a waiter."""
         return not self.exclusive and (not self.waiting or owner in self.owners)
 
 
 class _Owned:
-    """What an owner has: keys by table.  lock: of each key that it took when nobody had it, until somebody queues up for one."""
+    """An owner's keys by table. `lock` is shared by all keys that were free when taken, until a waiter queues for one."""
 
     __slots__ = ("lock", "tables")
 
@@ -103,11 +103,13 @@ class _Owned:
 
 
 class RowLocks:
-    """The row locks of one shard.  Any thread may call."""
+    """The row locks of one shard. Thread-safe."""
 
     def __init__(self, clock: Clock | None = None, *, timer: bool = True, waits: WaitGraph | None = None) -> None:
-        """With `timer` False nobody watches the time-outs but `expire`: for tests with a clock of their own.
-        waits: shared by all shards of a node."""
+        """Create the lock table. `waits` is shared by all shards of an instance.
+
+        With `timer` False, only `expire` checks timeouts: for tests with their own clock.
+        """
         self._clock = clock or SystemClock()
         self._graph = waits or WaitGraph()
         self._mutex = self._graph.mutex
@@ -119,11 +121,11 @@ class RowLocks:
         self._deadlines: Deadlines[RowTicket] = Deadlines(self._refuse, self._clock, timer=timer)
 
     def __bool__(self) -> bool:
-        """Whether anything is locked."""
+        """Return whether anything is locked."""
         return bool(self._locks)
 
     def take(self, owner: Owner, keys: Iterable[Key], *, shared: bool = False) -> Key | None:
-        """Lock `keys` in their order; returns the first that others have, or whose table they barred, where it stopped."""
+        """Lock `keys` in order. Stop at the first that others hold or whose table they have barred, and return it."""
         with self._mutex:
             locks = self._locks
             owned = self._of(owner)
@@ -146,9 +148,9 @@ class RowLocks:
         return None
 
     def take_one(self, owner: Owner, key: Key) -> bool:
-        """As `take`, for a key that is nobody's, as nearly all are.  False: it may be somebody's, and nothing was done."""
+        """Lock a free key: the fast path of `take`. Return False, having done nothing, if the key may be held."""
         mutex, locks = self._mutex, self._locks
-        mutex.acquire()  # `with` takes longer where this is compiled
+        mutex.acquire()  # `with` is slower under mypyc
         try:
             if self._barred or key in locks:
                 return False
@@ -166,7 +168,7 @@ class RowLocks:
         return owned
 
     def _keys_in(self, owner: Owner, owned: _Owned, table: Hashable) -> dict[Key, None]:
-        """Those that it has in a table, to be added to."""
+        """Return the owner's mutable set of keys in a table."""
         keys = owned.tables.get(table)
         if keys is None:
             self._holders.setdefault(table, {})[owner] = None
@@ -174,7 +176,7 @@ class RowLocks:
         return keys
 
     def count(self, owner: Owner) -> int:
-        """How many keys it has."""
+        """Return the number of keys that `owner` holds."""
         owned, count = self._owned.get(owner), 0
         if owned is not None:
             for keys in owned.tables.values():
@@ -182,20 +184,20 @@ class RowLocks:
         return count
 
     def keys_of(self, owner: Owner) -> list[Key]:
-        """What it has locked."""
+        """Return the keys that `owner` holds."""
         with self._mutex:
             owned = self._owned.get(owner)
             return [key for keys in owned.tables.values() for key in keys] if owned is not None else []
 
     def wait_of(self, owner: Owner) -> LockWait | None:
-        """What it waits for here."""
+        """Return the owner's wait in this lock table, if any."""
         for place, holders in self._graph.places(owner):
             if isinstance(place, RowTicket) and place._locks is self:
                 return LockWait(place.key, place.shared, place.since_s, frozenset(holders))
         return None
 
     def blocked(self, owner: Owner, keys: Iterable[Key], *, shared: bool = False) -> Key | None:
-        """The first of `keys` that `take` would not get; takes nothing."""
+        """Return the first of `keys` that `take` would not get, without taking any."""
         with self._mutex:
             for key in keys:
                 lock = self._locks.get(key)
@@ -204,7 +206,7 @@ class RowLocks:
         return None
 
     def rows_of_others(self, owner: Owner, table: str, *, shared: bool = False) -> list[int]:
-        """The rowids in a table that `take` would not get just now, unless it is barred."""
+        """Return the rowids of a table that `take` would not get now, ignoring bars."""
         with self._mutex:
             keys = [key for other in self._holders.get(table, ()) if other != owner for key in self._owned[other].tables[table]]
             if shared:
@@ -212,13 +214,13 @@ class RowLocks:
         return [key[1] for key in keys if len(key) == 2 and isinstance(key[1], int)]
 
     def bar(self, owner: Owner, tables: Iterable[str]) -> None:
-        """By the holder of the write lock: until `unbar` or `release_all` nobody else locks rows of `tables`."""
+        """Keep others from locking rows of `tables` until `unbar` or `release_all`. The caller holds the write lock."""
         with self._mutex:
             for table in tables:
                 self._barred[table] = owner
 
     def bar_if_free(self, owner: Owner, table: str) -> bool:
-        """As `bar`, unless somebody else has a key of the table."""
+        """Bar a table unless another owner holds one of its keys."""
         mutex = self._mutex
         mutex.acquire()
         free = table not in self._holders
@@ -228,14 +230,14 @@ class RowLocks:
         return free
 
     def unbar_table(self, table: str) -> None:
-        """As `unbar`, of an owner that has barred one."""
+        """Remove the bar of an owner that has barred only this table."""
         mutex = self._mutex
         mutex.acquire()
         self._barred.pop(table, None)
         mutex.release()
 
     def unbar(self, owner: Owner) -> None:
-        """The owner has undone what it did to the tables it barred."""
+        """Remove the owner's bars, after it has undone its changes to those tables."""
         mutex = self._mutex
         mutex.acquire()
         try:
@@ -249,7 +251,7 @@ class RowLocks:
                 del self._barred[table]
 
     def held_by_others(self, owner: Owner, tables: Iterable[str] | None = None) -> Key | None:
-        """A key of one of `tables` (None: of any) that somebody else has."""
+        """Return a key of `tables` (None: any table) that another owner holds."""
         with self._mutex:
             for table in self._holders if tables is None else tables:
                 for other in self._holders.get(table, ()):
@@ -258,7 +260,7 @@ class RowLocks:
         return None
 
     def wait_for(self, owner: Owner, key: Key, timeout_s: float, *, shared: bool = False) -> RowTicket:
-        """Queue up for a key that others have; the ticket may be done on return.  Error 1213 where the wait would never end."""
+        """Queue for a key that others hold. The ticket may already be done on return. A deadlock is error 1213."""
         ticket = RowTicket(self, owner, key, shared=shared, deadline_s=self._clock.monotonic_s() + timeout_s)
         with self._mutex:
             lock = self._locks.get(key)
@@ -277,7 +279,7 @@ class RowLocks:
         return ticket
 
     def _with_queue(self, key: Key, lock: _Lock) -> _Lock:
-        """The key's lock, which is no other key's from now on, and has a place for those who wait."""
+        """Give the key its own lock with a wait queue, and return that lock."""
         if lock.waiting is _NOBODY:
             lock = self._locks[key] = _Lock(lock.owners, exclusive=lock.exclusive)
             lock.waiting = deque()
@@ -288,12 +290,12 @@ class RowLocks:
         if not self._graph.wait(owner, lambda: set(lock.owners - {owner}), ticket):
             raise error("LOCK_DEADLOCK")
         if owner in lock.owners:
-            lock.waiting.appendleft(ticket)  # it shares the key and wants it alone: the others wait for it as well
+            lock.waiting.appendleft(ticket)  # a lock upgrade goes first: the other waiters wait for this owner too
         else:
             lock.waiting.append(ticket)
 
     def release_all(self, owner: Owner) -> None:
-        """The owner's transaction is over."""
+        """Release all locks of the owner, at the end of its transaction."""
         granted: list[RowTicket] = []
         mutex = self._mutex
         mutex.acquire()
@@ -323,7 +325,7 @@ class RowLocks:
                 self._serve(key, lock, granted)
 
     def expire(self) -> float | None:
-        """Refuse every waiter whose time is up; returns when the next one's will be."""
+        """Refuse every expired waiter and return the next deadline."""
         return self._deadlines.expire()
 
     def close(self) -> None:

@@ -1,6 +1,6 @@
-"""What a shard's rows were: their versions, which are made from its blocks when somebody asks, and how long they are kept.
+"""Interfaces for a shard's history: row versions, which are built from its blocks on demand, and their retention.
 
-Times are those of commits, in microseconds since 1970, UTC; tables have their physical names.
+Times are commit times in microseconds since 1970, UTC. Tables have their physical names.
 """
 
 from __future__ import annotations
@@ -14,28 +14,30 @@ from fauna.sqltypes import Stored
 
 
 class CatalogVersions(Protocol):
-    """What the catalog was, from the versions of its rows; on the first shard, as far as blocks are taken in.  Definitions are
-    JSON, as `fauna.catalog.sqlite.store` reads them."""
+    """The history of the catalog, from its row versions on the first shard, up to the last indexed block.
+
+    Definitions are JSON, in the format of `fauna.catalog.sqlite.store`.
+    """
 
     @property
     def count(self) -> int:
-        """Goes up when `starts` has more."""
+        """Return a counter that increases whenever `starts` grows."""
         ...
 
     def starts(self) -> list[int]:
-        """When a version of the catalog began, oldest first."""
+        """Return the start time of each catalog version, oldest first."""
         ...
 
     def rows_at(self, time_us: int) -> tuple[tuple[Any, ...], Sequence[tuple[Any, ...]]]:
-        """What `fauna.catalog.sqlite.store.load` makes the catalog of that time from."""
+        """Return the arguments from which `fauna.catalog.sqlite.store.load` builds the catalog of that time."""
         ...
 
     def tables_named(self, schema: str, name: str) -> Sequence[tuple[str, int, int]]:
-        """The definitions of the tables that had this name, with their row_start and row_end, oldest first."""
+        """Return definition, row_start and row_end of the tables that had this name, oldest first."""
         ...
 
     def definitions_of(self, table_id: int) -> Sequence[tuple[str, str, str, int, int]]:
-        """What a table has been: schema, name, definition, row_start and row_end, oldest first."""
+        """Return each version of a table's definition, oldest first: schema, name, definition, row_start and row_end."""
         ...
 
     def last_of_lineage(self, lineage: int) -> Sequence[tuple[str, str, str, int]]:
@@ -47,84 +49,87 @@ class CatalogVersions(Protocol):
         ...
 
     def ended_at(self, schema: str, name: str, time_us: int) -> list[str]:
-        """The definitions of tables of that name that ended at that time."""
+        """Return the definitions of tables with this name that ended at this time."""
         ...
 
     def ended_tables(self) -> Sequence[tuple[int, str | None, str, str, int]]:
-        """The tables of which a definition has ended: id, retention, schema, name, and when the last of them did."""
+        """Return id, retention, schema, name and latest end time of each table that has an ended definition."""
         ...
 
 
 class Versions(Protocol):
-    """Any thread may ask."""
+    """The row versions of a shard. Thread-safe."""
 
     def layouts(self, name: str) -> Sequence[Layout]:
-        """The layouts that a table has had, as far as blocks are taken in, oldest first."""
+        """Return a table's layouts up to the last indexed block, oldest first."""
         ...
 
     def definitions(self, table: str) -> list[str]:
-        """What makes the table that a layout's versions are in."""
+        """Return the statements that create a layout's version table."""
         ...
 
     def have_tables(self, layouts: Sequence[Layout], definitions: Callable[[str], Iterable[str]]) -> None:
-        """Have what those layouts' versions are in, empty where this shard came after them: they are named on all shards.
-        definitions: of another shard."""
+        """Ensure that the version tables of these layouts exist, because queries name them on all shards.
+
+        Those that predate this shard are created empty, from another shard's `definitions`.
+        """
         ...
 
     def begun(self, name: str, time_us: int) -> Iterator[tuple[Layout, tuple[Any, ...]]]:
-        """The versions of a table's rows that began with a definition of that time, without their spans."""
+        """Yield the row versions that began with a DDL statement at this time, without their time spans."""
         ...
 
     def of_row(self, layout: Layout, key: Mapping[str, Stored]) -> list[tuple[Any, ...]]:
-        """The versions of the row with these values that began in the layout's time: its columns, row_start, row_end."""
+        """Return the versions of the row with this key that began under the layout: columns, row_start and row_end."""
         ...
 
     def catch_up(self, height: int, *, stop: Callable[[], bool] = lambda: False) -> None:
-        """Take in the blocks up to `height`, unless `stop` says so between two of them."""
+        """Index the blocks up to `height`, polling `stop` between blocks."""
         ...
 
 
 class Past(Protocol):
-    """How far the past of a shard's rows is known."""
+    """The extent of a shard's indexed history."""
 
     @property
     def versions(self) -> Versions: ...
     @property
     def catalogs(self) -> CatalogVersions: ...
     def is_known(self, time_us: int) -> bool:
-        """Whether `know` has nothing to do.  The clock has been shown that time."""
+        """Return whether `know` has nothing to do. The clock must already have observed `time_us`."""
         ...
 
     def know(self, time_us: int, stop: Callable[[], bool] = lambda: False) -> None:
-        """Have the versions of all rows up to `time_us`, which the clock has been shown, unless `stop` ends the work."""
+        """Build all row versions up to `time_us`, unless `stop` returns true. The clock must already have observed that time."""
         ...
 
     @property
     def is_asked(self) -> bool:
-        """Whether anybody has ever wanted to know."""
+        """Return whether the history has ever been queried."""
         ...
 
     def know_at_rest(self, height: int, stop: Callable[[], bool]) -> None:
-        """Take in what there is up to that block, as long as no other is made and `stop` does not say so."""
+        """Index the blocks up to `height` while the shard is idle: stop at a new block, or when `stop` returns true."""
         ...
 
     def settle(self) -> None:
-        """Return once whoever has its time already is visible."""
+        """Wait until every commit that already has its timestamp is visible."""
         ...
 
 
 class Pruning(Protocol):
-    """Retention: any thread may call."""
+    """Enforcement of retention. Thread-safe."""
 
     def kept_from(self, name: str) -> int:
-        """The time from which on the past of a table is known: of the commit after which nothing of it is missing; 0: always."""
+        """Return the commit time after which a table's history is complete, or 0 if all of it is kept."""
         ...
 
     def prune(
         self, limits: Mapping[str, int], *, stop: Callable[[], bool], rest: Callable[[], None], watch: Watch | None
     ) -> dict[str, int]:
-        """Take out what was committed at the table's limit or before, of each table named; how many changes that were.
+        """Prune each named table's changes committed at or before its limit, and return their number per table.
 
-        stop: asked between two transactions; rest: called there.  watch: ends the wait for the write lock.  Error 1205 when
-        that was not to be had."""
+        `stop` is polled and `rest` is called between transactions. `watch` cancels the wait for the write lock; a timeout of
+        that wait is error 1205.
+        """
         ...

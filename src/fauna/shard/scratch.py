@@ -1,4 +1,4 @@
-"""A private database for one query of the query node: what came from shards is put here, and asked again."""
+"""Scratch databases, which hold the shards' partial results of one query for the final step."""
 
 from __future__ import annotations
 
@@ -11,26 +11,26 @@ from fauna.sqltypes import Row
 
 
 class Scratch(Protocol):
-    """Several threads may add rows; one asks, when they are done.  A large intermediate result takes disk, not memory."""
+    """A private database. Several threads may add rows; one then queries them. Large intermediate results spill to disk."""
 
     def make(self, table: str, columns: Sequence[str], index: Sequence[str] = ()) -> None:
-        """A table of these columns, as CREATE TABLE has them, with an index on the columns named in `index`."""
+        """Create a table with these column definitions, and an index on the columns named in `index`."""
         ...
 
     def add(self, table: str, rows: Sequence[Row]) -> None: ...
     def query(self, sql: str, params: Params, watch: Watch | None, finish: Callable[[], None]) -> Rows:
-        """`finish` is called once, when the rows have been read or closed."""
+        """Run a query. `finish` is called once, when the rows have been read or closed."""
         ...
 
     def clear(self) -> bool:
-        """Forget all tables; False when a result that is still open keeps it from that."""
+        """Drop all tables. Return False if an open result prevents that."""
         ...
 
     def close(self) -> None: ...
 
 
 class ScratchPool:
-    """Scratch databases that nobody uses now, made on demand."""
+    """A pool of idle scratch databases, which are created on demand."""
 
     def __init__(self, make: Callable[[], Scratch], idle_max: int = 4) -> None:
         self._make = make

@@ -1,7 +1,7 @@
-"""Images: copies of shards' files as backups and followers have them, without encryption.
+"""Images: copies of shard files in the unencrypted form that backups and followers use.
 
-Where the directory is encrypted that an image is made in, it is sealed there: SQLite reads and writes it through a VFS, from
-Python, as nobody but this process can.  Images are read from one end to the other, and searched a little; for more they are slow.
+In an encrypted directory an image is itself stored encrypted, so that only this process can read it. SQLite accesses it
+through a VFS written in Python, which is fast enough only for sequential reads and a few lookups.
 """
 
 from __future__ import annotations
@@ -24,26 +24,26 @@ _images: dict[str, Chunks] = {}
 
 
 def is_image(path: Path | str) -> bool:
-    """Whether it is one that this process has sealed."""
+    """Return whether `path` is an image that this process has encrypted."""
     return bool(_images) and os.path.abspath(path) in _images
 
 
 def write_image(path: Path) -> IO[bytes]:
-    """A new image at `path`, to be written from its beginning, and removed by `remove_image`."""
+    """Create an image at `path` for sequential writing. Remove it with `remove_image`."""
     if keyring.key_of(path) is None:
         return open_private(path)
     return cast(IO[bytes], io.BufferedWriter(SealedFile(_new(path).again()), _BUFFER))
 
 
 def read_image(path: Path) -> IO[bytes]:
-    """It can be read to its end also when it has been removed."""
+    """Open an image for reading. It stays readable after it is removed."""
     if not is_image(path):
         return path.open("rb")
     return cast(IO[bytes], io.BufferedReader(SealedFile(_images[os.path.abspath(path)].again()), _BUFFER))
 
 
 def remove_image(path: Path) -> None:
-    """Idempotent."""
+    """Remove an image, if it exists."""
     chunks = _images.pop(os.path.abspath(path), None)
     if chunks is not None:
         chunks.close()
@@ -59,13 +59,13 @@ def _new(path: Path | str) -> Chunks:
 
 @cache  # one for the process
 def vfs() -> str:
-    """The name of the VFS that opens them."""
+    """Return the name of the VFS that opens encrypted images."""
     _kept.append(_SealedImages(_NAME, "unix"))
     return _NAME
 
 
 _kept: list[apsw.VFS] = []
-"""SQLite has its name alone."""
+"""References that keep the VFS alive, since SQLite knows only its name."""
 
 
 class _SealedImages(apsw.VFS):
@@ -79,7 +79,7 @@ class _SealedImages(apsw.VFS):
 
 
 class _Image(apsw.VFSFile):
-    """One connection at a time has it open: there is nothing to lock."""
+    """An open encrypted image. Only one connection uses it at a time, so it needs no locks."""
 
     def __init__(self, chunks: Chunks) -> None:
         self._chunks = chunks
@@ -97,10 +97,10 @@ class _Image(apsw.VFSFile):
         return self._chunks.size
 
     def xSync(self, flags: int) -> None:  # noqa: N802
-        """What is sealed for this process alone need not survive it."""
+        """Do nothing: an image that only this process can read need not survive it."""
 
     def xClose(self) -> None:  # noqa: N802
-        """The image stays until it is removed."""
+        """Do nothing: the image stays until it is removed."""
 
     def xLock(self, level: int) -> None:  # noqa: N802
         pass

@@ -23,7 +23,7 @@ from fauna.shard.lock_report import LockWait
 from fauna.sqltypes import MustWait, Row, Stored, Ticket
 
 Params = Sequence[Any]
-"""Stored values, and objects that only the functions understand which the engine was opened with."""
+"""Stored values, and objects that only the engine's registered functions understand."""
 
 
 class Isolation(IntEnum):
@@ -35,7 +35,7 @@ class Isolation(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class TableAccess:
-    """What a query may read of a table: a rowid range, inclusive; None is open, both None the whole table."""
+    """The part of a table that a query may read: an inclusive rowid range, where None means unbounded."""
 
     table: str
     low: int | None = None
@@ -48,15 +48,15 @@ class TableAccess:
 
 @dataclass(frozen=True, slots=True)
 class MatchCheck:
-    """The rows that a write (or a locking read) aims at: `sql` selects their rowids in `table`.
+    """The target rows of a write or locking read: `sql` selects their rowids in `table`.
 
-    It has the same conditions as the write.  Asked of the transaction's snapshot it tells which rows the
-    client means, though at the latest state they may match no more.
+    `sql` has the same conditions as the write. Run on the transaction's snapshot, it gives the rows that the client means,
+    even if they no longer match at the latest state.
 
-    skips_locked   of a locking read: rows that others have locked are passed over, which `sql` and the read tell by
-                   `operations.Free`
-    chosen         instead of `sql`, which is "": these rowids.  looks: for finding them, nothing is locked
-    also           of a locking read of several tables: the rows of the others
+    skips_locked   for a locking read: rows locked by others are skipped; `sql` and the read test that with `operations.Free`
+    chosen         explicit rowids, instead of `sql`, which is then ""
+    looks          the read only searches for rows, and locks nothing
+    also           for a locking read of several tables: the target rows of the other tables
     """
 
     sql: str
@@ -69,12 +69,12 @@ class MatchCheck:
 
 
 LATEST: Final = MatchCheck("", (), "", looks=True)
-"""Of a locking read that locks no row: what it needs is locked before, or after."""
+"""The check of a locking read that locks no row, because its rows are locked before or afterwards."""
 
 
 @dataclass(frozen=True, slots=True)
 class Into:
-    """Of an INSERT that writes one row of its parameters: the table, and the column that each parameter is for."""
+    """The target of an INSERT of one row of parameters: the table, and the column of each parameter."""
 
     table: str
     columns: tuple[str, ...]
@@ -82,7 +82,7 @@ class Into:
 
 @dataclass(frozen=True, slots=True)
 class Written:
-    """changes: rows inserted, updated or deleted, without those of triggers; rows: of a RETURNING clause."""
+    """The result of a write. `changes` counts affected rows, without those of triggers; `rows` come from RETURNING."""
 
     changes: int
     last_rowid: int
@@ -91,7 +91,7 @@ class Written:
 
 @dataclass(frozen=True, slots=True)
 class RowChange:
-    """One row that a commit changed.  `op` is INSERT, UPDATE or DELETE; `rowid` None: any row of the table."""
+    """A row that a commit changed. `op` is INSERT, UPDATE or DELETE; a `rowid` of None means any row of the table."""
 
     position: int
     table: str
@@ -109,30 +109,30 @@ class Counted(NamedTuple):
 
 
 class RowOwnership(Protocol):
-    """Which rows are whose, while rows move from shard to shard.  version: higher with each move."""
+    """The assignment of rows to shards during resharding. `version` increases with each move."""
 
     @property
     def version(self) -> int: ...
     @property
     def are_moving(self) -> bool:
-        """Whether somebody looks just now which rows can be moved."""
+        """Return whether resharding is currently choosing rows to move."""
         ...
 
     def key_query(self, table: str) -> tuple[str, Callable[[Row], int]] | None:
-        """Of a table whose rows are spread: what selects the shard key of the row with `_rowid_ = ?1`, and the key's shard."""
+        """Return, for a sharded table, the query for the shard key of `_rowid_ = ?1`, and a function from key to shard."""
         ...
 
 
 class Terms(NamedTuple):
-    """On what terms a transaction begins: as a tuple, since one is made for each.
+    """The options of a transaction. This is a tuple because one is created for each transaction.
 
-    lock_wait_timeout_s   of its first wait
-    watch      stops its statements, and its waits
+    lock_wait_timeout_s   the timeout of its first wait
+    watch      cancels its statements and waits
     two_phase  it may be prepared
-    alone      it is one statement, which the caller commits at once
-    user       in whose name it is sealed
-    gated      it is of those that wait while the `StartGate` is closed
-    overwrites tells whether it may now write and lock rows that others have changed since its snapshot
+    alone      it is a single statement, which the caller commits at once
+    user       the account recorded in its block
+    gated      it waits while the `StartGate` is closed
+    overwrites  returns whether it may currently write and lock rows that others have changed since its snapshot
     """
 
     isolation: Isolation
@@ -157,7 +157,7 @@ class Rows(Protocol):
     def __iter__(self) -> Iterator[Row]: ...
     def __next__(self) -> Row: ...
     def fetch(self, rows_max: int) -> list[Row]:
-        """The next rows, at most `rows_max`; an empty list at the end."""
+        """Return at most `rows_max` more rows, or an empty list at the end."""
         ...
 
     def close(self) -> None: ...
@@ -167,81 +167,80 @@ class Transaction(Protocol):
     """A transaction, on however many shards.  A branch is one on a single shard."""
 
     lock_wait_timeout_s: float  # for the next wait
-    published: Callable[[], None] | None  # it has DDL: called by `commit`, when others can see it and before they can write
+    published: Callable[[], None] | None  # for DDL: `commit` calls it once the changes are visible, before others can write
 
     @property
     def is_open(self) -> bool:
-        """False after commit, after rollback, and after an error that took the whole transaction with it."""
+        """Return False after commit, rollback, or an error that aborted the whole transaction."""
         ...
 
     @property
     def holds_lock(self) -> bool:
-        """Whether this transaction has a shard's write lock."""
+        """Return whether this transaction holds a shard's write lock."""
         ...
 
     @property
     def has_written(self) -> bool:
-        """Whether there is anything to commit."""
+        """Return whether there is anything to commit."""
         ...
 
     @property
     def written(self) -> Sequence[int]:
-        """The shards on which there is."""
+        """Return the shards that have something to commit."""
         ...
 
     @property
     def is_large(self) -> bool:
-        """Whether its commit is too much for the event loop."""
+        """Return whether the commit is too slow for the event loop."""
         ...
 
     @property
     def lock_owner(self) -> Owner:
-        """In whose name it locks."""
+        """Return the owner of the transaction's locks."""
         ...
 
     @property
     def changes_count(self) -> int:
-        """How many row changes it has made, as far as they are told apart."""
+        """Return the number of individually tracked row changes."""
         ...
 
     @property
     def spans_shards(self) -> bool:
-        """False: it is on the only shard that there was when it began."""
+        """Return False if the instance had only one shard when the transaction began."""
         ...
 
     @property
     def slots(self) -> SlotMap | None:
-        """Where the rows are in what it reads; None: where they are now."""
+        """Return the slot map of the state that the transaction reads, or None for the current one."""
         ...
 
     @property
     def reads_latest(self) -> bool:
-        """READ COMMITTED: each statement reads the state of its own time, not all of them one snapshot."""
+        """Return whether each statement reads the latest state (READ COMMITTED) instead of one snapshot."""
         ...
 
     def reader(self, shard: int) -> Statements:
-        """What runs queries there."""
+        """Return the executor for queries on a shard."""
         ...
 
     def writer(self, shard: int) -> Statements:
-        """What writes there, or reads the latest state once its branch is locked."""
+        """Return the executor for writes on a shard, which reads the latest state once its branch is locked."""
         ...
 
     def lock(self) -> None:
-        """Take every shard's write lock, or raise MustWait: for one, or for the row that an earlier call waited for."""
+        """Take every shard's write lock. Raise MustWait for one of them, or for the row that an earlier call waited for."""
         ...
 
     def pause(self) -> None:
-        """Between two statements: others may write rows that this transaction has not locked.  Optional, and never an error;
-        the transaction goes on with its next call."""
+        """Let others write unlocked rows until this transaction's next call. Optional between statements, and never fails."""
         ...
 
     def stop_waiting(self) -> None:
-        """The statement has ended: withdraw its lock requests, and pass on a write lock that was granted but not used."""
+        """Withdraw the finished statement's lock requests, and pass on a write lock that was granted but not used."""
         ...
 
     def open_snapshot(self) -> None:
-        """From REPEATABLE READ on: fix the state that is read from now on, if it is not fixed yet."""
+        """Open the snapshot if it is not open yet, at REPEATABLE READ and above."""
         ...
 
     def keep_snapshot(self) -> None:
@@ -252,25 +251,24 @@ class Transaction(Protocol):
     def rollback_to(self, name: str) -> None: ...
     def release(self, name: str) -> None: ...
     def begin_statement(self) -> None:
-        """Several writes that are one statement follow: `end_statement` keeps them or undoes them all."""
+        """Begin a statement of several writes, all of which `end_statement` keeps or undoes."""
         ...
 
     def end_statement(self, *, keep: bool) -> None: ...
     def aside(self) -> AbstractContextManager[None]:
-        """Others run inside, in the middle of a statement that is being carried out."""
+        """Return a context in which other statements can run in the middle of the current one."""
         ...
 
     def hold(self) -> Mapping[int, Branch]:
-        """For XA PREPARE: the branches to prepare, by shard, which are the caller's from now on.  May raise MustWait.  Needs
-        Terms(two_phase=True)."""
+        """Hand the branches, by shard, over to the caller for XA PREPARE. May raise MustWait. Requires Terms(two_phase=True)."""
         ...
 
     def retreat(self) -> None:
-        """After MustWait: undo what has been done on the shards that are not waited for, and have nothing locked there."""
+        """Undo the work and release the locks on the shards that are not being waited for, after MustWait."""
         ...
 
     def commit(self) -> Ticket:
-        """Visible to others and durable once the ticket is done; on one shard visible on return."""
+        """Commit. The changes are visible and durable once the ticket is done; on a single shard they are visible on return."""
         ...
 
     def rollback(self) -> None:
@@ -279,21 +277,23 @@ class Transaction(Protocol):
 
 
 class Statements(Protocol):
-    """What runs statements on a branch."""
+    """The statement executor of a branch."""
 
     @property
     def branch(self) -> Branch: ...
     def query(self, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool) -> Rows: ...
     def packets(self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm) -> Packets | None:
-        """The same, inline, with all rows written as packets.  None: not by this way, and nothing was done."""
+        """Run a query inline and encode all rows as packets. Return None, having done nothing, if this fast path does not
+        apply.
+        """
         ...
 
     def answer(self, query: PacketQuery, packet: bytes) -> Packets | None:
-        """The same for the arguments in a client's packet."""
+        """Run a query like `packets`, with the arguments taken from a client's packet."""
         ...
 
     def packet_source(self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm) -> PacketSource | None:
-        """The same for a long result, which is not inline."""
+        """Run a query like `packets`, for a long result that is streamed and not inline."""
         ...
 
     def lock_query(
@@ -306,33 +306,42 @@ class Statements(Protocol):
         inline: bool,
         shared: bool = False,
     ) -> Rows:
-        """FOR UPDATE / FOR SHARE: lock the rows of `match` (None: whatever the tables hold), then read the latest state; 1213 if
-        it names a row that others have changed since the snapshot."""
+        """Lock the rows of `match` (None: all rows of the tables), then read the latest state, for FOR UPDATE or FOR SHARE.
+
+        Raise error 1213 if others have changed one of the rows since the snapshot.
+        """
         ...
 
     def read_row(self, table: str, rowid: int, sql: str, params: Params, *, inline: bool) -> Sequence[Row] | None:
-        """Lock one row, whether it exists or not, and run `sql`, which reads nothing else, at the latest state; 1213 if others
-        have changed the row since the snapshot.  None: not now, use `lock` and `write`.  May raise MustWait."""
+        """Lock one row, whether or not it exists, and run `sql`, which reads only that row, at the latest state.
+
+        Return None if the caller must use `lock` and `write` instead. Raise error 1213 if others have changed the row since
+        the snapshot. May raise MustWait.
+        """
         ...
 
     def write_row(self, op: str, table: str, rowid: int, sql: str, params: Params) -> None:
-        """After `read_row` of that row: INSERT, UPDATE or DELETE it at the transaction's end.  `sql` does so, cannot fail then,
-        and has no effect but that (no triggers, no keys but the rowid); until then reads see it done."""
+        """Defer an INSERT, UPDATE or DELETE of a row to the end of the transaction, after `read_row` of that row.
+
+        `sql` must be unable to fail and have no other effect (no triggers, no keys but the rowid). Reads see the change at
+        once.
+        """
         ...
 
     def change_row(self, change: KeyedChange, rowid: int, params: Params) -> int:
-        """Both, inline: one of `keyed_change`'s outcomes.  params: of `change.write` for INSERT, else of `change.select`.  May
-        raise MustWait."""
+        """Do `read_row` and `write_row` inline, and return an outcome from `keyed_change`. May raise MustWait.
+
+        `params` are for `change.write` in an INSERT, otherwise for `change.select`.
+        """
         ...
 
     def take_row_back(self) -> None:
-        """The latest `change_row`, which has CHANGED one, is not to be done; the row stays locked."""
+        """Cancel the latest `change_row`, which returned CHANGED. The row stays locked."""
         ...
 
     def write(self, sql: str, params: Params, *, match: MatchCheck | None = None, inline: bool = False) -> Written: ...
     def write_many(self, sql: str, rows: Iterable[Params], into: Into | None = None) -> Written:
-        """`sql` once for each row, as one statement: all or nothing.  into: what it does, where it is an INSERT that does nothing
-        else; an engine may then write many at once."""
+        """Run `sql` once per row, as one atomic statement. `into` describes a plain INSERT, which the engine may then batch."""
         ...
 
     def release_rows(self) -> None:
@@ -344,12 +353,14 @@ class Statements(Protocol):
         ...
 
     def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Iterable[str] = ()) -> None:
-        """All or nothing, in this transaction.  `tables` are taken to be changed in every row."""
+        """Run a DDL script atomically in this transaction. All rows of `tables` count as changed."""
         ...
 
     def exchange(self, script: Iterable[tuple[str, Params]], tables: Iterable[str]) -> int:
-        """Run statements that change rows of `tables`, as one, and without what foreign keys would do or say about it; how many
-        rows they have changed.  The branch keeps its shard's write lock to its end.  May raise MustWait."""
+        """Run row changes on `tables` as one statement, without foreign key checks or actions, and return the affected rows.
+
+        The branch keeps its shard's write lock until it ends. May raise MustWait.
+        """
         ...
 
     def claim(self, keys: Sequence[tuple[Hashable, ...]]) -> None:
@@ -357,47 +368,54 @@ class Statements(Protocol):
         ...
 
     def finds(self, keys: Sequence[tuple[Hashable, ...]], sql: str, params: Params, *, inline: bool) -> bool:
-        """Whether the query has a row at the latest state, this transaction's own included, once nobody else has `keys`."""
+        """Wait until no other transaction holds `keys`, then return whether the query finds a row.
+
+        The query runs at the latest state, including this transaction's own changes.
+        """
         ...
 
     def has_written_to(self, tables: Collection[str]) -> bool:
-        """Whether it may have changed a row of one of these."""
+        """Return whether the branch may have changed a row of one of these tables."""
         ...
 
 
 class Siblings(Hashable, Protocol):
-    """The branches of a transaction over several shards.  Their snapshots are of one moment: they move together."""
+    """The branches of a cross-shard transaction. Their snapshots are of the same moment, and move together."""
 
     def open_snapshot(self) -> None:
-        """Open those that are not open yet."""
+        """Open the snapshots that are not open yet."""
         ...
 
     def moved(self) -> bool:
-        """Move them to now, if nothing that any has read is different then; whether that was done."""
+        """Move the snapshots to the latest state if nothing that they read has changed. Return whether they moved."""
         ...
 
     def give_places_up(self, branch: Branch) -> None:
-        """`branch` is going to wait for its shard's write lock: the others are to wait for theirs no more, nor to have one that
-        they were given meanwhile and do not use yet.  Who goes on takes the locks in order, and so waits for nobody behind."""
+        """Withdraw the other branches' requests and unused grants of write locks, because `branch` is about to wait for its
+        own.
+
+        The transaction later takes the locks in order, which avoids deadlocks.
+        """
         ...
 
     def let_go(self, branch: Branch) -> None:
-        """`branch` is going to wait for a row: undo what the others have done of the statement, and let others write there."""
+        """Undo the statement on the other branches and let others write there, because `branch` is about to wait for a row."""
         ...
 
 
 class Snapshot(Protocol):
-    """What a branch reads from REPEATABLE READ on.
+    """The snapshot of a branch, at REPEATABLE READ and above.
 
-    conditions   of the writes and locking reads before the first plain read
-    provisional  it was opened for these conditions, and nothing has been read from it"""
+    conditions   those of the writes and locking reads before the first plain read
+    provisional  it was opened for these conditions, and nothing has been read from it
+    """
 
     conditions: list[MatchCheck]
     provisional: bool
 
     @property
     def is_binding(self) -> bool:
-        """Whether a plain read has fixed it, and writes are checked against it."""
+        """Return whether a plain read has fixed the snapshot, so that writes are checked against it."""
         ...
 
     def is_outdated(self, tables: Iterable[str]) -> bool:
@@ -413,29 +431,29 @@ class Snapshot(Protocol):
         ...
 
     def may_move(self) -> bool:
-        """Whether nothing that it has read is different now."""
+        """Return whether nothing that was read from the snapshot has changed."""
         ...
 
     def move(self) -> None:
-        """Read the state of now from here on, if it is open."""
+        """Move the snapshot to the latest state, if it is open."""
         ...
 
 
 class Waiting(Protocol):
-    """What a branch waits for."""
+    """The lock wait of a branch."""
 
     @property
     def ticket(self) -> Ticket | None:
-        """An earlier call waits for it still, or has been granted it and was not made again yet."""
+        """Return the ticket of an earlier call that still waits, or that was granted and has not been retried."""
         ...
 
     @property
     def for_lock(self) -> bool:
-        """Whether that is the shard's write lock."""
+        """Return whether the wait is for the shard's write lock."""
         ...
 
     def give_place_up(self) -> None:
-        """Wait for the write lock no more, or hand it on if it has been granted and is not used yet."""
+        """Stop waiting for the write lock, or pass it on if it was granted and is unused."""
         ...
 
 
@@ -450,50 +468,56 @@ class Branch(Transaction, Protocol):
     def waiting(self) -> Waiting: ...
     @property
     def keeps_lock(self) -> bool:
-        """Whether it will have the write lock until its end: row locks are not enough for what it did."""
+        """Return whether the branch keeps the write lock until it ends, because row locks do not cover its work."""
         ...
 
     @property
     def is_worker(self) -> bool:
-        """Whether it has passed over rows that others have locked."""
+        """Return whether the branch has skipped rows that others had locked."""
         ...
 
     @property
     def reads_lock(self) -> bool:
-        """Whether it takes the write lock to read."""
+        """Return whether the branch takes the write lock to read."""
         ...
 
     def keep_lock(self) -> None:
-        """Have the write lock, which it holds, until its end, prepared or not."""
+        """Keep the held write lock until the branch ends, even if it is prepared."""
         ...
 
     def write_ahead(self) -> None:
-        """With the write lock, when nothing but `commit` is to follow: do what can be done of it before others have to wait for
-        it.  On an error it is undone."""
+        """Do as much of the commit as possible before others must wait for it. An error undoes that work.
+
+        Requires the write lock, and only `commit` may follow.
+        """
         ...
 
     def commit(self, at_us: int = 0) -> Ticket:
-        """at_us: the time of the commit, when that is the same on several shards; 0: now."""
+        """Commit. `at_us` is the commit time that several shards share, or 0 for now."""
         ...
 
     def prepare(self, gtrid: str, shards: Sequence[int] = ()) -> PreparedBranch:
-        """First phase: once the `ticket` of what is given is done, the effects are durable and can be redone.  The rows stay
-        locked; the shard's write lock does not, where row locks are enough.  Needs Terms(two_phase=True); 1197 when it has
-        changed more rows than it keeps track of.  May raise MustWait.  shards: of all that will commit together."""
+        """Run the first phase of two-phase commit with `shards`. The effects are durable once the result's `ticket` is done.
+
+        The rows stay locked; the write lock is released if row locks are enough. Requires Terms(two_phase=True). Raises error
+        1197 if more rows changed than can be tracked. May raise MustWait.
+        """
         ...
 
     def record(self, gtrid: str, shards: Sequence[int]) -> RecordedBranch | None:
-        """In the place of `prepare`: what the decision to commit is to record, and then nothing else has to be on disk.  None: it
-        cannot be.  Either `recorded` follows, or `leave` of what is given."""
+        """Prepare without a disk write on this shard: the commit decision's record will contain the changes.
+
+        Return None if that is impossible. Otherwise call either `recorded` or the result's `leave` next.
+        """
         ...
 
     def recorded(self) -> None:
-        """What it has locked is from now on the branch's that `record` gave."""
+        """Transfer the locks to the branch that `record` returned."""
         ...
 
     @property
     def has_locked(self) -> bool:
-        """Whether others must wait for it, be it for rows that it has only read."""
+        """Return whether the branch holds locks that block others, even on rows that it has only read."""
         ...
 
 
@@ -502,91 +526,97 @@ class PreparedBranch(Protocol):
 
     @property
     def ticket(self) -> Ticket:
-        """Done when it is durably prepared."""
+        """Return the ticket that is done when the branch is durably prepared."""
         ...
 
     @property
     def keeps_lock(self) -> bool:
-        """Whether it has the shard's write lock until its end."""
+        """Return whether the branch holds the shard's write lock until it ends."""
         ...
 
     def lock(self) -> None:
-        """Take the write lock, and do all but commit.  May raise MustWait."""
+        """Take the write lock and apply the changes, without committing. May raise MustWait."""
         ...
 
     def lock_if_free(self) -> bool:
-        """As `lock`, when nobody has the write lock; else False, and nothing is waited for."""
+        """Do `lock` if the write lock is free; otherwise return False without waiting."""
         ...
 
     def pause(self) -> None:
-        """What `lock` did is undone: others may write."""
+        """Undo the work of `lock` and let others write."""
         ...
 
     def give_place_up(self) -> None:
-        """Wait for the write lock no more, or hand it on if it has been granted and is not used yet."""
+        """Stop waiting for the write lock, or pass it on if it was granted and is unused."""
         ...
 
     def write_ahead(self) -> None:
-        """With the write lock, when nothing but `commit` is to follow: do what can be done of it before others have to wait for
-        it."""
+        """Do as much of the commit as possible before others must wait. Requires the write lock; only `commit` may follow."""
         ...
 
     def commit(self, at_us: int = 0) -> Ticket:
-        """Second phase: visible on return, durable once the ticket is done.  After an error it is still prepared.  May raise
-        MustWait.  at_us: the time of the commit, when that is the same on several shards; 0: now."""
+        """Run the second phase. The changes are visible on return and durable once the ticket is done.
+
+        After an error the branch is still prepared. May raise MustWait. `at_us` is the commit time that several shards share,
+        or 0 for now.
+        """
         ...
 
     def undo(self) -> Ticket:
-        """Roll back: it is durably gone once the ticket is done.  May raise MustWait."""
+        """Roll back, durably once the ticket is done. May raise MustWait."""
         ...
 
 
 class RecordedBranch(PreparedBranch, Protocol):
-    """As one that is prepared, but nothing on disk tells of it until the decision's record does."""
+    """A prepared branch whose only durable trace is the record of the commit decision."""
 
     @property
     def text(self) -> str:
-        """JSON, for `PreparedBranches.restore`."""
+        """Return the changes as JSON, for `PreparedBranches.restore`."""
         ...
 
     def leave(self) -> None:
-        """It will not be recorded: as if it had not been asked for."""
+        """Cancel the branch as if `record` had not been called."""
         ...
 
     def sync_before(self) -> None:
-        """What it may rest on here is on disk, or in the record of a decision.  Error 1180 when nothing may be written."""
+        """Make the earlier commits on this shard durable, unless a decision records them. Raise error 1180 if writes are
+        refused.
+        """
         ...
 
 
 class PreparedBranches(Protocol):
-    """What is prepared on a shard and undecided, by gtrid."""
+    """The undecided prepared branches of a shard, by gtrid."""
 
     def restore(self, gtrid: str, text: str) -> None:
-        """After a start: prepare what a decision's record tells of, and the shard has lost."""
+        """Recreate, during recovery, a branch that a decision records and the shard has lost."""
         ...
 
     def gtrids(self) -> list[str]:
-        """Whoever wants to write what they have written waits."""
+        """Return the gtrids of the undecided branches, whose rows are locked."""
         ...
 
     def branch(self, gtrid: str) -> PreparedBranch:
-        """The one that is prepared under this name; 1397 for an unknown one."""
+        """Return the branch with this gtrid. Raise error 1397 if there is none."""
         ...
 
     def commit(self, gtrid: str, at_us: int = 0) -> Ticket:
-        """For whoever has the name alone; else as that of the branch."""
+        """Commit a branch by its gtrid, like `PreparedBranch.commit`."""
         ...
 
     def rollback(self, gtrid: str) -> None: ...
     def rows(self) -> Iterator[tuple[str, Mapping[str, Stored]]]:
-        """The rows that they will leave here: table, and its columns but the computed ones.  By the holder of the write lock."""
+        """Yield the table and non-generated columns of each row that the branches will leave here. Requires the write lock."""
         ...
 
 
 class ChangeWatch(Protocol):
     def news(self) -> dict[str, set[int] | None] | None:
-        """The rows that were changed since it was asked last, by table; None: any row of it.  None for all: it is not known any
-        more.  What was told may be told again."""
+        """Return the rowids changed since the last call, by table (None: any row), or None if they are no longer known.
+
+        A change may be reported more than once.
+        """
         ...
 
     def close(self) -> None: ...
@@ -595,62 +625,66 @@ class ChangeWatch(Protocol):
 class Shard(Protocol):
     @property
     def time_us(self) -> int:
-        """Of the latest block; 0 without one."""
+        """Return the time of the latest block, or 0 if there is none."""
         ...
 
     @property
     def prepared(self) -> PreparedBranches: ...
     def autocommit_query(self, sql: str, params: Params, *, inline: bool, watch: Watch | None = None) -> Rows:
-        """Read the latest committed state, without a transaction.  Inline: from one thread only, the loop's."""
+        """Read the latest committed state, without a transaction. Inline calls must come from the event loop's thread."""
         ...
 
     def packets(self, sql: str, params: Params, form: PacketForm, watch: Watch | None) -> Packets | None:
-        """The same, inline, with all rows written as packets.  None: not by this way, and nothing was done."""
+        """Run a query inline and encode all rows as packets. Return None, having done nothing, if this fast path does not
+        apply.
+        """
         ...
 
     def answer(self, query: PacketQuery, packet: bytes, watch: Watch | None) -> Packets | None:
-        """The same for the arguments in a client's packet."""
+        """Run a query like `packets`, with the arguments taken from a client's packet."""
         ...
 
     def packet_source(self, sql: str, params: Params, form: PacketForm, watch: Watch | None) -> PacketSource | None:
-        """The same for a long result, which is not inline."""
+        """Run a query like `packets`, for a long result that is streamed and not inline."""
         ...
 
     def insert_row(
         self, table: str, rowid: int, sql: str, params: Params, user: str, must_be_current: Callable[[], None],
         counter: Counted | None = None,
     ) -> Ticket | None:  # fmt: skip
-        """INSERT a row as all that a transaction does, and commit that; `sql` is as for `Statements.write_row`.  must_be_current:
-        called when nobody else writes.  counter: what is kept with the row.  None: nothing was done, use a transaction; an engine
-        may always say so."""
+        """Insert one row and commit: the autocommit fast path. `sql` is as for `Statements.write_row`.
+
+        `must_be_current` is called while no other transaction writes; `counter` is committed with the row. Return None,
+        having done nothing, if the caller must use a transaction. An engine may always do that.
+        """
         ...
 
     def locks_count(self, owner: Owner) -> int:
-        """How many rows and values of unique keys it has locked here."""
+        """Return how many rows and values of unique keys `owner` has locked here."""
         ...
 
     def wait_of(self, owner: Owner) -> LockWait | None:
-        """What it waits for here."""
+        """Return the owner's wait on this shard, if any."""
         ...
 
     def begin(self, terms: Terms, siblings: Siblings | None = None) -> Branch:
-        """siblings: the transaction over several shards of which this is one branch; what one of them has locked, all have."""
+        """Begin a branch. `siblings` is its cross-shard transaction, whose branches share their locks."""
         ...
 
     def sealed_at(self, gtrid: str) -> int:
-        """The time at which a transaction of this name was committed here; 0: it has not been."""
+        """Return the time at which the transaction with this gtrid committed here, or 0."""
         ...
 
     def check_writable(self) -> None:
-        """Error 1180 when nothing may be written any more until the shard is opened again."""
+        """Raise error 1180 if writes are refused until the shard is reopened."""
         ...
 
     def refuse_writes(self, reason: str) -> None:
-        """From now on `check_writable` fails, and whoever wants to write with it."""
+        """Make `check_writable`, and so every write, fail from now on."""
         ...
 
     def sync_pending(self) -> None:
-        """Everything committed so far is on disk.  Error 1180 when that is not known any more."""
+        """Make all commits so far durable. Raise error 1180 if that cannot be guaranteed."""
         ...
 
     def watch_changes(self) -> ChangeWatch:
@@ -658,7 +692,7 @@ class Shard(Protocol):
         ...
 
     def changes(self, from_position: int) -> list[RowChange]:
-        """Row changes of the commits after `from_position`, oldest first, as far as they are remembered."""
+        """Return the remembered row changes of the commits after `from_position`, oldest first."""
         ...
 
     def close(self) -> None: ...
@@ -668,7 +702,7 @@ T = TypeVar("T")
 
 
 def waited(call: Callable[[], T]) -> T:
-    """What the call comes to, in a thread that may wait: it is made again as often as it says MustWait."""
+    """Run `call` in a thread that may block, waiting and retrying after each MustWait."""
     while True:
         try:
             return call()
@@ -677,18 +711,18 @@ def waited(call: Callable[[], T]) -> T:
 
 
 def lock_now(branch: Branch) -> None:
-    """Take the shard's write lock; this thread waits for it."""
+    """Take the shard's write lock, blocking this thread."""
     waited(branch.lock)
 
 
 class Begins(Protocol):
-    """A shard, as far as it begins transactions."""
+    """The part of the shard interface that begins transactions."""
 
     def begin(self, terms: Terms) -> Branch: ...
 
 
 def locked(shard: Begins) -> Branch:
-    """A transaction of its own that has the shard's write lock; this thread waits for it."""
+    """Begin a transaction and block until it holds the shard's write lock."""
     branch = shard.begin(Terms(Isolation.READ_COMMITTED, alone=True))
     lock_now(branch)
     return branch

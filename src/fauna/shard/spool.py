@@ -1,4 +1,4 @@
-"""Changes, or rows, that are too many for memory, in a file: as much memory as one piece, however many there are."""
+"""A spill file for changes or rows that do not fit in memory. Only one piece is in memory at a time."""
 
 from __future__ import annotations
 
@@ -13,26 +13,26 @@ _PIECE_BYTES: Final = 1 << 18
 
 
 class Spool:
-    """Encoded changes in their order; the latest of them can be taken back."""
+    """An ordered sequence of encoded changes, which can be truncated."""
 
     __slots__ = ("_file", "_stored", "_tail", "changes")
 
     def __init__(self) -> None:
         self._file = temporary_file("faunadb-block-", buffered=False)
         self._stored = 0  # bytes in the file
-        self._tail = bytearray()  # and those that come after them
+        self._tail = bytearray()  # buffered bytes that follow them
         self.changes = 0  # how many were added
 
     @property
     def size(self) -> int:
-        """In bytes, for `cut_back`."""
+        """Return the size in bytes, for `cut_back`."""
         return self._stored + len(self._tail)
 
     def add(self, change: bytes) -> None:
         self.changes += 1
         tail = self._tail
         tail += varint(len(change))
-        if len(change) >= _PIECE_BYTES:  # from where it is: to copy megabytes keeps others from the interpreter
+        if len(change) >= _PIECE_BYTES:  # write it directly: copying megabytes would hold the interpreter lock
             self._store()
             self._write(change)
             return
@@ -41,13 +41,13 @@ class Spool:
             self._store()
 
     def add_all(self, changes: bytes) -> None:
-        """Several, as they stand here: each with its length before it."""
+        """Add several changes that are already length-prefixed."""
         self._tail += changes
         if len(self._tail) >= _PIECE_BYTES:
             self._store()
 
     def add_pieces(self, pieces: Sequence[bytes]) -> None:
-        """Add a large change from where its pieces are."""
+        """Add a large change without joining its pieces."""
         self.changes += 1
         self._tail += varint(sum(map(len, pieces)))
         self._store()
@@ -65,7 +65,7 @@ class Spool:
         self._stored += len(data)
 
     def cut_back(self, size: int) -> None:
-        """Forget what was added since it had that size."""
+        """Truncate to an earlier `size`."""
         if size >= self._stored:
             del self._tail[size - self._stored :]
             return
@@ -75,14 +75,14 @@ class Spool:
         self._stored = size
 
     def __iter__(self) -> Iterator[bytes]:
-        """All changes, once; nothing is added or taken back afterwards."""
+        """Yield all changes, once. The spool must not be modified afterwards."""
         file = self._file
         file.seek(0)
         left = b""
         while piece := file.read(_PIECE_BYTES):
             left = yield from _changes(left + piece)
             length, start = _head(left)
-            if length >= _PIECE_BYTES:  # it is in the file to its end, and read into its place
+            if length >= _PIECE_BYTES:  # it is entirely in the file, so read it directly
                 file.seek(start - len(left), SEEK_CUR)
                 yield self._read(length)
                 left = b""
@@ -99,7 +99,7 @@ class Spool:
 
 
 def _head(data: bytes) -> tuple[int, int]:
-    """How long the change is with which `data` begins, and where it begins; 0 as long as that cannot be told."""
+    """Return the length and offset of the first change in `data`; 0 if the prefix is incomplete."""
     length = at = 0
     for byte in data[:10]:
         length |= (byte & 127) << 7 * at
@@ -110,7 +110,7 @@ def _head(data: bytes) -> tuple[int, int]:
 
 
 def _changes(data: bytes) -> Generator[bytes, None, bytes]:
-    """Those that are there to their end; gives what is left."""
+    """Yield the complete changes in `data` and return the remainder."""
     at, end = 0, len(data)
     while True:
         start, length, shift = at, 0, 0

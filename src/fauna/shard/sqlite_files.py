@@ -1,4 +1,4 @@
-"""What whoever writes a file of SQLite's has to see to, be it a shard's or a small one of its own."""
+"""Helpers for opening and writing any SQLite file, whether a shard or a small auxiliary file."""
 
 from __future__ import annotations
 
@@ -22,19 +22,20 @@ NO_SPACE: Final = frozenset({
 and EIO are I/O errors."""
 WRITING: Final = apsw.SQLITE_OPEN_READWRITE | apsw.SQLITE_OPEN_CREATE
 _CIPHER: Final = "aegis"
-"""AEGIS-256, authenticated.  Measured: the only one of SQLite3 Multiple Ciphers' that costs a read from disk next to nothing."""
+"""The cipher: authenticated AEGIS-256. Measured: no other in SQLite3 Multiple Ciphers adds almost nothing to a disk read."""
 _VFS: Final = "multipleciphers-unix"
 
 
 def connect(path: Path | str, *, flags: int = WRITING, options: str = "", statements: int = 100) -> apsw.Connection:
-    """A connection to a file of SQLite's, with the key of the directory that it is in, if that is encrypted.
+    """Open a SQLite file, with the key of its directory if that is encrypted.
 
-    options: of a URI, as `mode=ro`; statements: so many are kept prepared."""
+    `options` are URI parameters such as `mode=ro`; `statements` is the size of the statement cache.
+    """
     name = f"file:{quote(str(path))}?{options}" if options else str(path)
     flags |= apsw.SQLITE_OPEN_URI
     if sealed_images.is_image(path):
         image = apsw.Connection(name, flags=flags, vfs=sealed_images.vfs(), statementcachesize=statements)
-        image.execute("PRAGMA locking_mode = EXCLUSIVE")  # or it could not have a log, which the shard's file has
+        image.execute("PRAGMA locking_mode = EXCLUSIVE")  # required for WAL mode, which shard files use
         return image
     if flags & apsw.SQLITE_OPEN_CREATE and not options:
         _keep_from_others(path)
@@ -51,13 +52,13 @@ def connect(path: Path | str, *, flags: int = WRITING, options: str = "", statem
 
 
 def _keep_from_others(path: Path | str) -> None:
-    """A new file is its owner's alone, and so are the logs that SQLite makes beside it; by itself it lets everybody read them."""
-    with suppress(OSError):  # it is there, or cannot be made, of which SQLite tells
+    """Create a new file with owner-only access, which its logs inherit. SQLite's default is world-readable."""
+    with suppress(OSError):  # the file exists, or SQLite reports why it cannot be created
         os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600))
 
 
 def uri_to_make(path: Path) -> str:
-    """As VACUUM INTO takes it: a new file, with the key of its directory, or an image, if `path` is one."""
+    """Return the URI for VACUUM INTO: a new file with its directory's key, or an image if `path` is one."""
     name = f"file:{quote(str(path))}?"
     if sealed_images.is_image(path):
         return f"{name}vfs={sealed_images.vfs()}&key="
@@ -67,19 +68,17 @@ def uri_to_make(path: Path) -> str:
 
 
 def connect_to_scratch() -> apsw.Connection:
-    """A connection without a file, whose TEMP tables and sorts are in memory as far as its cache goes, and then in files without
-    a name."""
+    """Open a connection without a file. Its TEMP tables and sorts spill from its cache into anonymous files."""
     connection = apsw.Connection("", flags=WRITING | apsw.SQLITE_OPEN_URI)
     spill_to_files(connection)
     return connection
 
 
 def spill_to_files(connection: apsw.Connection) -> None:
-    """Have what a connection sorts go to files when it is long, which are encrypted when `keyring.is_sealing`.  It must take
-    URIs."""
+    """Make large sorts spill to files, encrypted if `keyring.is_sealing`. The connection must accept URIs."""
     if keyring.is_sealing():
-        # SQLite encrypts its temporary files when one of the databases of a connection is: this one, which is empty.  It cannot
-        # change, so that no transaction has to lock it.
+        # SQLite encrypts temporary files if any database of the connection is encrypted, so attach an empty one. It is
+        # immutable, so that no transaction has to lock it.
         connection.execute(f"PRAGMA cipher = {_CIPHER}")
         connection.execute("ATTACH 'file:/dev/null?immutable=1' AS fauna_sealed KEY ?", (f"raw:{os.urandom(32).hex()}",))
     connection.execute("PRAGMA temp_store = FILE")
@@ -87,10 +86,11 @@ def spill_to_files(connection: apsw.Connection) -> None:
 
 @contextmanager
 def engine_transaction(connection: apsw.Connection) -> Iterator[None]:
-    """All or nothing of what is done inside, and other threads are not kept waiting.
+    """Run the block in an engine transaction without blocking other threads.
 
-    apsw's own `with connection` has the interpreter to itself while the COMMIT writes and syncs: a third of a second for 30 MB,
-    in which nobody is answered.  A COMMIT that is executed has not."""
+    apsw's `with connection` holds the interpreter lock while COMMIT writes and syncs: a third of a second for 30 MB, in which
+    no client is served. An executed COMMIT releases it.
+    """
     connection.execute("BEGIN")
     try:
         yield

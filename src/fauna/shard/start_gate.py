@@ -1,7 +1,7 @@
-"""Where transactions that are about to begin wait for a moment, so that those which are open can all end.
+"""The start gate, which briefly delays new transactions so that all open ones can end.
 
-A shard's log can be started over only when no snapshot reads it.  Busy clients never leave such a moment by themselves, and to
-keep the write lock from them does not make one: they keep their snapshots while they wait for it.
+A shard's log can restart only when no snapshot reads it. Busy clients never leave such a gap, and withholding the write lock
+does not create one: they keep their snapshots while they wait for it.
 """
 
 from __future__ import annotations
@@ -14,15 +14,15 @@ from fauna.ticket import OneShot
 
 
 class StartGate:
-    """One for all shards of a node, for a snapshot is of all of them.
+    """The gate that all shards of an instance share, because a snapshot spans all of them.
 
-    ticket     done when transactions may begin again; None: they may
-    snapshots  that are open, of transactions that have come through here: others could not be kept from following each other
+    ticket     done when transactions may begin again; None while the gate is open
+    snapshots  the open snapshots of transactions that passed the gate; others cannot be kept from overlapping
     """
 
     def __init__(self) -> None:
         self.ticket: OneShot | None = None
-        self._lock = threading.RLock()  # the collector may end a forgotten transaction in a thread that has it
+        self._lock = threading.RLock()  # reentrant: the garbage collector may end a transaction while it is held
         self.snapshots = 0
         self._closers = 0
         self._all_ended = threading.Condition(self._lock)
@@ -38,13 +38,13 @@ class StartGate:
                 self._all_ended.notify_all()
 
     def wait_for_snapshots(self, timeout_s: float) -> None:
-        """While it is `closed`: until none is open, or the time is up."""
+        """Wait, while the gate is `closed`, until no snapshot is open or the timeout expires."""
         with self._lock:
             self._all_ended.wait_for(lambda: not self.snapshots, timeout_s)
 
     @contextmanager
     def closed(self) -> Iterator[None]:
-        """From any thread, for a bounded time."""
+        """Close the gate during the block, which must be short. Thread-safe."""
         with self._lock:
             self._closers += 1
             if self.ticket is None:

@@ -7,7 +7,7 @@ from typing import NamedTuple, Protocol
 
 
 class DominantValue(NamedTuple):
-    """The value that most rows have in a one-column index.  key: in the engine's encoding; equal, less: numbers of rows."""
+    """The most common value of a one-column index. `key` is in the engine's encoding; `equal` and `less` are row counts."""
 
     key: bytes
     equal: int
@@ -15,14 +15,14 @@ class DominantValue(NamedTuple):
 
 
 class IndexStatistics(NamedTuple):
-    """figures: the number of rows, then the rows per value of each prefix of the index."""
+    """The statistics of an index. `figures` has the number of rows, then the rows per value of each prefix."""
 
     figures: tuple[int, ...]
     dominant: DominantValue | None = None
 
 
 TableStatistics = Mapping[str, IndexStatistics]
-"""By index name; "" stands for a table without indexes."""
+"""A table's statistics by index name; "" stands for a table without indexes."""
 
 
 class Statistics(Protocol):

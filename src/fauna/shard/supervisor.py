@@ -30,19 +30,22 @@ Result = TypeVar("Result")
 _LOOK_S: Final = 0.02
 _GIVEN_BACK_BYTES: Final = 64 << 20
 _IMPORT_FRAMES_MAX: Final = 100  # between a module's code and the import that runs it
-_IDLE_LOOKS: Final = 50  # after which the thread ends
+_IDLE_LOOKS: Final = 50  # idle polls after which the thread ends
 
 
 class _Stop(BaseException):
-    """Raised in the supervised thread; no `except Exception` takes it."""
+    """The exception raised in the supervised thread. `except Exception` does not catch it."""
 
 
 @dataclass(slots=True)
 class _Call:
-    """grace   looks of the supervisor before which it is not stopped
-    moves   it runs on the event loop, and gets MustMove after its grace
-    grown   its share of the process's growth
-    running an exception may be raised in its thread"""
+    """A supervised call.
+
+    grace    the number of supervisor polls before it can be stopped
+    moves    it runs on the event loop, and gets MustMove after its grace period
+    grown    its share of the process's growth
+    running  an exception may be raised in its thread
+    """
 
     watch: Watch
     grace: int = 0
@@ -125,7 +128,7 @@ class _Supervisor:
 
     @staticmethod
     def _await_exception() -> None:
-        """The function has ended just as it was stopped: the exception must not hit its caller.  It may be under way already."""
+        """Absorb a pending stop exception after the function has returned, so that it does not hit the caller."""
         if sys.exc_info()[0] is not _Stop:
             deadline = time.monotonic() + 1
             while time.monotonic() < deadline:

@@ -10,15 +10,15 @@ from fauna.shard.interrupt import Watch
 from fauna.sqltypes import MustMove
 
 SMALL_BYTES: Final = 256
-"""Values up to this size need not be counted: the progress handler comes soon enough."""
+"""The largest value that need not be counted, because the progress handler runs soon enough."""
 SLICE_BYTES: Final = 128 * 1024
-"""What a statement handles between two checks, and at most on the event loop."""
+"""The bytes that a statement handles between two checks, and at most on the event loop."""
 _PAUSE_BYTES: Final = 8 << 20
 _PAUSE_S: Final = 0.002
 
 
 class WorkMeter:
-    """The account of the statement that runs on one connection.  watch: None for work that must not be stopped."""
+    """The work counter of the statement on one connection. `watch` is None for work that must not be stopped."""
 
     __slots__ = ("inline", "spent", "watch")
 
@@ -47,5 +47,5 @@ _PACES: Final[weakref.WeakKeyDictionary[object, WorkMeter]] = weakref.WeakKeyDic
 
 
 def pace_of(connection: object) -> WorkMeter:
-    """Return the one that a connection's guard and its callbacks share."""
+    """Return the work meter that a connection's guard and its callbacks share."""
     return _PACES.setdefault(connection, WorkMeter())

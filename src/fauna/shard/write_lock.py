@@ -1,12 +1,11 @@
-"""The write lock of one shard: first come, first served, with MySQL's lock-wait time-out (error 1205).
+"""The write lock of one shard: first come, first served, with MySQL's lock wait timeout (error 1205).
 
-The holder hands the lock to the longest waiter when it releases, so that a waiter that is told "granted" owns the
-lock already; there is nothing to race for.  Waiters block no thread: they hold a `LockTicket`, which a thread may
-wait for and an event loop may be called back by.
+A release hands the lock directly to the longest waiter, so there is no race for it. Waiters block no thread: they hold a
+`LockTicket`, on which a thread can wait or an event loop can register a callback.
 
-A holder that needs the lock no more for a while, but would rather keep what it built under it, *offers* it: the next who
-wants the lock calls the holder's `give_up` and has it; if nobody came, the holder takes it back for nothing.  One whose
-work is dear to build again offers it with a *grace*, some milliseconds in which it may come back before anybody else.
+A holder that does not need the lock for a while, but wants to keep its uncommitted work, *offers* it. The next requester
+calls the holder's `give_up` and gets the lock; if none comes, the holder takes it back at no cost. If the work is expensive
+to replay, the offer has a *grace* period of some milliseconds, in which only the holder can take the lock.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ from fauna.ticket import OneShot
 
 _T = TypeVar("_T")
 COMMIT_WAIT_S: Final = 365.0 * 24 * 3600
-"""A commit waits for the write lock as long as it takes; KILL ends the wait."""
+"""The effectively unlimited time that a commit waits for the write lock. KILL ends the wait."""
 _STATEMENT_S: Final = 0.25
 _OWN_WORK_S: Final = 10.0
 
@@ -39,7 +38,7 @@ class _State(Enum):
 
 
 class LockTicket(OneShot):
-    """A place in the queue.  Done when the lock is ours (`check` passes) or will never be (`check` raises 1205)."""
+    """A place in the queue. It is done when the lock is granted (`check` passes) or the wait fails (`check` raises 1205)."""
 
     __slots__ = ("_must_have", "_queue", "_state", "deadline_s", "owner", "since_s")
 
@@ -57,21 +56,21 @@ class LockTicket(OneShot):
         return self._state is _State.WAITING
 
     def abandon(self) -> None:
-        """Give the place up, or the lock if it has been granted meanwhile.  For clients that went away."""
+        """Leave the queue, or release the lock if it was granted meanwhile. Used when a client disconnects."""
         self._queue.abandon(self)
 
     def interrupt(self) -> None:
-        """KILL QUERY: wait no longer, fail with 1317.  Does nothing once the lock is granted."""
+        """Fail the wait with error 1317, for KILL QUERY. Do nothing once the lock is granted."""
         self._queue.interrupt(self)
 
     def sacrifice(self) -> None:
-        """As `interrupt`, with 1213, unless it must be had: whoever has to end waits for its owner."""
+        """Fail the wait with error 1213 unless it is `must_have`, because a transaction that must finish waits for its owner."""
         if not self._must_have:
             self._queue._end(self, error("LOCK_DEADLOCK"))
 
 
 class _Grace:
-    """Until `deadline_s` an offer is taken by nobody but `holder`, who has made it."""
+    """A grace period: until `deadline_s`, only `holder` can take back its offer."""
 
     __slots__ = ("deadline_s", "holder", "is_waiting")
 
@@ -82,15 +81,17 @@ class _Grace:
 
 
 class WriteQueue:
-    """A first-in-first-out mutual exclusion lock that anyone may release and any thread may use."""
+    """A first-in-first-out mutex that any thread may acquire or release."""
 
     def __init__(self, clock: Clock | None = None, *, timer: bool = True, waits: WaitGraph | None = None) -> None:
-        """With `timer` False nobody watches the time-outs but `expire`: for tests with a clock of their own.
-        waits: shared by all shards of a node."""
+        """Create the lock. `waits` is shared by all shards of an instance.
+
+        With `timer` False, only `expire` checks timeouts: for tests with their own clock.
+        """
         self._clock = clock or SystemClock()
         self._lock = threading.Lock()
         self._held = False
-        self._holder: Owner = None  # who has it, when that is a transaction
+        self._holder: Owner = None  # set only if the holder is a transaction
         self._graph = waits or WaitGraph()
         self._offer: Callable[[], None] | None = None
         self._waiting: deque[LockTicket] = deque()
@@ -99,7 +100,7 @@ class WriteQueue:
         self._graces: Deadlines[_Grace] = Deadlines(self._end_grace, self._clock, timer=timer)
 
     def try_acquire(self, owner: Owner = None) -> bool:
-        """Take the lock if it is free or on offer; never waits.  Free implies that nobody is queued."""
+        """Take the lock if it is free or offered, without waiting. A free lock has no waiters."""
         lock = self._lock
         lock.acquire()
         try:
@@ -108,11 +109,11 @@ class WriteQueue:
             lock.release()
 
     def acquire_if_free(self) -> bool:
-        """Take the lock if nobody has it, not even on offer; never waits."""
+        """Take the lock only if it is neither held nor offered, without waiting."""
         if self._held:
             return False
         lock = self._lock
-        lock.acquire()  # `with` takes longer where this is compiled
+        lock.acquire()  # `with` is slower under mypyc
         free = not self._held
         if free:
             self._held = True
@@ -121,8 +122,10 @@ class WriteQueue:
         return free
 
     def enqueue(self, timeout_s: float, owner: Owner = None, *, must_have: bool = False) -> LockTicket:
-        """Queue up.  The ticket may be done on return: granted, or refused when `timeout_s` is 0, or because the wait of `owner`
-        would never end (1213).  must_have: then the holder's wait is refused, not this one."""
+        """Queue for the lock. With `must_have`, a deadlock fails the holder's wait instead of this one.
+
+        The ticket may be done on return: granted, or refused because `timeout_s` is 0 or because of a deadlock (1213).
+        """
         ticket = LockTicket(self, owner, self._clock.monotonic_s() + timeout_s, must_have=must_have)
         with self._lock:
             if self._take(owner):
@@ -140,7 +143,7 @@ class WriteQueue:
             if not ticket.is_waiting:
                 self._stop_waiting(ticket)
         elif owner is not None and not self._graph.wait(owner, self._holders, ticket):
-            # Unless it has been granted just now: whoever granted it says so, and then it is ours.
+            # This has no effect if the lock has just been granted; the granting thread then completes the ticket.
             self._end(ticket, error("LOCK_DEADLOCK"))
         else:
             if owner is not None and not ticket.is_waiting:
@@ -162,8 +165,10 @@ class WriteQueue:
             granted.complete()
 
     def offer(self, give_up: Callable[[], None]) -> None:
-        """By the holder: whoever comes next has the lock after `give_up()`, called in that one's thread.  When somebody waits
-        already, it is called, and the lock handed over, before this returns."""
+        """Offer the held lock: the next requester calls `give_up()` in its own thread and gets the lock.
+
+        If there already is a waiter, that happens before this method returns.
+        """
         with self._lock:
             assert self._held, "offered a write lock that nobody holds"
             if not any(ticket.is_waiting for ticket in self._waiting):
@@ -173,7 +178,9 @@ class WriteQueue:
         self.release()
 
     def offer_later(self, give_up: Callable[[], None], grace_s: float) -> None:
-        """As `offer`, but for so long only `take_back` gets it.  Others wait for the time then, not for a transaction."""
+        """Offer the lock, but reserve it for `take_back` during `grace_s`. Others then wait for the timer, not for a
+        transaction.
+        """
         grace = _Grace(self._holder, self._clock.monotonic_s() + grace_s)
         with self._lock:
             assert self._held, "offered a write lock that nobody holds"
@@ -188,7 +195,7 @@ class WriteQueue:
             if give_up is None or not any(ticket.is_waiting for ticket in self._waiting):
                 self._leave_grace(grace)
                 return
-            # Its holder is not named again: who waits would seem to wait for him, and he to close a circle elsewhere.
+            # The holder is not restored: waiters would appear to wait for it, which could cause a false deadlock.
             grace.is_waiting, self._grace, self._offer = False, None, None
             give_up()  # under the mutex, as in `_take`
             granted = self._grant_next()
@@ -200,7 +207,7 @@ class WriteQueue:
         self._grace, self._holder = None, grace.holder
 
     def take_back(self, give_up: Callable[[], None]) -> bool:
-        """By who made the offer: True when nobody came, the lock is held as before; False: it is gone."""
+        """Withdraw the caller's offer. Return True if the lock is held again, or False if it was taken."""
         with self._lock:
             if self._offer != give_up:
                 return False
@@ -210,7 +217,7 @@ class WriteQueue:
             return True
 
     def while_offered(self, give_up: Callable[[], None], look: Callable[[], _T]) -> _T | None:
-        """By who made the offer: what `look` gives, with nobody coming meanwhile; None when somebody came before."""
+        """Return `look()`, during which the caller's offer cannot be taken, or None if it was already taken."""
         with self._lock:
             return look() if self._offer == give_up else None
 
@@ -239,7 +246,7 @@ class WriteQueue:
         self._end(ticket, error("QUERY_INTERRUPTED"))
 
     def expire(self) -> float | None:
-        """Refuse every waiter whose time is up; returns when the next one's will be."""
+        """Refuse every expired waiter and return the next deadline."""
         self._graces.expire()
         return self._deadlines.expire()
 
@@ -247,7 +254,7 @@ class WriteQueue:
         self._end(ticket, error("LOCK_WAIT_TIMEOUT"))
 
     def _end(self, ticket: LockTicket, reason: FaunaError) -> None:
-        """It waits in vain; nothing happens when it has been granted."""
+        """Fail a wait, unless the lock has been granted."""
         with self._lock:
             if ticket._state is not _State.WAITING:
                 return
@@ -256,7 +263,7 @@ class WriteQueue:
         ticket.complete(reason)
 
     def wait_of(self, owner: Owner) -> LockWait | None:
-        """What it waits for here."""
+        """Return the owner's wait for this lock, if any."""
         for place, holders in self._graph.places(owner):
             if isinstance(place, LockTicket) and place._queue is self:
                 return LockWait(None, False, place.since_s, frozenset(holders))
@@ -268,14 +275,16 @@ class WriteQueue:
 
     @property
     def waiting(self) -> int:
-        """How many wait now: for SHOW ENGINE STATUS, metrics and tests."""
+        """Return the number of waiters, for SHOW ENGINE STATUS, metrics and tests."""
         with self._lock:
             return sum(1 for ticket in self._waiting if ticket._state is _State.WAITING)
 
     @property
     def moment_s(self) -> float:
-        """How long whoever has the lock may need it for a statement, or to start the log over.  Who would not wait for a row
-        waits for that: what they want may be locked by nobody."""
+        """Return how long the holder may need the lock for a statement or a log restart.
+
+        A statement that does not wait for row locks still waits this long, because its rows may not be locked at all.
+        """
         return _OWN_WORK_S if self._holder is None else _STATEMENT_S
 
     def close(self) -> None:
@@ -283,8 +292,10 @@ class WriteQueue:
         self._graces.close()
 
     def _take(self, owner: Owner) -> bool:
-        """Under the mutex: whether the lock is ours now.  Who had offered it gives up before the mutex is free again, and so
-        before it can find out that the lock is gone: it never sees its own giving up half done."""
+        """Try to take the lock, under the mutex, and return whether that succeeded.
+
+        An offer's `give_up` runs under the mutex, so the previous holder never sees it half done.
+        """
         if not self._held:
             self._held = True
             self._holder = owner

@@ -1,7 +1,7 @@
-"""What the open transaction has changed, as SQLite's pre-update hook names it.
+"""Change capture: the open transaction's changes, as reported by SQLite's pre-update hook.
 
-The hook names each row before it changes, also rows that REPLACE removes and that triggers touch.  It does not tell of rollbacks:
-whoever undoes something cuts `changes` back.
+The hook reports each row before it changes, including rows that REPLACE removes and that triggers touch. It does not report
+rollbacks, so code that undoes work must truncate `changes`.
 """
 
 from __future__ import annotations
@@ -23,18 +23,20 @@ Statement = tuple[str, Params]
 
 
 class CapturedChanges:
-    """changes     in order, up to a limit
-    whole       tables any row of which may have changed: beyond the limit, and by DDL
-    many        rowids that were changed beyond the limit, by table, for a transaction that must know every row; after something
-                was undone there are more than that
-    complete    `changes` have the rows' values, as far as that was wanted: they can be done again
-    pretending  set while what happens is undone again, or is the engine's own: it is noted nowhere
-    repeating   set while what is known already is done again: it is only sealed
-    ran_untracked   the table whose rows nobody locks that the running statement has changed, or ""
+    """The captured changes of the open engine transaction.
+
+    changes     the changes in order, up to a limit
+    whole       tables in which any row may have changed: beyond the limit, or by DDL
+    many        rowids changed beyond the limit, by table, for a transaction that must know every row; a superset after an
+                undo
+    complete    `changes` include the row values that were requested, so they can be replayed
+    pretending  set during work that will be undone or is the engine's own, which is not captured
+    repeating   set while known changes are replayed, which are only sealed
+    ran_untracked   the table without row locks that the running statement has changed, or ""
     """
 
     def __init__(self, shapes: Shapes, captured: Captured | None, settings: EngineSettings) -> None:
-        """captured: is told of each change, too, for the transaction's block."""
+        """Create the capture. `captured` also receives each change, for the transaction's block."""
         self._shapes = shapes
         self._captured = captured
         self._untracked = settings.untracked
@@ -46,14 +48,14 @@ class CapturedChanges:
         self.whole: set[str] = set()
         self.many: dict[str, array[int]] = {}
         self._many_left = 0
-        self._images = False  # the rows' values are noted, too
+        self._images = False  # row values are captured too
         self.complete = True
         self.pretending = False
         self.repeating = False
         self.ran_untracked = ""
 
     def begin(self, *, images: bool, every_row: bool) -> None:
-        """Nothing has changed yet."""
+        """Reset the capture for a new engine transaction."""
         self._many_left = self._prepared_max if every_row else 0
         if self.many:
             self.many = {}
@@ -62,10 +64,10 @@ class CapturedChanges:
         self.complete = True
         self._images = images
 
-    # -- one after another
+    # -- single changes
 
     def note(self, update: apsw.PreUpdate) -> None:
-        """The pre-update hook."""
+        """Record a change. This is the pre-update hook."""
         if self.pretending:
             return
         table = update.table_name
@@ -113,7 +115,7 @@ class CapturedChanges:
         self.changes.append((table, op, update.rowid, update.rowid_new, None, new))
 
     def note_many(self, table: str, changes: list[Change]) -> None:
-        """Changes of many rows, whose values nobody will ask for."""
+        """Record changes of many rows whose values will not be needed."""
         self.complete = False
         if len(self.changes) + len(changes) <= self._tracked_max:
             self.changes += changes
@@ -124,19 +126,19 @@ class CapturedChanges:
                 self._note_rowids(table, change[2], change[2])
 
     def undo_statement(self, mark: int) -> None:
-        """A statement has failed, before which there were so many changes."""
+        """Discard the changes of a failed statement, from index `mark` on."""
         self.ran_untracked = ""
         del self.changes[mark:]
 
-    # -- all together
+    # -- the whole transaction
 
     def freeze(self) -> list[Change]:
-        """The changes so far, as they can be repeated."""
+        """Return the changes so far in replayable form."""
         self.changes = [self._shapes.freeze(change) for change in self.changes]
         return self.changes
 
     def statements(self) -> tuple[list[Statement], list[Statement]]:
-        """Those that were run on tables whose rows nobody locks; and those on counters."""
+        """Return the statements that ran on tables without row locks, and those that ran on counters."""
         statements: list[Statement] = []
         counters: list[Statement] = []
         for table, op, _, _, sql, params in self.changes:
@@ -148,7 +150,7 @@ class CapturedChanges:
         return self.whole <= self.many.keys()
 
     def have_committed(self, changes: Sequence[Change]) -> None:
-        """These, of which the hook has seen nothing."""
+        """Record committed changes that bypassed the hook."""
         self.changes = [
             (table, op, rowid, rowid_new, None, None)
             for table, op, rowid, rowid_new, _, _ in changes if table not in self._untracked
@@ -157,7 +159,7 @@ class CapturedChanges:
             self.whole.add(SOMETHING)
 
     def go_down_in(self, recent_commits: RecentCommits) -> None:
-        """They are committed: recent commits keep which rows have changed, not what they held."""
+        """Append the committed changes to `recent_commits`, without their row values."""
         if self._images:
             changes: list[Change] = []
             for table, op, rowid, rowid_new, _, _ in self.changes:

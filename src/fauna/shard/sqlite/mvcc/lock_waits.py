@@ -1,4 +1,4 @@
-"""What a transaction waits for on its shard: the write lock, or a row."""
+"""A transaction's wait for the write lock or a row lock on its shard."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ from fauna.sqltypes import MustWait
 
 
 class Waiting:
-    """ticket: an earlier call waits for it still, or has been granted it and was not made again yet; None: there is none."""
+    """The wait state. `ticket` belongs to an earlier call that still waits, or that was granted and has not been retried."""
 
     __slots__ = ("_watch", "ticket")
 
     def __init__(self, watch: Watch | None) -> None:
-        """watch: stops waiting."""
+        """Create the state. `watch` can cancel a wait."""
         self._watch = watch
         self.ticket: LockTicket | RowTicket | None = None
 
     def go_on(self, ticket: LockTicket | RowTicket) -> None:
-        """Return when it is granted; raises MustWait, or what it failed with."""
+        """Return if the ticket is granted; otherwise raise MustWait or the ticket's error."""
         has_waited, self.ticket = self.ticket is ticket, ticket
         if not ticket.done():
             self._let_watch_stop(ticket)
@@ -35,7 +35,7 @@ class Waiting:
         watch = self._watch
         if watch is not None:
             watch.stop_waiting = ticket.interrupt
-            if watch.interrupted:  # just before we said how
+            if watch.interrupted:  # interrupted just before `stop_waiting` was set
                 ticket.interrupt()
 
     @property
@@ -43,7 +43,7 @@ class Waiting:
         return isinstance(self.ticket, LockTicket)
 
     def give_place_up(self) -> None:
-        """Wait for the write lock no more, or hand it on if it has been granted and is not used yet."""
+        """Stop waiting for the write lock, or pass it on if it was granted and is unused."""
         if isinstance(self.ticket, LockTicket):
             self.give_up()
 

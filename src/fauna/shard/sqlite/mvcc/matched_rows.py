@@ -1,6 +1,6 @@
-"""Rows that a statement has met and not changed, which are nobody else's to change until its transaction ends.
+"""Rows that a statement matched without changing them, which stay locked until its transaction ends.
 
-The statement tells of them itself, by an SQL function of two arguments.
+The statement reports them itself, through an SQL function of two arguments.
 """
 
 from __future__ import annotations
@@ -11,9 +11,11 @@ _ROWS_MAX: Final = 10_000
 
 
 class RowsMet:
-    """answer   what the SQL function gives
-    rows     (table, rowid) of each
-    tables   those of which it has met so many that they are not told apart
+    """A collector of matched rows.
+
+    answer   the return value of the SQL function
+    rows     (table, rowid) of each row
+    tables   tables with too many matched rows to track individually
     """
 
     __slots__ = ("answer", "rows", "tables")
@@ -24,7 +26,7 @@ class RowsMet:
         self.tables: set[str] = set()
 
     def add(self, *row: Any) -> int:
-        """The SQL function: (table, rowid)."""
+        """Record (table, rowid). This is the SQL function."""
         table, rowid = row
         if len(self.rows) < _ROWS_MAX:
             self.rows[table, rowid] = None

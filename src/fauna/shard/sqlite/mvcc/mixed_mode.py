@@ -1,11 +1,10 @@
-"""Mixed mode: reads at the old snapshot, writes at the latest state, first committer wins.
+"""Mixed mode: reads use the old snapshot, writes use the latest state, and the first committer wins.
 
-Entered when a REPEATABLE READ transaction writes for the first time and something that it has read was changed meanwhile.
-`changed` (what others committed since the snapshot) stays as it is: the write lock is held until the end.
+A REPEATABLE READ transaction enters this mode at its first write if something that it has read has changed. `changed` (the
+commits of others since the snapshot) is then constant, because the write lock is held until the end.
 
-A read that needs both, rows that this transaction wrote and rows that others changed, is answered by pretending:
-inside a savepoint the rows that others changed are put back as the snapshot has them, the query runs, and all of
-it is undone.
+A read that needs both this transaction's writes and the old values of rows that others changed is simulated: inside a
+savepoint those rows are restored from the snapshot, the query runs, and the savepoint is rolled back.
 """
 
 from __future__ import annotations
@@ -48,7 +47,7 @@ class MixedMode:
     def query(
         self, results: OpenResults, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool
     ) -> AnyRows | None:
-        """None: the answer cannot be told."""
+        """Run a query at the snapshot plus this transaction's writes. Return None if the result cannot be determined."""
         tables = [access.table for access in reads]
         place = place_of(tables, self._written, self._changed)
         if place is Place.SNAPSHOT:
@@ -61,17 +60,17 @@ class MixedMode:
         return MemoryRows(rows) if rows is not None else None
 
     def may_write(self, results: OpenResults, match: MatchCheck, *, inline: bool) -> bool:
-        """Whether none of the rows that the client means, by the snapshot, was changed by others."""
+        """Return whether others have changed none of the rows that match in the snapshot."""
         return match.table not in self._changed or self._none_changed(results, self._reader, match, inline=inline)
 
     def may_lock(self, results: OpenResults, match: MatchCheck, *, inline: bool) -> bool:
-        """Whether none of the rows that match now was changed by others."""
+        """Return whether others have changed none of the rows that match now."""
         if match.table not in self._changed:
             return True
         return self._none_changed(results, self._shard.writer.handle, match, inline=inline)
 
     def are_mine(self, changes: Sequence[Change], start: int, whole: set[str]) -> bool:
-        """Whether none of the rows just written was changed by others."""
+        """Return whether others have changed none of the rows just written."""
         changed, written = self._changed, self._written
         for table, _, rowid, rowid_new, _, _ in changes[start:]:
             written.add(table)
@@ -93,10 +92,10 @@ class MixedMode:
             rows.close()
         return True
 
-    # -- pretending
+    # -- simulated reads
 
     def _pretend(self, results: OpenResults, sql: str, params: Params, tables: set[str]) -> list[Row] | None:
-        """The query's rows at the snapshot plus this transaction's writes; None when that cannot be told."""
+        """Return the query's rows at the snapshot plus this transaction's writes, or None if they cannot be determined."""
         writer = self._shard.writer
         rows_max = self._shard.settings.mixed_read_rows_max
         if any(rowids is None or len(rowids) > rows_max for rowids in (self._changed[table] for table in tables)):
@@ -116,7 +115,7 @@ class MixedMode:
             rows: list[Row] = list(islice(self._run(writer.handle, sql, params), rows_max + 1))
             return rows if len(rows) <= rows_max else None
         except apsw.ConstraintError:
-            return None  # a unique key that I wrote is that of a row that others removed
+            return None  # this transaction reused the unique key of a row that others removed
         except apsw.Error as raised:
             raise translate(raised) from None
         finally:
@@ -184,7 +183,7 @@ def _visible_key(connection: apsw.Connection, table: str) -> list[str]:
 
 
 def _columns(connection: apsw.Connection, table: str) -> list[str]:
-    """The stored columns, with the rowid under its own name when no column is an alias of it."""
+    """Return the stored columns, including the rowid under its own name if no column is an alias of it."""
     columns = read_columns(connection.execute, table)
     written = [column.name for column in columns.columns if not column.computed]
     return written if columns.rowid else ["rowid", *written]

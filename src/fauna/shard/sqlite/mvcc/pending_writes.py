@@ -1,8 +1,8 @@
-"""What a transaction has written on its shard, and the write lock under which that is in the engine.
+"""A transaction's uncommitted writes on its shard, and its hold on the write lock.
 
-While the transaction has the write lock its changes are in the writer's open transaction.  Between two statements it offers the
-lock: whoever takes it has the engine undo them, and the *write set* stays, the changes as statements that do them again
-(`write_set`).  They are done again with the next statement, or with the commit.
+While the transaction holds the write lock, its changes are in the writer's engine transaction. Between statements it offers
+the lock. If another transaction takes it, the engine rolls the changes back and only the *write set* remains: statements that
+replay them (`write_set.py`). They are replayed with the next statement or the commit.
 """
 
 from __future__ import annotations
@@ -19,20 +19,23 @@ from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.writer import Writer
 from fauna.shard.write_lock import WriteQueue
 
-_BATCH_BYTES_TIMES: Final = 16  # jobs are copied with what they carry
-# Who has done a batch again goes on before others for a multiple of the time that took: or busy workers would do nothing else.
+_BATCH_BYTES_TIMES: Final = 16  # queue jobs are copied with their payloads
+# After replaying a batch, a transaction has priority for this multiple of the replay time. Otherwise busy queue workers would
+# do nothing but replay.
 _GRACE_TIMES: Final = 6
 _GRACE_FROM_ROWS: Final = 16
 _GRACE_MAX_S: Final = 0.1
 
 
 class Work:
-    """locked      it has the write lock
-    offered     it has offered the write lock, and not heard yet that somebody took it
-    changes     the write set, frozen, while the writer has it not
-    base        how many changes there were when the statement began
-    rows_max    how many there may be, for others to write between its statements
-    savepoints  what it can go back to
+    """The pending writes of a branch.
+
+    locked      it holds the write lock
+    offered     it has offered the write lock, and has not yet learned that the offer was taken
+    changes     the frozen write set, while the changes are not in the engine
+    base        the number of changes when the statement began
+    rows_max    the most changes with which others can still write between its statements
+    savepoints  its rollback points
     """
 
     __slots__ = (
@@ -41,7 +44,7 @@ class Work:
     )  # fmt: skip
 
     def __init__(self, writer: Writer, queue: WriteQueue, settings: EngineSettings, *, pausable: bool, two_phase: bool) -> None:
-        """pausable: others may write between its statements.  two_phase: it may be prepared."""
+        """Create an empty write set. `pausable`: others may write between statements. `two_phase`: it may be prepared."""
         self.writer = writer
         self._queue = queue
         self._settings = settings
@@ -53,11 +56,11 @@ class Work:
         self.changes: list[Change] = []
         self.base = 0
         self.rows_max = settings.write_set_rows_max
-        self._repeated_s = 0.0  # when it began to do a batch again, until that statement is over
+        self._repeated_s = 0.0  # start time of a batch replay, until that statement ends
         self._grace_ends_s = 0.0
 
     def begin(self) -> None:
-        """With the write lock: begin the writer's transaction, and do again what is in the write set."""
+        """Begin the engine transaction and replay the write set. Requires the write lock."""
         if self.rows_max > self._settings.write_set_rows_max and len(self.changes) > _GRACE_FROM_ROWS:
             self._repeated_s = time.monotonic()
         self.savepoints.begin(self.changes, images=self._pausable or self._every_row, every_row=self._every_row)
@@ -65,7 +68,7 @@ class Work:
         self.base = len(self.writer.change_capture.changes)
 
     def begin_statement(self) -> None:
-        """One begins here, unless it is part of another."""
+        """Mark the start of a statement, unless it is nested in another."""
         if not self.savepoints.statements:
             self.base = len(self.writer.change_capture.changes)
 
@@ -79,7 +82,7 @@ class Work:
     # -- the write lock between two statements
 
     def make_room(self, locked_count: int, *, worker: bool) -> None:
-        """For what is going to be done with so many rows that it has just locked.  worker: it has passed over those of others."""
+        """Raise `rows_max` for the rows that were just locked. `worker`: the transaction has skipped locked rows."""
         settings = self._settings
         least = max(self.rows_max, settings.worker_rows_min) if worker else self.rows_max
         self.rows_max = min(least + locked_count * settings.write_set_rows_per_locked, settings.images_max)
@@ -89,12 +92,12 @@ class Work:
         return self.rows_max > self._settings.write_set_rows_max
 
     def become_pausable(self) -> None:
-        """With the write lock, before it has written anything."""
+        """Allow others to write between statements. Requires the write lock, and that nothing has been written."""
         self._pausable = True
         self.savepoints.note_images()
 
     def offer(self) -> None:
-        """A statement is over: others may write."""
+        """Offer the write lock to others at the end of a statement."""
         self.base = len(self.writer.change_capture.changes)
         self.locked = False
         self.offered = True
@@ -105,7 +108,7 @@ class Work:
             self._queue.offer(self._give_up)
 
     def _grace_s(self) -> float:
-        """How long it still goes on before others.  Its statement counts to its end: it has done the same on other shards."""
+        """Return the remaining priority period. The replay time runs to the statement's end, to include the other shards."""
         now_s = time.monotonic()
         if self._repeated_s:
             self._grace_ends_s = now_s + min(_GRACE_TIMES * (now_s - self._repeated_s), _GRACE_MAX_S)
@@ -113,20 +116,22 @@ class Work:
         return self._grace_ends_s - now_s
 
     def take_back(self) -> bool:
-        """Whether the write lock is ours: still, or again, because nobody else wanted it."""
+        """Take back an offered write lock unless another transaction took it. Return whether the lock is held."""
         if self.offered and self._queue.take_back(self._give_up):
             self.offered = False
             self.locked = True
         return self.locked
 
     def _give_up(self) -> None:
-        """Called by whoever takes the write lock from us, in that one's thread: the write set is all that stays of what was
-        written.  Our own thread finds `offered` set until that is done, and asks the queue, which makes it wait."""
+        """Reduce the writes to the write set. This runs in the thread that takes the offered write lock.
+
+        The owner's thread sees `offered` set until this is done, and so asks the queue, which makes it wait.
+        """
         self.undo_statement()
         self.offered = False
 
     def undo_statement(self) -> None:
-        """Undo all in the engine; the changes of earlier statements stay as the write set."""
+        """Roll back the engine transaction, keeping the changes of earlier statements as the write set."""
         writer = self.writer
         del writer.change_capture.changes[self.base :]
         self.changes = writer.change_capture.freeze() if self._pausable else []
@@ -134,7 +139,7 @@ class Work:
         self.savepoints.give_up(len(self.changes))
 
     def frozen(self) -> list[Change]:
-        """The write set of a transaction that has not the write lock.  What is in the engine, on offer, stays there."""
+        """Return the write set while the write lock is not held. Changes in the engine under an offer stay there."""
         if self.offered:
             changes = self._queue.while_offered(self._give_up, lambda: self.writer.change_capture.freeze().copy())
             if changes is not None:
@@ -142,7 +147,7 @@ class Work:
         return self.changes
 
     def can_be_repeated(self) -> bool:
-        """Whether the write set is enough to do everything again, and not too much."""
+        """Return whether the write set is complete and small enough to replay."""
         writer, settings = self.writer, self._settings
         if (
             writer.change_capture.whole
@@ -153,20 +158,20 @@ class Work:
         bytes_max = settings.write_set_bytes_max * (_BATCH_BYTES_TIMES if self.has_room_for_many else 1)
         return size_of(writer.change_capture.changes[self.base :]) <= bytes_max
 
-    # -- rows written at the end alone
+    # -- deferred row writes
 
     def add(self, change: Change) -> None:
-        """A frozen change, which the engine has not seen: it is done with the next statement or the commit."""
+        """Append a frozen change, which the engine applies with the next statement or the commit."""
         self.changes.append(change)
         self.savepoints.kept = self.base = len(self.changes)
 
     def take_back_latest(self) -> None:
-        """What was added last."""
+        """Remove the change that was added last."""
         self.changes.pop()
         self.savepoints.kept = self.base = len(self.changes)
 
     def done_to(self, key: Key) -> str:
-        """What was done to a row last, while the write lock is not ours; "" for nothing."""
+        """Return the latest operation on a row, or "". Valid only while the write lock is not held."""
         for change in reversed(self.changes):
             if change[0] == key[0] and (change[2] == key[1] or change[3] == key[1]):
                 return change[1]
@@ -187,11 +192,11 @@ class Work:
 
     @property
     def is_large(self) -> bool:
-        """Whether its commit takes long."""
+        """Return whether the commit takes long."""
         return (self.locked or self.offered) and self.writer.is_large
 
     def has_written(self, reads: Sequence[TableAccess]) -> bool:
-        """Whether it may have written what is read; not asked while it has the write lock."""
+        """Return whether the transaction may have written what `reads` covers. Valid only while the write lock is not held."""
         changes: Sequence[Change] | None = None
         if self.offered:
             changes = self._queue.while_offered(self._give_up, self.writer.change_capture.changes.copy)

@@ -1,7 +1,7 @@
-"""What recent commits changed, and which snapshots are open.
+"""Recent commits: the rows that they changed, and the open snapshots that need them.
 
-Commits are numbered from 1 in this process.  A snapshot at position p sees the commits 1..p.  What a commit changed
-is kept while a snapshot older than it is open, and the last few in any case, for `changes`.
+Commits are numbered from 1 in this process. A snapshot at position p sees commits 1..p. A commit's changes are kept while an
+older snapshot is open; the last few are always kept, for `changes`.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from fauna import native
 from fauna.shard.sqlite.mvcc.write_set import Change
 from fauna.shard.sqlite.settings import EngineSettings
 
-# "Some table that never conflicts was changed": makes a commit count as one that changed something.
+# Stands for a table that never conflicts, so that a commit to it still counts as a change.
 SOMETHING: Final = ""
 _PACKED_FROM: Final = 64
 
 
 class PackedChanges:
-    """Many changes without what the rows held: some bytes for each, not a tuple with its own numbers and names."""
+    """A compact array of changes without row values: a few bytes each instead of a tuple."""
 
     __slots__ = ("_kinds", "_numbers", "_rowids")
 
@@ -46,7 +46,7 @@ class PackedChanges:
 
 
 class Commit:
-    """whole: tables any row of which may have changed"""
+    """A commit's changes. `whole` has the tables in which any row may have changed."""
 
     __slots__ = ("changes", "position", "whole")
 
@@ -56,7 +56,7 @@ class Commit:
         self.whole: Final = whole
 
     def add_to(self, changed: dict[str, set[int] | None]) -> None:
-        """Add what this commit changed to what others did."""
+        """Merge this commit's changes into `changed`."""
         for change in self.changes:
             rowids = changed.setdefault(change[0], set())
             if rowids is not None:
@@ -68,7 +68,7 @@ class Commit:
 
 
 class RecentCommits:
-    """Appended to by whoever holds the write lock; asked by anyone."""
+    """The list of recent commits. Only the holder of the write lock appends; any thread may read."""
 
     def __init__(self, settings: EngineSettings) -> None:
         self._settings = settings
@@ -79,23 +79,23 @@ class RecentCommits:
         self.position = 0
         # True from before a COMMIT until it is in here: a snapshot opened meanwhile may or may not see it.
         self.committing = False
-        self.generation = native.generation()  # both for threads in C
+        self.generation = native.generation()  # mirrors both for the worker threads in C
 
     def begin_commit(self) -> None:
-        """`append` follows, or `give_up_commit`."""
+        """Mark a commit as in progress, until `append` or `give_up_commit`."""
         self.committing = True
         self.generation.unsettle()
 
     def give_up_commit(self) -> None:
-        """It has changed nothing."""
+        """End a commit that has changed nothing."""
         self.committing = False
         self.generation.rise()
 
     def append(self, changes: Sequence[Change], whole: frozenset[str]) -> None:
-        """The commit in progress is done."""
+        """Record the completion of the commit in progress."""
         kept = changes if len(changes) < _PACKED_FROM else PackedChanges(changes)
         lock = self._lock
-        lock.acquire()  # `with` takes longer where this is compiled
+        lock.acquire()  # `with` is slower under mypyc
         try:
             position = self.position + 1
             self._commits.append(Commit(position, kept, whole))
@@ -108,7 +108,7 @@ class RecentCommits:
             lock.release()
 
     def pin(self) -> int:
-        """A snapshot is about to be opened: remember everything from here on.  Give the result to `unpin`."""
+        """Keep all later commits, for a snapshot that is about to open. Pass the result to `unpin`."""
         with self._lock:
             position = self.position
             self._snapshots[position] = self._snapshots.get(position, 0) + 1
@@ -123,7 +123,7 @@ class RecentCommits:
                 del self._snapshots[position]
 
     def since(self, position: int) -> list[Commit] | None:
-        """The commits after `position`; None when they are no longer known."""
+        """Return the commits after `position`, or None if they are no longer known."""
         with self._lock:
             missing = self.position - position
             if missing > len(self._commits):
@@ -131,7 +131,7 @@ class RecentCommits:
             return [self._commits[index] for index in range(-missing, 0)]
 
     def remembered(self, position: int) -> list[Commit]:
-        """The commits after `position` that are still known, oldest first."""
+        """Return the commits after `position` that are still known, oldest first."""
         with self._lock:
             return [commit for commit in self._commits if commit.position > position]
 
@@ -154,7 +154,7 @@ class RecentCommits:
 
 
 class CommitWatch:
-    """Implements `shard.ChangeWatch`."""
+    """An implementation of `shard.ChangeWatch`."""
 
     def __init__(self, recent_commits: RecentCommits) -> None:
         self._recent_commits = recent_commits

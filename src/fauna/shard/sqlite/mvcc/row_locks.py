@@ -1,8 +1,8 @@
-"""The row locks of a transaction: on rows that it has changed, met or read to write them, and on values of unique keys.
+"""A transaction's row locks: on rows that it changed, matched or read for update, and on values of unique keys.
 
-One that lets others write between its statements locks each row (`shard.row_locks`).  One that keeps the write lock to its end
-locks none: it bars the tables, and sees that nobody else has a row there.  What somebody else has is waited for, with the
-statement undone.
+A transaction that lets others write between its statements locks each row (`shard.row_locks`). One that keeps the write lock
+locks none: it bars the tables and checks that no other transaction holds a row there. On a lock conflict the statement is
+undone and the transaction waits.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change
 from fauna.shard.sqlite.writer import Writer
 
 OWNED_KEYS_MAX: Final = 10_000
-"""Who has locked more keeps the write lock instead."""
+"""The most keys that a transaction locks; beyond that it keeps the write lock instead."""
 
 
 class GiveWay(Protocol):
-    """Undoes the statement that is running, lets others write, and waits for a key: raises MustWait, or 1213."""
+    """A callback that undoes the running statement, lets others write and waits for a key. It raises MustWait or error 1213."""
 
     def __call__(self, key: Key, *, shared: bool = False) -> NoReturn: ...
 
@@ -32,14 +32,16 @@ def _is_over(key: Key, *, shared: bool = False) -> NoReturn:
 
 
 class TransactionRowLocks:
-    """owner        in whose name it locks
-    keeps_lock   row locks are not all that it relies on: it keeps the write lock to its end
+    """The row locks of one branch.
+
+    owner        the owner of the locks
+    keeps_lock   row locks do not cover its work, so it keeps the write lock until it ends
     """
 
     __slots__ = ("_alone", "_barred", "_give_way", "_pausable", "_sole", "_writer", "keeps_lock", "locks", "owner")
 
     def __init__(self, locks: RowLocks, owner: Owner, writer: Writer, give_way: GiveWay, *, pausable: bool, alone: bool) -> None:
-        """pausable: others may write between its statements.  alone: it is one statement."""
+        """Start without locks. `pausable`: others may write between statements. `alone`: it is a single statement."""
         self.locks = locks
         self.owner = owner
         self._writer = writer
@@ -47,11 +49,11 @@ class TransactionRowLocks:
         self._pausable = pausable
         self._alone = alone
         self.keeps_lock = False
-        self._barred: frozenset[str] = frozenset()  # tables of which nobody else gets rows
-        self._sole: frozenset[str] = frozenset()  # those of them of which nobody else has any
+        self._barred: frozenset[str] = frozenset()  # tables in which others cannot lock rows
+        self._sole: frozenset[str] = frozenset()  # barred tables in which others also hold no rows
 
     def lock(self, keys: Sequence[Key], *, shared: bool = False) -> None:
-        """For ourselves; or, keeping the write lock to the end, see that nobody has them or gets them."""
+        """Lock the keys or, if the write lock is kept to the end, ensure that others neither hold nor get them."""
         locks = self.locks
         if self._pausable:
             blocked = locks.take(self.owner, keys, shared=shared)
@@ -62,7 +64,7 @@ class TransactionRowLocks:
             self._give_way(blocked, shared=shared)
 
     def bar(self, tables: Set[str]) -> None:
-        """Nobody else is to lock rows of these while we have the write lock."""
+        """Keep others from locking rows of these tables while the write lock is held."""
         if not tables <= self._barred:
             self.locks.bar(self.owner, tables)
             self._barred |= tables
@@ -72,16 +74,16 @@ class TransactionRowLocks:
         return self.keeps_lock or bool(self._barred)
 
     def become_pausable(self) -> None:
-        """It locks each row from now on."""
+        """Lock each row individually from now on."""
         self._pausable = True
 
     def unbar(self) -> None:
-        """What was done to these tables is undone, and others may write."""
+        """Remove the bars, once the changes to those tables are undone and others may write."""
         self.locks.unbar(self.owner)
         self._barred = self._sole = frozenset()
 
     def have_whole(self, tables: Iterable[str]) -> None:
-        """Any row of these may have been changed: nobody else may have locked one."""
+        """Require that others hold no row of these tables, because any of their rows may have changed."""
         wanted = frozenset(tables)
         if wanted <= self._sole:
             return
@@ -92,7 +94,7 @@ class TransactionRowLocks:
         self._sole |= wanted
 
     def try_whole(self, table: str) -> bool:
-        """As `keep_whole`, if nobody else has a row of the table now."""
+        """Do `keep_whole` if no other transaction holds a row of the table."""
         if table not in self._sole:
             if self.locks.held_by_others(self.owner, (table,)) is not None:
                 return False
@@ -101,27 +103,28 @@ class TransactionRowLocks:
         return True
 
     def have_none(self, tables: Set[str]) -> bool:
-        """Bar these, and say whether nobody else has locked a row of them."""
+        """Bar these tables, and return whether others hold none of their rows."""
         self.bar(tables)
         return not self.locks or self.locks.held_by_others(self.owner, tables) is None
 
     def keep_whole(self, tables: Iterable[str]) -> None:
-        """So many rows of these that they are not told apart: nobody else has any until the end."""
+        """Lock these tables entirely until the end, because too many rows are affected to track them."""
         self.have_whole(tables)
         self.keeps_lock = True
 
     def end(self) -> None:
-        """The transaction is over: it is freed when nobody asks for it any more, if what it is made of lets go of it."""
+        """Break the reference cycle, so that the finished transaction can be freed."""
         self._give_way = _is_over
 
     # -- what a statement has written
 
     def lock_written(self, mark: int, was_used: Callable[[str, int], bool]) -> None:
-        """Lock what the statement has changed from `mark` on, and what it relies on; or undo it and wait for who has that.
+        """Lock the statement's changes from `mark` on and the rows that it relies on, or undo it and wait for their holder.
 
-        was_used: whether a rowid belonged to a row that others have deleted since the snapshot."""
+        `was_used` returns whether a rowid belonged to a row that others have deleted since the snapshot.
+        """
         writer = self._writer
-        if writer.change_capture.whole:  # first: of these no row has to be locked by itself
+        if writer.change_capture.whole:  # first, because these tables need no individual row locks
             self.have_whole(writer.change_capture.whole)
         tables = {change[0] for change in writer.change_capture.changes[mark:]}
         if self._must_lock(tables):
@@ -136,8 +139,10 @@ class TransactionRowLocks:
             self._lock_met(self._writer.relied_on, shared=True)
 
     def lock_who_has(self, keys: Sequence[Key]) -> None:
-        """A unique key is taken: the rows that have it stay until we end, since the client knows of them.  If another transaction
-        changes or removes one the key may be free when that one ends."""
+        """Share-lock the rows that caused a duplicate key, since the client now knows of them.
+
+        If another transaction is changing or deleting one, the key may be free when that transaction ends.
+        """
         if keys and self._must_lock({str(key[0]) for key in keys}):
             self.lock(keys, shared=True)
 
@@ -149,7 +154,7 @@ class TransactionRowLocks:
             self.lock(list(met.rows), shared=shared)
 
     def _must_lock(self, tables: set[str]) -> bool:
-        """Whether others may come to rows of these, or have some: where nobody does the write lock is enough."""
+        """Return whether others hold or may take rows of these tables. If not, the write lock is enough."""
         if tables <= self._sole:
             return False
         locks = self.locks
@@ -162,7 +167,7 @@ class TransactionRowLocks:
         return False
 
     def _keys_written(self, mark: int, was_used: Callable[[str, int], bool]) -> list[Key]:
-        """The rows that have changed from `mark` on, and what they have in unique keys."""
+        """Return the keys of the rows changed from `mark` on, and their values in unique keys."""
         locks, writer = self.locks, self._writer
         changes = writer.change_capture.changes
         keys: list[Key] = []
@@ -179,7 +184,7 @@ class TransactionRowLocks:
             if change[1] != "DELETE":
                 if self._pausable:
                     self._add_unique_keys(change, keys)
-                elif locks:  # it locks none, but may not have what others have put into their keys
+                elif locks:  # it takes no locks, but must not use key values that others have locked
                     keys += writer.shapes.key_values_now(change[0], change[3])
         return keys
 

@@ -1,4 +1,4 @@
-"""Whether what a transaction has written belongs to its shard still: rows may have been given to another one meanwhile."""
+"""A check that a transaction's written rows still belong to its shard, since resharding may have moved them."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ if TYPE_CHECKING:
 
 
 def are_at_home(shard: ShardParts, homes: RowOwnership, placed: int, results: OpenResults) -> bool:
-    """Of the rows in the writer's open transaction; `placed`: the version of the homes by which that was seen to."""
+    """Return whether the rows in the engine transaction belong here. `placed` is the ownership version that routed them."""
     if homes.version == placed:
         return True
     writer = shard.writer
     if not writer.change_capture.whole <= {SOMETHING, *writer.change_capture.many}:
-        return False  # which rows, nobody knows
+        return False  # the changed rows are unknown
 
     def is_at_home(table: str, rowid: int) -> bool:
         found = homes.key_query(table)

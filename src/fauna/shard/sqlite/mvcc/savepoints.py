@@ -1,7 +1,7 @@
-"""What a transaction can go back to: its beginning, the client's savepoints, the beginning of a statement.
+"""Rollback points of a transaction: its start, the client's savepoints and the start of a statement.
 
-A statement made of several writes needs a savepoint of its own only when something has been written since the last point
-there is; otherwise going back to that point undoes just the statement.  So an INSERT on its own costs no SAVEPOINT.
+A statement of several writes needs its own savepoint only if something was written since the last point; otherwise rolling
+back to that point undoes just the statement. A single INSERT therefore costs no SAVEPOINT.
 """
 
 from __future__ import annotations
@@ -14,8 +14,10 @@ from fauna.shard.sqlite.writer import Writer
 
 
 class _Point:
-    """name: the client's; "" for a statement's own, and for a savepoint whose name was used again.
-    mark: how many changes the transaction had made."""
+    """A rollback point. `mark` is the number of changes before it.
+
+    `name` is the client's name, or "" for a statement's savepoint and for one whose name was reused.
+    """
 
     __slots__ = ("mark", "name", "physical")
 
@@ -26,24 +28,23 @@ class _Point:
 
 
 class Savepoints:
-    """They may be set before the transaction writes at all; SQLite gets to know them when it does (`begin`)."""
+    """The savepoints of a transaction. Those set before its first write are passed to SQLite by `begin`."""
 
     __slots__ = ("_begun", "_dirty", "_every_row", "_images", "_points", "_serial", "_writer", "kept", "statements", "wrote")
 
     def __init__(self, writer: Writer) -> None:
         self._writer = writer
         self._points: list[_Point] = []
-        self.statements: list[_Point | None] = []  # that are going on; None: goes back to the last point
+        self.statements: list[_Point | None] = []  # running statements; None: uses the last point
         self._serial = 0
         self._begun = False
         self._images = self._every_row = False
-        self.kept = 0  # changes there are while nothing is begun
+        self.kept = 0  # the number of changes while no engine transaction is open
         self._dirty = False  # something has been written since the last point
         self.wrote = False  # something has been written since the beginning
 
     def begin(self, changes: Sequence[Change] = (), *, images: bool = False, every_row: bool = False) -> None:
-        """Begin the writer's transaction, also again after all of it was undone or given up: `changes`, frozen, are
-        repeated, each point is set where it was."""
+        """Begin or restart the engine transaction: replay the frozen `changes`, and set each savepoint at its position."""
         self._writer.begin(images=images, every_row=every_row)
         self._images, self._every_row = images, every_row
         self._begun = True
@@ -59,7 +60,9 @@ class Savepoints:
         self.wrote = bool(changes)
 
     def give_up(self, kept: int) -> None:
-        """The writer's transaction was undone, to be begun again later with `kept` changes; a statement's own points are gone."""
+        """Record that the engine transaction was rolled back, to restart with `kept` changes. Statement savepoints are
+        dropped.
+        """
         for own in self.statements:
             if own is not None and own in self._points:
                 self._points.remove(own)
@@ -68,14 +71,14 @@ class Savepoints:
         self.kept = kept
 
     def note_images(self) -> None:
-        """Nothing has changed yet: of what does the values are noted."""
+        """Start capturing row values. Nothing must have changed yet."""
         self._images = True
         self._writer.change_capture.begin(images=True, every_row=self._every_row)
 
     def written(self) -> None:
         self._dirty = self.wrote = True
 
-    # -- the client's
+    # -- client savepoints
 
     @property
     def are_set(self) -> bool:
@@ -85,7 +88,7 @@ class Savepoints:
         for point in self._points:
             if point.name == name:
                 point.name = ""
-        # SQLite looks at every savepoint there is for each page that it writes: those that are out of reach go, where they can.
+        # SQLite visits every savepoint for each page that it writes, so release unreachable ones where possible.
         while self._points and not self._points[-1].name and self._points[-1] not in self.statements:
             out_of_reach = self._points.pop()
             if self._begun:
@@ -94,7 +97,7 @@ class Savepoints:
         self._push(name)
 
     def rollback_to(self, name: str) -> int:
-        """How many changes the transaction had made then."""
+        """Roll back to a savepoint and return the number of changes before it."""
         index = self._index(name)
         if self._begun:
             self._go_back_to(self._points[index])
@@ -109,7 +112,7 @@ class Savepoints:
             self._dirty = self.wrote
         del self._points[index:]
 
-    # -- a statement's
+    # -- statement savepoints
 
     def begin_statement(self) -> None:
         self.statements.append(self._push("") if self._dirty else None)

@@ -1,4 +1,4 @@
-"""Which rows a read that passes over locked ones may take.  SQLite asks once a statement, and tests each row itself:
+"""SKIP LOCKED: the SQL functions that identify free rows. SQLite calls them once per statement and tests each row itself.
 
 fauna_listed(table)   rowids, as JSON
 fauna_free(table)     1: the listed rows are free; 0: all others are; NULL: none is
@@ -21,7 +21,7 @@ def _none(table: str) -> Collection[int]:
 
 
 class FreeRows:
-    """Of one connection.  All are free unless it is told otherwise."""
+    """The SKIP LOCKED state of one connection. All rows are free by default."""
 
     __slots__ = ("_are_free", "_rows_of")
 
@@ -39,7 +39,7 @@ class FreeRows:
 
     @contextmanager
     def _meanwhile(self, rows_of: RowsOf, *, are_free: bool) -> Iterator[None]:
-        """A stored function may pass over rows in the middle of a query that does."""
+        """Set the state temporarily. Calls nest, because a stored function may skip rows inside a query that does."""
         before = self._rows_of, self._are_free
         self._rows_of, self._are_free = rows_of, are_free
         try:

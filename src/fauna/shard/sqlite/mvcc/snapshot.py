@@ -1,13 +1,13 @@
-"""The state that a transaction reads from REPEATABLE READ on, and how a conflict is found: the first to commit wins.
+"""Snapshots for REPEATABLE READ and above, with first-committer-wins conflict detection.
 
-A snapshot *moves* to the state of now when nothing that the transaction has read is different there.  A row that others have
-changed since may be written only after such a move; else the transaction ends with error 1213.  The rules are `shard.conflict`.
+A snapshot *moves* to the latest state if nothing that the transaction has read differs there. A row that others have changed
+may be written only after such a move; otherwise the transaction fails with error 1213. The rules are in `shard.conflict`.
 
-As in InnoDB, the first plain read fixes the snapshot.  There are no gap locks, so a write or locking read with a condition opens
-a *provisional* one, which stays behind only if another transaction has since committed a matching row (a phantom).
+As in InnoDB, the first plain read fixes the snapshot. There are no gap locks, so a write or locking read with a condition
+opens a *provisional* one, which stays behind only if another transaction has since committed a matching row (a phantom).
 
-A transaction that *overwrites* (innodb_snapshot_isolation=OFF) checks nothing: it writes the latest rows, and reads its snapshot
-with its own rows over it.
+A transaction that *overwrites* (innodb_snapshot_isolation=OFF) checks nothing: it writes the latest rows, and reads its
+snapshot overlaid with its own rows.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from fauna.shard.start_gate import StartGate
 if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
 
-# How often opening a snapshot is tried again when a commit falls into it.
+# The number of attempts to open a snapshot without a concurrent commit.
 _TRIES: Final = 4
 _LATER_MAX: Final = 256
 _CONDITIONS_MAX: Final = 64
@@ -42,13 +42,15 @@ _NO_TABLES: Final[frozenset[str]] = frozenset()
 
 
 class Snapshot:
-    """reader      the connection that has it; None: it is not open, and the state of now may be read
-    reads       what the transaction has read, at whatever time; None: nothing
-    mixed       set when it had to stay behind while the write lock is held to the end
-    found_rows  by conditions, at the latest state, to write or lock them
-    conditions  of those that came before the first plain read
-    provisional it was opened for these conditions, and nothing has been read from it
-    queues      tables of which it has passed over locked rows: what it finds there depends on the moment, whatever the snapshot
+    """The snapshot of one branch.
+
+    reader      the connection that holds it; None if it is not open, so that the latest state may be read
+    reads       everything that the transaction has read; None if nothing
+    mixed       set if the snapshot could not move while the write lock is held to the end
+    found_rows  rows were found by a condition at the latest state, to write or lock them
+    conditions  those conditions that came before the first plain read
+    provisional  it was opened for these conditions, and nothing has been read from it
+    queues      tables read with SKIP LOCKED, whose results depend on timing regardless of the snapshot
     """
 
     __slots__ = (
@@ -60,8 +62,11 @@ class Snapshot:
         self, shard: ShardParts, results: OpenResults, siblings: Siblings | None, abort: Callable[[str], object],
         starts: StartGate | None, terms: Terms,
     ) -> None:  # fmt: skip
-        """results: of the transaction.  siblings: those that it moves with.  abort: ends the transaction with an error.
-        starts: through which the transaction has come, if it has."""
+        """Create an unopened snapshot.
+
+        `results` are the transaction's open results, `siblings` move with the snapshot, `abort` ends the transaction with an
+        error, and `starts` is the gate that the transaction passed, if any.
+        """
         self._shard = shard
         self._results = results
         self._siblings = siblings
@@ -70,7 +75,7 @@ class Snapshot:
         self._starts = starts
         self.reader: Handle | None = None
         self._reads: ReadSet | None = None
-        self._read_later: list[tuple[PacketQuery, bytes]] = []  # what is in `reads` once somebody asks for it
+        self._read_later: list[tuple[PacketQuery, bytes]] = []  # added to `reads` on demand
         self.mixed: MixedMode | None = None
         self.found_rows = False
         self.conditions: list[MatchCheck] = []
@@ -116,7 +121,7 @@ class Snapshot:
             self.conditions.append(match)
 
     def confirm(self) -> None:
-        """A plain read makes a provisional snapshot final."""
+        """Make a provisional snapshot final, for a plain read."""
         self.provisional = False
         self._pinned = self._pinned or bool(self.conditions)
         self.conditions = []
@@ -134,7 +139,7 @@ class Snapshot:
         return False
 
     def is_latest(self) -> bool:
-        """Whether nobody has committed since it was opened, or has begun to: what any connection has read by now is of it."""
+        """Return whether no commit has started since the snapshot opened, so that every read so far is consistent with it."""
         recent_commits = self._shard.recent_commits
         return not recent_commits.committing and recent_commits.position == self._position
 
@@ -151,14 +156,14 @@ class Snapshot:
             self._shard.recent_commits.unpin(self._position)
 
     def end(self) -> None:
-        """The transaction is over: it is freed when nobody asks for it any more, if what it is made of lets go of it."""
+        """Close the snapshot and break the reference cycle, so that the finished transaction can be freed."""
         if self.reader is not None:
             self.close()
         self._abort = _is_over
         self._read_later = []
 
     def pin(self) -> None:
-        """Before others write again, keep the rows that were found by a condition from gaining phantoms."""
+        """Protect the rows found by a condition from phantoms, before others write again."""
         if self.reader is None and self.conditions and self._siblings is None:
             self.open()
             self.provisional = True
@@ -170,12 +175,12 @@ class Snapshot:
 
     @property
     def checks_writes(self) -> bool:
-        """Whether a row that others have changed since the snapshot is a conflict."""
+        """Return whether a row that others have changed since the snapshot is a conflict."""
         return self.reader is not None and not self.overwrites
 
     @property
     def is_binding(self) -> bool:
-        """Whether a plain read has fixed it, and writes are checked against it."""
+        """Return whether a plain read has fixed the snapshot, so that writes are checked against it."""
         return self.checks_writes and not self.provisional
 
     @property
@@ -197,7 +202,7 @@ class Snapshot:
         self._reads.add_everything()
 
     def remember_later(self, query: PacketQuery, packet: bytes) -> None:
-        """What a transaction has read is asked only if it writes."""
+        """Record a read lazily: the read set is needed only if the transaction writes."""
         self._read_later.append((query, packet))
         if len(self._read_later) >= _LATER_MAX:
             self.reads  # noqa: B018 (works off what is kept)
@@ -205,7 +210,7 @@ class Snapshot:
     # -- what others have changed
 
     def changed_by_others(self) -> dict[str, set[int] | None]:
-        """What others have committed since.  Error 1213 when that is no longer known."""
+        """Return what others have committed since the snapshot. Raise error 1213 if that is no longer known."""
         if not self._catch_up():
             self._deadlock()
         return self._changed
@@ -231,19 +236,19 @@ class Snapshot:
         return True
 
     def may_move(self) -> bool:
-        """Whether nothing that it has read is different now."""
+        """Return whether nothing that was read from the snapshot has changed."""
         if self.provisional:
             return not self._pinned and not self._has_phantoms()
         return not self._pinned and (self.reads is None or not self.reads.touched_by(self.changed_by_others()))
 
     def move(self) -> None:
-        """Read the state of now from here on, if it is open."""
+        """Move the snapshot to the latest state, if it is open."""
         if self.reader is not None:
             self.close()
             self.open()
 
     def _moved(self) -> bool:
-        """Read the latest state from now on, if nothing that was read is different there."""
+        """Move to the latest state if nothing that was read differs there. Return whether the snapshot moved."""
         if self._siblings is not None:
             return self._siblings.moved()
         if not self.may_move():
@@ -252,7 +257,7 @@ class Snapshot:
         return True
 
     def must_move(self) -> None:
-        """Error 1213 when it cannot."""
+        """Move the snapshot, or raise error 1213."""
         if not self._moved():
             self.conflict()
 
@@ -264,7 +269,7 @@ class Snapshot:
         raise error(condition)
 
     def settle(self, isolation: Isolation) -> None:
-        """The write lock is held to the end, so nobody else can commit: does it move, stay behind, or end the transaction?"""
+        """Move the snapshot, enter mixed mode or abort, now that the write lock is held to the end."""
         changed = self.changed_by_others()
         decision = SnapshotFate.MOVE if not changed else decide(isolation, self.reads or ReadSet(), changed)
         if decision is SnapshotFate.ABORT:
@@ -278,7 +283,7 @@ class Snapshot:
             self.mixed = MixedMode(self._shard, self.reader, changed)
 
     def mix(self, reads: Sequence[TableAccess]) -> MixedMode | None:
-        """How to read at the snapshot though the write lock is held; None: the latest state is as good."""
+        """Return the mixed mode for reading the snapshot under the write lock, or None if the latest state is equivalent."""
         changed = self.changed_by_others()
         if not changed:
             return None
@@ -296,7 +301,7 @@ class Snapshot:
     # -- rows that are written or locked, while the snapshot may move
 
     def check_meant(self, match: MatchCheck, *, inline: bool) -> None:
-        """A row that the client means, by the snapshot, must not have been changed by others, even if it matches no more."""
+        """Check that others have not changed a row that matches in the snapshot, even if it no longer matches."""
         changed = self.changed_by_others()
         if match.table in changed:
             assert self.reader is not None
@@ -305,13 +310,13 @@ class Snapshot:
                 self.must_move()
 
     def check_rows(self, table: str, rowids: Iterable[Any]) -> None:
-        """Rows that the transaction has just locked must not have been changed by others."""
+        """Check that others have not changed the rows that were just locked."""
         changed = self.changed_by_others()
         if table in changed and any(is_changed(table, int(rowid), changed) for rowid in rowids):
             self.must_move()
 
     def take_over(self, table: str, rowids: Iterable[Any]) -> None:
-        """Rows that it has just taken from a queue are its own as they are now, though others have made or changed them since."""
+        """Accept the current versions of rows just taken with SKIP LOCKED, even if others wrote them after the snapshot."""
         changed = self.changed_by_others()
         late = [rowid for rowid in rowids if is_changed(table, int(rowid), changed)]
         if not late or self._moved():
@@ -320,10 +325,10 @@ class Snapshot:
         if known is None:
             self._deadlock()
         known.difference_update(late)
-        self._pinned = True  # whether these are among what it has read can be told no more
+        self._pinned = True  # it is no longer known whether these rows are in the read set
 
     def check_written(self, mark: int) -> None:
-        """The rows that the writer has changed from `mark` on must not have been changed by others."""
+        """Check that others have not changed the rows written from `mark` on."""
         changed = self.changed_by_others()
         if not changed:
             return
@@ -348,10 +353,10 @@ def _is_over(condition: str) -> None: ...
 
 
 def _begin_read(reader: Handle, recent_commits: RecentCommits) -> int:
-    """Begin a read transaction; returns its position among recent commits, which is pinned.
+    """Begin a read transaction and return its pinned position among the recent commits.
 
-    A commit that happens just now may or may not be seen; then we look again.  When commits keep falling in, the position
-    is taken too early rather than too late: that can make a false conflict, never hide one.
+    A concurrent commit may or may not be visible, so the attempt is repeated. If commits keep interfering, the position is
+    taken too early rather than too late: that can cause a false conflict, but never hides one.
     """
     for attempt in range(_TRIES):
         position = recent_commits.pin()

@@ -1,8 +1,8 @@
-"""What an open transaction has changed, so that it can be done again: the write lock may go to others meanwhile.
+"""The write set: an open transaction's changes in replayable form, so that others can use the write lock meanwhile.
 
-A change is noted as the row was and as it is (`Change`), in the order in which it happened.  `freeze` turns it into the one
-statement that does it again, on whatever is the latest state then; its rows and unique keys are locked, so it fits.
-Triggers do not fire again: what they changed is noted, too (foreign keys ask `fauna_replaying()`).
+Changes are recorded in order (`Change`). `freeze` turns each into one statement that replays it on the latest state, which
+cannot fail because its rows and unique keys are locked. Triggers do not fire again, since their changes are recorded too
+(foreign keys check `fauna_replaying()`).
 """
 
 from __future__ import annotations
@@ -18,21 +18,21 @@ from fauna.shard.sqlite.columns import is_without_rowid, read_columns
 from fauna.shard.sqlite.connection import Handle
 from fauna.sqltypes import Stored
 
-# A changed row: (table, op, rowid, rowid_new, None, new); an UPDATE may have moved it.  new has all its columns, `no_change` for
-# those that an UPDATE left alone; None for a DELETE, and where nobody will ask.
-# Frozen: (table, op, rowid, rowid_new, sql, params).  A plain tuple: one is made per row written.
+# A changed row: (table, op, rowid, rowid_new, None, new); an UPDATE may change the rowid. `new` has all columns, with
+# `no_change` for those that an UPDATE left alone; it is None for a DELETE and when values are not needed.
+# Frozen: (table, op, rowid, rowid_new, sql, params). It is a plain tuple because one is made per written row.
 Change = tuple[str, str, int, int, Any, Any]
 
-# The table of a change that is a statement on a table whose rows nobody locks, named instead of the operation: it is run again as
-# it was.
+# The table name of a change that is a whole statement on a table without row locks. The real table takes the place of the
+# operation, and the statement is replayed verbatim.
 STATEMENT: Final = ""
 
-# (collation, text) -> something equal exactly for texts that are equal by it; None: the collation is not known.
+# (collation, text) -> a key that is equal exactly for texts that the collation treats as equal; None for an unknown collation.
 EqualKey = Callable[[str, str], "Stored"]
 
 
 def binary_equal_key(collation: str, text: str) -> Stored:
-    """For an engine that has no collations but SQLite's own BINARY."""
+    """Return the equality key for an engine whose only collation is SQLite's BINARY."""
     return text if collation == "BINARY" else None
 
 
@@ -46,15 +46,15 @@ class UniqueKey:
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """A table as the write set needs it.
+    """The table metadata that the write set needs.
 
-    columns   name of each column; stored ones that are computed are in `computed`
-    rowid     position of the column that is the rowid, or -1
-    hidden    nobody sees the rowid: it may be another
-    keys      the unique keys besides the rowid; None: one is over expressions, its values cannot be told from the row
-    classes   what each column is declared as
-    has_triggers   that may do something when a row is inserted: those of foreign keys and partitions only look,
-                   those of full-text and spatial indexes write where nothing is noted
+    columns   the column names; stored generated columns are also in `computed`
+    rowid     the position of the column that is the rowid, or -1
+    hidden    the rowid is invisible to clients, so it may be renumbered
+    keys      the unique keys besides the rowid; None if one has expressions, whose values the row does not show
+    classes   the declared type of each column
+    has_triggers   triggers may act on an insert. Foreign key and partition triggers only read, and those of full-text and
+                   spatial indexes write uncaptured tables, so they do not count
     """
 
     columns: tuple[str, ...]
@@ -72,15 +72,17 @@ class Shape:
         return f'INSERT INTO "{table}" ({", ".join(names)}) VALUES ({", ".join("?" * len(names))})'
 
     def put(self, table: str) -> str:
-        """As `insert`, whose parameters it has; a row that is there is changed."""
+        """Return an upsert with the same parameters as `insert`."""
         key = f'"{self.columns[self.rowid]}"' if self.rowid >= 0 else "rowid"
         names = [f'"{name}"' for i, name in enumerate(self.columns) if i != self.rowid and i not in self.computed]
         update = "UPDATE SET " + ", ".join([f"{name} = excluded.{name}" for name in names]) if names else "NOTHING"
         return f"{self.insert(table)} ON CONFLICT ({key}) DO {update}"
 
     def make_way(self, table: str) -> str:
-        """Removes a row unless it has the unique keys that it is to have: the parameters are its columns without the computed
-        ones, and its rowid."""
+        """Return a statement that deletes a row unless it already has its final unique keys.
+
+        The parameters are the non-generated columns and the rowid.
+        """
         stored = [i for i in range(len(self.columns)) if i not in self.computed]
         text = f'DELETE FROM "{table}" WHERE rowid = ?{len(stored) + 1}'
         parts = {position for key in self.keys or () for position, _ in key.parts}
@@ -91,7 +93,7 @@ class Shape:
 
 
 class Shapes:
-    """The shapes of tables, read once and kept until the schema changes."""
+    """A cache of table metadata, valid until the schema changes."""
 
     def __init__(self, handle: Handle, hidden_rowid: str, equal_key: EqualKey) -> None:
         self._handle = handle
@@ -101,7 +103,7 @@ class Shapes:
         self._inserts: dict[str, str] = {}
 
     def forget(self) -> None:
-        """The schema is changing."""
+        """Clear the cache, because the schema is changing."""
         self._shapes.clear()
         self._inserts.clear()
 
@@ -113,7 +115,7 @@ class Shapes:
         return shape
 
     def key_values(self, change: Change) -> list[tuple[Any, ...]] | None:
-        """The row's new values in unique keys, comparable; None when they cannot be told.  The change is not frozen."""
+        """Return the comparable new values of an unfrozen change in unique keys, or None if they cannot be determined."""
         table, _, _, rowid, _, new = change
         shape = self._shapes.get(table) or self.of(table)
         if shape.keys is None:
@@ -134,7 +136,7 @@ class Shapes:
         return values
 
     def key_values_now(self, table: str, rowid: int) -> list[tuple[Any, ...]]:
-        """The unique keys of a row that is written, as it is now; nothing for those that cannot be told, nor when it is gone."""
+        """Return the current unique key values of a written row; none if they cannot be determined or the row is gone."""
         shape = self._shapes.get(table) or self.of(table)
         if not shape.keys:
             return []
@@ -158,7 +160,7 @@ class Shapes:
         return self._equal_key(collation, value) if isinstance(value, str) and collation != "BINARY" else value
 
     def row(self, table: str, rowid: int) -> Sequence[Stored] | None:
-        """The row's columns, without the computed ones, as they are now; None when it is not there."""
+        """Return the row's current non-generated columns, or None if it does not exist."""
         shape = self._shapes.get(table) or self.of(table)
         names = ", ".join(f'"{name}"' for i, name in enumerate(shape.columns) if i not in shape.computed)
         self._handle.guard.start(None, inline=False)
@@ -166,7 +168,7 @@ class Shapes:
         return rows[0] if rows else None
 
     def rows(self, table: str, rowids: Sequence[int]) -> list[Sequence[Stored] | None]:
-        """What `row` gives of each."""
+        """Return the result of `row` for each rowid."""
         if len(rowids) == 1:
             return [self.row(table, rowids[0])]
         shape = self._shapes.get(table) or self.of(table)
@@ -177,12 +179,12 @@ class Shapes:
         return [found.get(rowid) for rowid in rowids]
 
     def insertion(self, table: str, rowid: int, values: Sequence[Stored]) -> tuple[str, Sequence[Stored]]:
-        """The statement that makes a row of what `row` gave."""
+        """Return the statement that inserts the values returned by `row`."""
         shape = self._shapes.get(table) or self.of(table)
         return self._inserts[table], (*values, rowid) if shape.rowid < 0 else values
 
     def freeze(self, change: Change) -> Change:
-        """The change as a statement."""
+        """Convert the change into a statement."""
         table, op, rowid, rowid_new, sql, new = change
         if sql is not None:
             return change
@@ -219,7 +221,7 @@ class Shapes:
     def _unique_keys(self, table: str) -> tuple[UniqueKey, ...] | None:
         self._handle.guard.start(None, inline=False)
         if is_without_rowid(self._handle.connection.execute, table):
-            return ()  # WITHOUT ROWID: the catalog's own, whose rows nobody locks
+            return ()  # WITHOUT ROWID: a catalog table, which has no row locks
         keys = []
         for _, name, unique, _, partial in self._pragma("index_list", table):
             if not unique:
@@ -237,7 +239,7 @@ class Shapes:
 
 
 def size_of(changes: Iterable[Change]) -> int:
-    """About how many bytes their values hold."""
+    """Estimate the size of the changes' values in bytes."""
     size = 0
     for change in changes:
         row = change[5] if change[5] is not None else change[4]

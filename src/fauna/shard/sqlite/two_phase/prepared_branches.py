@@ -1,8 +1,8 @@
-"""The transactions that are prepared on a shard, and neither committed nor rolled back: two-phase commit's second phase.
+"""The second phase of two-phase commit: a shard's prepared transactions that are neither committed nor rolled back.
 
-A prepared transaction is nobody's but the coordinator's or, after XA PREPARE, its client's to end; KILL does not reach it, no
-time-out ends its waits, and in a deadlock it is never the one to give way.  Its rows stay locked.  It has the shard's write lock
-only where row locks are not enough, and else takes it when it ends.
+Only the coordinator or, after XA PREPARE, the client can end a prepared transaction. KILL and timeouts do not affect it, and
+it is never a deadlock victim. Its rows stay locked. It holds the shard's write lock only if row locks are not enough, and
+otherwise takes it when it ends.
 """
 
 from __future__ import annotations
@@ -31,13 +31,14 @@ _RECORDED_BYTES_MAX: Final = 1 << 16
 
 
 class PreparedBranch:
-    """ticket: done when it is durably prepared.  keeps_lock: it has the write lock until its end."""
+    """A prepared branch. `ticket` is done when it is durable; `keeps_lock` means that it holds the write lock to its end."""
 
     __slots__ = ("_all", "_is_open", "_locked", "_record", "_waiting", "gtrid", "keeps_lock", "owner", "ticket")
 
     def __init__(self, among: PreparedBranches, gtrid: str, record: PreparedRecord | None, owner: Owner) -> None:
-        """record: None: a subclass makes it when it is asked for.  owner: in whose name it has locked its rows; None: in its
-        own."""
+        """Create the branch. If `record` is None, a subclass builds it on demand. If `owner` is None, the branch owns its
+        locks.
+        """
         self._all = among
         self.gtrid = gtrid
         self._record = record
@@ -57,21 +58,21 @@ class PreparedBranch:
         return Stamp(at_us, record.user, self.gtrid, record.shards)
 
     def lock(self) -> None:
-        """Have the write lock, and its changes done, but for the commit.  May raise MustWait."""
+        """Take the write lock and apply the changes, without committing. May raise MustWait."""
         if self._locked:
             return
         self._must_be_open()
         try:
             self._all.check_writable()
         except SqlError:
-            self.give_place_up()  # for nobody goes on with it
+            self.give_place_up()  # the caller will not retry
             raise
         if not self.keeps_lock:
             self._take_lock()
         self._redo()
 
     def lock_if_free(self) -> bool:
-        """As `lock`, when nobody has the write lock; else False, and nothing is waited for."""
+        """Do `lock` if the write lock is free; otherwise return False without waiting."""
         if self._locked:
             return True
         self._must_be_open()
@@ -108,7 +109,7 @@ class PreparedBranch:
         self._all.writes.redo(self.gtrid, self.record())
 
     def pause(self) -> None:
-        """What is decided cannot be done here yet, because another shard is busy: others may write meanwhile."""
+        """Undo the work of `lock` and let others write, while the commit waits for another shard."""
         if self._locked:
             self._all.writer.rollback()
             self._locked = False
@@ -116,25 +117,28 @@ class PreparedBranch:
                 self._all.queue.release()
 
     def give_place_up(self) -> None:
-        """Wait for the write lock no more, or hand it on if it has been granted and is not used yet."""
+        """Stop waiting for the write lock, or pass it on if it was granted and is unused."""
         if self._waiting is not None:
             self._waiting.abandon()
             self._waiting = None
 
     def write_ahead(self) -> None:
-        """With the write lock, when nothing but `commit` is to follow: do what can be done of it before others wait for it."""
+        """Do as much of the commit as possible before others must wait. Requires the write lock; only `commit` may follow."""
         if self._locked:
             self._all.writer.write_ahead()
 
     def commit(self, at_us: int = 0) -> Ticket:
-        """Visible on return, durable once the ticket is done.  After an error it is prepared still.  May raise MustWait.
-        at_us: the time of the commit, when that is the same on several shards; 0: now."""
+        """Commit. The changes are visible on return and durable once the ticket is done.
+
+        After an error the branch is still prepared. May raise MustWait. `at_us` is the commit time that several shards share,
+        or 0 for now.
+        """
         self._must_be_open()
         self.lock()
         try:
             ticket = self._show(self.stamp(at_us))
         except BaseException:
-            self.pause()  # it is decided elsewhere: as long as it is not done, its rows are locked
+            self.pause()  # the decision stands, so the rows stay locked until it is applied
             raise
         self._end()
         return ticket
@@ -161,7 +165,7 @@ class PreparedBranch:
             raise error("UNKNOWN_ERROR", "the transaction has ended")
 
     def _end(self) -> None:
-        """Let go of everything.  The writer's transaction is over already."""
+        """Release all locks. The engine transaction has already ended."""
         self._is_open = False
         self._all.forget(self)
         self.give_place_up()
@@ -172,9 +176,10 @@ class PreparedBranch:
 
 
 class RecordedBranch(PreparedBranch):
-    """One that only the decision's record will tell of: on this shard there is nothing on disk.
+    """A prepared branch that is stored only in the record of the commit decision, not on this shard.
 
-    What it has changed is in the engine still, or is done with the commit, in one call."""
+    Its changes are either still in the engine, or are applied with the commit in one call.
+    """
 
     __slots__ = ("_changes", "_is_undone", "_shards", "_user", "_work", "text")
 
@@ -182,7 +187,7 @@ class RecordedBranch(PreparedBranch):
         self, among: PreparedBranches, gtrid: str, owner: Owner, work: Work, changes: list[Change], user: str,
         shards: tuple[int, ...],
     ) -> None:  # fmt: skip
-        """work: may have the changes in the engine still, on offer; changes: the same, frozen."""
+        """Create the branch. `work` may still have the changes in the engine, under an offer; `changes` is their frozen copy."""
         super().__init__(among, gtrid, None, owner)
         self.text = recorded_text(changes, among.row_locks.keys_of(owner), user, shards)
         self._work = work
@@ -217,7 +222,7 @@ class RecordedBranch(PreparedBranch):
         super().pause()
 
     def _take_back(self) -> None:
-        """What it has done in the engine is there still, if nobody else has written since."""
+        """Reuse the changes that are still in the engine, if no other transaction has written since."""
         if not self._locked and self._work.offered and self._work.take_back():
             self._locked = True
             self._all.check_writable()
@@ -226,7 +231,7 @@ class RecordedBranch(PreparedBranch):
         self._is_undone = True
 
     def write_ahead(self) -> None:
-        """It is small."""
+        """Do nothing: a recorded branch is small."""
 
     def _show(self, stamp: Stamp) -> Ticket:
         writer = self._all.writer
@@ -257,15 +262,16 @@ class RecordedBranch(PreparedBranch):
 
 
 class PreparedBranches:
-    """Those of one shard, by gtrid.  Any thread may call.
+    """The prepared branches of one shard, by gtrid. Thread-safe.
 
-    recorded_to   the position up to which all commits are on disk here, or in records of decisions"""
+    recorded_to   the position up to which all commits are durable here or in decision records
+    """
 
     def __init__(
         self, writer: Writer, queue: WriteQueue, row_locks: RowLocks, check_writable: Callable[[], None],
         query: Callable[[str, tuple[Stored, ...]], Iterable[Row]], sync: Callable[[], None],
     ) -> None:  # fmt: skip
-        """query: gives the rows of a query at the latest state.  sync: puts all that is committed on disk."""
+        """Start empty. `query` reads the latest state, and `sync` makes all commits durable."""
         self.writer = writer
         self.writes = PreparedWrites(writer)
         self.queue = queue
@@ -278,7 +284,7 @@ class PreparedBranches:
         self._branches: dict[str, PreparedBranch] = {}
 
     def prepare(self, gtrid: str, owner: Owner, *, user: str, shards: tuple[int, ...], keeps_lock: bool) -> PreparedBranch:
-        """Undo what the writer has open, and keep what it did.  On an error nothing is prepared."""
+        """Roll back the engine transaction and store its effects as a prepared branch. On an error nothing is prepared."""
         change_capture, shapes = self.writer.change_capture, self.writer.shapes
         tables, parts = tuple(change_capture.many), many_effects(change_capture, shapes) if change_capture.many else None
         rows = () if tables else tuple(effects(change_capture, shapes))
@@ -300,7 +306,7 @@ class PreparedBranches:
         return prepared
 
     def record(self, gtrid: str, owner: Owner, work: Work, *, user: str, shards: tuple[int, ...]) -> RecordedBranch | None:
-        """The branch that has this write set, for a decision's record to tell of.  None: it is too large, or more than rows."""
+        """Return a branch whose write set goes into a decision record, or None if it is too large or not just row changes."""
         changes = work.frozen()
         if size_of(changes) > _RECORDED_BYTES_MAX or any(change[0] == STATEMENT for change in changes):
             return None
@@ -309,14 +315,14 @@ class PreparedBranches:
         return branch
 
     def sync_unrecorded(self) -> None:
-        """Everything committed so far is on disk, or in the record of a decision."""
+        """Ensure that every commit so far is durable here or in a decision record."""
         position = self.writer.recent_commits.position
         if self.recorded_to != position:
             self._sync()
             self.recorded_to = position
 
     def restore(self, gtrid: str, text: str) -> None:
-        """After a start: prepare what a decision's record tells of, and this shard has lost."""
+        """Recreate, during recovery, a branch that a decision records and this shard has lost."""
         record = read_recorded(text)
         branch = PreparedBranch(self, gtrid, record, None)
         self._add(branch)
@@ -324,7 +330,7 @@ class PreparedBranches:
         self.writes.put(gtrid, record, ()).wait()
 
     def _add(self, branch: PreparedBranch) -> None:
-        """1440 when there is one of that name."""
+        """Register a branch. Raise error 1440 if its gtrid is in use."""
         with self._lock:
             if branch.gtrid in self._branches:
                 raise error("XAER_DUPID")
@@ -335,12 +341,12 @@ class PreparedBranches:
             self._branches.pop(branch.gtrid, None)
 
     def gtrids(self) -> list[str]:
-        """Those that are undecided.  Whoever wants to write what they have written waits."""
+        """Return the gtrids of the undecided branches, whose rows are locked."""
         with self._lock:
             return sorted(self._branches)
 
     def branch(self, gtrid: str) -> PreparedBranch:
-        """The one that is prepared under this name; 1397 for an unknown one."""
+        """Return the branch with this gtrid. Raise error 1397 if there is none."""
         with self._lock:
             branch = self._branches.get(gtrid)
         if branch is None:
@@ -354,8 +360,10 @@ class PreparedBranches:
         self.branch(gtrid).undo()
 
     def rows(self) -> Iterator[tuple[str, Mapping[str, Stored]]]:
-        """The rows that they will leave here: table, and its columns but the computed ones, or its rowid alone.  By the holder of
-        the write lock."""
+        """Yield the table and the non-generated columns, or just the rowid, of each row that the branches will leave here.
+
+        Requires the write lock.
+        """
         with self._lock:
             branches = list(self._branches.items())
         shapes = self.writer.shapes
@@ -370,12 +378,12 @@ class PreparedBranches:
                     yield table, {"_rowid_": rowid, **dict(zip(names, values, strict=True))}
 
     def _part(self, gtrid: str, part: int) -> Iterator[RowEffect]:
-        """Nothing once the transaction has ended."""
+        """Yield the rows of one part; none once the transaction has ended."""
         for _, record in self._query(f"{SELECT} WHERE gtrid = ?1", (name_of_part(gtrid, part),)):
             yield from PreparedRecord.load(str(record)).rows
 
     def find(self, path: Path) -> None:
-        """After a start: what was prepared and neither committed nor rolled back has its locks again.  path: of the shard."""
+        """Reload the undecided prepared branches and retake their locks at startup. `path` is the shard's file."""
         for name, text in list(self._query(f"{SELECT} WHERE {WITHOUT_PARTS}", ())):
             gtrid = str(name)
             try:
@@ -389,4 +397,4 @@ class PreparedBranches:
             if record.keeps_lock:
                 self.row_locks.bar(branch.owner, {*record.tables, *(row[0] for row in record.rows)})
                 if not self.queue.try_acquire(branch.owner):
-                    raise StartError(f"two prepared transactions have the whole of '{path}'", "restore it from a backup")
+                    raise StartError(f"two prepared transactions hold the write lock of '{path}'", "restore it from a backup")

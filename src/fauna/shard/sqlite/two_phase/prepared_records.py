@@ -1,11 +1,11 @@
-"""Two-phase commit's first phase on disk: what a prepared transaction will do, as one row of its shard's own file.
+"""The durable record of a prepared transaction: one row in its shard's own file.
 
-    fauna_prepared(gtrid, record)     record: `PreparedRecord` as JSON, with its digest
+    fauna_prepared(gtrid, record)     record: `PreparedRecord` as JSON, with its hash
 
-One that has changed very many rows has them in further records, named #1:gtrid and so on, of which no more than one is in memory.
+A very large transaction has its rows in further records, named #1:gtrid and so on, only one of which is in memory at a time.
 
-The row is committed by a transaction of its own, with the group commit's sync; committing the prepared transaction does the
-changes and removes the row in one transaction, so that they are done exactly once.
+The row is committed by a separate engine transaction and synced by group commit. The second phase applies the changes and
+deletes the row in one engine transaction, so they are applied exactly once.
 """
 
 from __future__ import annotations
@@ -32,14 +32,16 @@ RowEffect = tuple[str, int, Sequence[Stored] | None]
 
 @dataclass(frozen=True, slots=True)
 class PreparedRecord:
-    """rows     what each row that was touched is in the end: (table, rowid, its columns but the computed ones, or None: gone)
-    statements  on tables whose rows nobody locks: run as they are (not on counters, which count already)
-    changes     (table, operation, rowid, new rowid): what the shard's recent commits will tell of this one
-    keys        the rows and unique keys that nobody else may have until the end
-    keeps_lock  keys are not all that it relies on: nobody else may write until the end
-    user, shards   what its block will say of it: who commits, and on which shards
-    parts    how many further records have the rows, which are then not in `rows`
-    tables   all rows of these are to be kept from everybody else, and are taken to have changed
+    """The effects and locks of a prepared transaction.
+
+    rows        the final state of each touched row: (table, rowid, non-generated columns or None if deleted)
+    statements  replayed verbatim on tables without row locks, except counters, which are already committed
+    changes     (table, operation, rowid, new rowid), for the shard's recent commits
+    keys        the rows and unique key values that stay locked until the end
+    keeps_lock  the keys do not cover its work, so others may not write until the end
+    user, shards   the account and the participating shards, for its block
+    parts       the number of further records that hold the rows instead of `rows`
+    tables      tables that are locked entirely, and all of whose rows count as changed
     """
 
     rows: tuple[RowEffect, ...]
@@ -56,7 +58,7 @@ class PreparedRecord:
         return with_digest(self.text())
 
     def text(self) -> str:
-        """JSON, without a digest."""
+        """Return the record as JSON, without a hash."""
         return json.dumps(
             {
                 "rows": [[table, rowid, None if values is None else _plain(values)] for table, rowid, values in self.rows],
@@ -73,12 +75,12 @@ class PreparedRecord:
 
     @staticmethod
     def load(text: str) -> PreparedRecord:
-        """ValueError when it is damaged."""
+        """Parse a record with its hash. Raise ValueError if it is damaged."""
         return PreparedRecord.read(without_digest(text))
 
     @staticmethod
     def read(text: str) -> PreparedRecord:
-        """From what `text` gave."""
+        """Parse the output of `text`."""
         saved = json.loads(text)
         return PreparedRecord(
             tuple((table, rowid, None if values is None else stored(values)) for table, rowid, values in saved["rows"]),
@@ -102,17 +104,17 @@ def is_part(name: str) -> bool:
 
 
 def part_of(rows: Sequence[RowEffect]) -> PreparedRecord:
-    """What a further record has."""
+    """Return a continuation record with these rows."""
     return PreparedRecord(tuple(rows), (), (), (), keeps_lock=True)
 
 
 def plain(value: Any) -> Any:
-    """As JSON has it."""
+    """Convert a stored value to its JSON form."""
     return {"bytes": value.hex()} if isinstance(value, bytes) else value
 
 
 def stored(values: Iterable[Any]) -> tuple[Any, ...]:
-    """What was `plain`."""
+    """Convert values back from the form that `plain` returns."""
     return tuple([bytes.fromhex(value["bytes"]) if isinstance(value, dict) else value for value in values])
 
 

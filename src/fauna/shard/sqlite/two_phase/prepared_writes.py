@@ -1,6 +1,6 @@
-"""What a transaction has written, kept on disk while it is prepared, and done again when it commits.  See `prepared_records.py`.
+"""Storage and replay of a prepared transaction's writes; see `prepared_records.py`.
 
-By the holder of the write lock.
+All functions require the write lock.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _PART_BYTES: Final = 1 << 20
 
 
 def effects(change_capture: CapturedChanges, shapes: Shapes) -> Iterator[RowEffect]:
-    """What the open transaction has done: each row that it touched, as it is now."""
+    """Yield the current state of each row that the open transaction has touched."""
     touched: dict[str, dict[int, None]] = {}
     for table, _, rowid, rowid_new, _, _ in change_capture.changes:
         if table != STATEMENT:
@@ -53,7 +53,7 @@ def effects(change_capture: CapturedChanges, shapes: Shapes) -> Iterator[RowEffe
 
 
 def many_effects(change_capture: CapturedChanges, shapes: Shapes) -> Spool:
-    """What `effects` gives, for very many rows: as records, encoded, to be stored and done part by part."""
+    """Return the `effects` of a very large transaction as encoded records, to be stored and applied part by part."""
     touched = {table: array("q", rowids) for table, rowids in change_capture.many.items()}
     for table, _, rowid, rowid_new, _, _ in change_capture.changes:
         if table != STATEMENT:
@@ -64,7 +64,7 @@ def many_effects(change_capture: CapturedChanges, shapes: Shapes) -> Spool:
         while part := list(islice(rowids, at_once)):
             record = part_of(_as_they_are(shapes, table, part)).dump().encode()
             spool.add(record)
-            at_once = min(PART_ROWS, max(1, at_once * _PART_BYTES // len(record)))  # of long rows fewer
+            at_once = min(PART_ROWS, max(1, at_once * _PART_BYTES // len(record)))  # fewer if the rows are long
     return spool
 
 
@@ -73,7 +73,7 @@ def _as_they_are(shapes: Shapes, table: str, rowids: Sequence[int]) -> list[RowE
 
 
 def _in_order(rowids: array[int]) -> Iterator[int]:
-    """Each of them once.  Most come in order; what a sort of all would take is memory for each."""
+    """Yield the distinct rowids in order. Merging sorted runs saves the memory of a full sort."""
     runs = [array("q", sorted(set(rowids[first : first + _SORTED_AT_ONCE]))) for first in range(0, len(rowids), _SORTED_AT_ONCE)]
     last: int | None = None
     for rowid in merge(*runs):
@@ -89,15 +89,17 @@ class PreparedWrites:
         self._again = writer.handle.connection.cursor().execute
 
     def put(self, gtrid: str, prepared: PreparedRecord, counters: Sequence[Statement], parts: Iterable[bytes] = ()) -> OneShot:
-        """Undo what is open, and commit in its place the record of what it will do, and already now what it did to counters: a
-        number that it has used is nobody else's, also after a restart, however long it stays prepared."""
+        """Roll back the open transaction, and commit its record and its counter updates instead.
+
+        A number that it has used is thus never reused, even after a restart, however long it stays prepared.
+        """
         self._writer.rollback()
         self._writer.begin()
         records = ((INSERT, (name_of_part(gtrid, n), part.decode())) for n, part in enumerate(parts, 1))
         return self._commit_own(chain(counters, records, [(INSERT, (gtrid, prepared.dump()))]))
 
     def drop(self, gtrid: str, parts: int) -> OneShot:
-        """The prepared transaction is rolled back."""
+        """Delete the records of a prepared transaction that is rolled back."""
         self._writer.begin()
         return self._commit_own([(DELETE, (name,)) for name in _records(gtrid, parts)])
 
@@ -115,8 +117,10 @@ class PreparedWrites:
         return writer.commit()
 
     def redo(self, gtrid: str, prepared: PreparedRecord) -> None:
-        """Begin a transaction that does what was prepared and forgets the record.  The engine refusing it would be a fault of
-        ours: whoever relied on these rows and keys has kept everybody else from them."""
+        """Begin an engine transaction that applies the prepared changes and deletes the record.
+
+        The rows and keys have stayed locked, so a refusal by the engine would be a bug.
+        """
         writer, change_capture = self._writer, self._writer.change_capture
         writer.begin()
         guard = writer.handle.guard
@@ -125,7 +129,7 @@ class PreparedWrites:
         try:
             if prepared.parts:
                 self._redo_parts(gtrid, prepared)
-            for table, rowid, _ in prepared.rows:  # first all: a key may have gone from one row to another
+            for table, rowid, _ in prepared.rows:  # delete all first: a key may have moved between rows
                 self._again(f'DELETE FROM "{table}" WHERE rowid = ?', (rowid,))
             for table, rowid, values in prepared.rows:
                 if values is not None:
@@ -147,16 +151,18 @@ class PreparedWrites:
             change_capture.whole.add(SOMETHING)
 
     def _redo_parts(self, gtrid: str, prepared: PreparedRecord) -> None:
-        """Very many rows, in the open transaction, which has the records.  Each is changed where it is: to remove it and make it
-        again would be twice as much to seal."""
+        """Apply a multi-part record in the open transaction. Rows are updated in place: delete and insert would seal twice
+        as much.
+        """
         tables = {*prepared.tables, *[table for table, _, _, _ in prepared.changes]}  # many rows of some, few of others
         shapes = {table: self._writer.shapes.of(table) for table in tables}
         make_way = {table: shape.make_way(table) for table, shape in shapes.items() if shape.keys != ()}
         put = {table: shape.put(table) for table, shape in shapes.items()}
-        many = partial(self._connection.cursor().executemany, can_cache=False)  # it would keep the last row's values
+        # A cached statement would keep the last row's values
+        many = partial(self._connection.cursor().executemany, can_cache=False)
         silence_triggers(self._connection)
         try:
-            if make_way:  # first all: a key may have gone from one row to another
+            if make_way:  # delete all first: a key may have moved between rows
                 for table, rows in self._parts(gtrid, prepared.parts):
                     if table in make_way:
                         many(make_way[table], [(*values, rowid) for _, rowid, values in rows if values is not None])
@@ -170,13 +176,13 @@ class PreparedWrites:
             self._connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1)
 
     def _remove(self, table: str, rows: Sequence[RowEffect]) -> None:
-        """Those that are gone in the end."""
+        """Delete the rows whose final state is deleted."""
         for _, rowid, values in rows:
             if values is None:
                 self._again(f'DELETE FROM "{table}" WHERE rowid = ?', (rowid,))
 
     def _parts(self, gtrid: str, parts: int) -> Iterator[tuple[str, Sequence[RowEffect]]]:
-        """The rows of each record, which are of one table."""
+        """Yield the table and rows of each part."""
         for part in range(1, parts + 1):
             found = self._connection.execute(f"{SELECT} WHERE gtrid = ?1", (name_of_part(gtrid, part),)).fetchall()
             record = str(found[0][1])
@@ -187,5 +193,5 @@ class PreparedWrites:
 
 
 def _records(gtrid: str, parts: int) -> list[str]:
-    """The names of all records of a prepared transaction."""
+    """Return the names of all records of a prepared transaction."""
     return [gtrid, *(name_of_part(gtrid, part) for part in range(1, parts + 1))]

@@ -1,5 +1,7 @@
-"""What a decision's record tells of a transaction that has changed a few rows of a shard: JSON, written by hand, for every commit
-over several shards writes it and nothing but a start after a crash reads it."""
+"""The JSON form in which a commit decision records a small branch.
+
+It is formatted directly for speed: every cross-shard commit writes it, and only crash recovery reads it.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,7 @@ from fauna.shard.sqlite.two_phase.prepared_records import PreparedRecord, plain,
 
 
 def recorded_text(changes: Sequence[Change], keys: Sequence[Key], user: str, shards: Sequence[int]) -> str:
-    """changes: frozen; keys: what it has locked."""
+    """Return the JSON for frozen `changes` and the locked `keys`."""
     told: list[str] = []
     for table, op, rowid, rowid_new, sql, params in changes:
         told.append(f"[{quoted(table)}, {quoted(op)}, {rowid}, {rowid_new}, {quoted(sql)}, {_values(params)}]")
@@ -36,7 +38,7 @@ def _values(values: Iterable[Any]) -> str:
 
 def read_recorded(text: str) -> PreparedRecord:
     saved = json.loads(text)
-    if isinstance(saved, dict):  # as the first ones were written
+    if isinstance(saved, dict):  # the older format
         return PreparedRecord.read(text)
     changes, keys, user, shards = saved
     return PreparedRecord(

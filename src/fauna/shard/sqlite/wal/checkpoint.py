@@ -1,11 +1,12 @@
-"""Moving the write-ahead log into the file, in a thread of its own.
+"""WAL checkpoints: a background thread copies the write-ahead log into the database file.
 
-Passive checkpoints wait for nobody and nobody waits for them.  While there are always further commits they never copy all of
-the log, and it would grow: so the write lock is taken from time to time, readers get a little while to leave the log, and it is
-started over; those that come then read the file.  Where transactions have snapshots, new ones first wait at the `StartGate` until
-those have ended.  For a reader that stays in the log nobody is stopped twice.
-SQLite puts the file on disk only when a checkpoint has copied all of the log, which would be with the write lock held, and takes
-50 ms for thousands of pages.  So that is done before; without the compiled module writers wait for it.
+Passive checkpoints neither wait nor block. Under constant commits they never copy the whole log, so it would keep growing.
+The thread therefore sometimes takes the write lock, gives readers a moment to leave the log, and restarts it; later readers
+read the file. If transactions hold snapshots, new ones first wait at the `StartGate` until those end. A reader that stays in
+the log does not cause a second stall.
+
+SQLite syncs the file only when a checkpoint has copied the whole log. That would happen under the write lock, and takes 50 ms
+for thousands of pages, so the file is synced beforehand. Without the native module, writers wait for the sync.
 """
 
 from __future__ import annotations
@@ -32,13 +33,13 @@ from fauna.shard.write_lock import LockTicket, WriteQueue
 _LOG: Final = logging.getLogger(__name__)
 # How long readers are waited for, with the write lock held, when the log has grown large.
 _READERS_LEAVE_MS: Final = 100
-# How long new transactions wait for open ones to end: the first time, and at the most when that has not been enough.
+# How long new transactions wait for open ones to end: initially, and at most after failed attempts.
 _SNAPSHOTS_END_S: Final = 0.1
 _SNAPSHOTS_END_MAX_S: Final = 1.0
 _LOCK_WAIT_S: Final = 60.0
-# How often the file is put on disk before the log is started over: each time there is less left for when the lock is held.
+# How often the file is synced before the log restarts. Each sync leaves less to do under the write lock.
 _SYNCS_AHEAD: Final = 3
-# In one commit: it makes no room for others, who wait for it as it is.
+# A commit of this many pages does not preallocate, because others are already waiting for it.
 _PAGES_MANY: Final = 64
 
 
@@ -47,7 +48,7 @@ class WalCheckpointer:
         self, handle: Handle, queue: WriteQueue, group: GroupCommit, room: WalPreallocator, settings: EngineSettings, *,
         starts: StartGate, threads: bool = True,
     ) -> None:  # fmt: skip
-        """threads: False: only `checkpoint` moves anything."""
+        """Create the checkpointer. With `threads` False, only explicit calls of `checkpoint` copy pages."""
         self._connection = handle.connection
         self._queue = queue
         self._group = group
@@ -62,12 +63,12 @@ class WalCheckpointer:
         self._ticket: LockTicket | None = None
         self._pages = 0
         self._done_pages = 0
-        self._moved_pages = 0  # of the log, by the last checkpoint
+        self._moved_pages = 0  # log pages copied by the last checkpoint
         self._left_pages = 0
-        self.pages_flushed = 0  # into the file, ever
+        self.pages_flushed = 0  # total pages copied into the file
         self._start_over_at = min(settings.restart_pages, settings.truncate_pages)
         self._patience_s = _SNAPSHOTS_END_S
-        # What went wrong last, for whoever asks; a full disk passes, and the log holds everything meanwhile.
+        # The latest failure, for status reports. A full disk is transient, and the log keeps everything meanwhile.
         self.failed: str = ""
         self._connection.set_busy_timeout(0)
         self._runner: threading.Thread | None = None
@@ -76,8 +77,8 @@ class WalCheckpointer:
             self._runner.start()
 
     def log_has(self, pages: int) -> None:
-        """A commit was made, `pages` are in the log now."""
-        if pages < self._pages:  # it has been started over
+        """Record that the log has `pages` pages after a commit."""
+        if pages < self._pages:  # the log has restarted
             self._done_pages = self._moved_pages = 0
             self._patience_s = _SNAPSHOTS_END_S
             self._start_over_at = min(self._settings.restart_pages, self._settings.truncate_pages)
@@ -91,11 +92,11 @@ class WalCheckpointer:
 
     @property
     def pages_dirty(self) -> int:
-        """In the log alone."""
+        """Return the number of pages that are only in the log."""
         return max(self._pages - self._moved_pages, 0)
 
     def stop(self) -> None:
-        """Nothing is moved by itself any more: the connections that it ends reads on may be closed."""
+        """Stop automatic checkpoints, so that the connections whose reads they end can be closed."""
         self._stopping = True
         self._wanted.set()
         if self._ticket is not None:
@@ -104,7 +105,7 @@ class WalCheckpointer:
             self._runner.join()
 
     def close(self, *, last: bool) -> None:
-        """Stop; with `last`, and everybody else gone, empty the log."""
+        """Stop and close. With `last`, when all other connections are closed, also empty the log."""
         self.stop()
         if last:
             self._checkpoint(apsw.SQLITE_CHECKPOINT_TRUNCATE)
@@ -120,7 +121,7 @@ class WalCheckpointer:
             try:
                 self._move()
             except Exception:  # noqa: BLE001 (logged: without this thread the log would fill the disk)
-                _LOG.exception("the write-ahead log could not be moved into the file")
+                _LOG.exception("the write-ahead log could not be checkpointed into the database file")
 
     def _move(self) -> None:
         moved_before = self._moved_pages
@@ -137,13 +138,13 @@ class WalCheckpointer:
         for _ in range(_SYNCS_AHEAD):
             failed = library.sync_database(self._connection)
             if failed:
-                self.failed = f"the file could not be synced: SQLite's error {failed}"
+                self.failed = f"the file could not be synced: SQLite error {failed}"
                 self._group.fail(self.failed)
                 return
             self.checkpoint()
 
     def _start_over(self) -> None:
-        # Readers that take long must not make everybody stop again and again: each try comes later, and is more patient.
+        # Long readers must not stall all clients repeatedly, so each attempt comes later and waits longer.
         self._start_over_at = self._done_pages + min(self._done_pages, self._settings.truncate_pages)
         patience_s, starts = self._patience_s, self._starts
         self._patience_s = min(2 * patience_s, _SNAPSHOTS_END_MAX_S)
@@ -157,7 +158,9 @@ class WalCheckpointer:
                     return
 
     def _restart(self, lock_wait_s: float) -> bool:
-        """False: snapshots were in the way.  They are not waited for here, for their transactions may want the write lock."""
+        """Restart the log. Return False if snapshots prevent it; they are not awaited, as their owners may need the write
+        lock.
+        """
         self._ticket = self._queue.enqueue(lock_wait_s)
         if self._stopping:
             self._ticket.interrupt()
@@ -175,11 +178,11 @@ class WalCheckpointer:
             self._queue.release()
 
     def checkpoint(self) -> None:
-        """Move what nobody reads in the log any more."""
+        """Copy the log pages that no reader still needs."""
         self._checkpoint(apsw.SQLITE_CHECKPOINT_PASSIVE)
 
     def _checkpoint(self, mode: int) -> bool:
-        """False: readers are still in the old part of the log."""
+        """Run a checkpoint. Return False if readers are still in the old part of the log."""
         if self._group.failed:
             return True  # what is in the log may not be what was committed
         try:
@@ -189,7 +192,7 @@ class WalCheckpointer:
             self.pages_flushed += max(moved - self._moved_pages, 0)
             self._moved_pages, self._left_pages = moved, pages - moved
             if self.reads is not None:
-                self.reads.end()  # those that begin now read the file, and the log can be started over
+                self.reads.end()  # new reads use the file, so the log can restart
             self.failed = ""
         except apsw.BusyError:
             return False

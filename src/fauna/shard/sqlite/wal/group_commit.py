@@ -1,9 +1,9 @@
 """Group commit: one fdatasync of the write-ahead log covers every commit that waits for it.
 
-A commit is in the log (not yet on disk) and visible when its ticket is made.  A thread that waits for a ticket does the sync
-itself, for everybody, if nobody is at it.  For an event loop a thread in C does, and rings the loop's bell; where there is no C,
-and for whoever else is called back, the committer thread.
-Log order is commit order, so whatever a commit was built on is on disk before it is.
+When its ticket is made, a commit is visible and in the log, but not yet durable. A thread that waits for a ticket syncs for
+all waiters, unless a sync is already running. For an event loop, a thread in C syncs and signals the loop's notifier. Without
+the native module, and for other callbacks, the committer thread syncs.
+Log order is commit order, so a commit is never durable before those that it depends on.
 """
 
 from __future__ import annotations
@@ -23,16 +23,16 @@ from fauna.ticket import OneShot
 
 
 class Foundation(Protocol):
-    """What commits rest on, in a file of its own: it has to be on disk before they are."""
+    """A separate file that commits depend on, which must be synced before they are."""
 
     def is_synced(self) -> bool: ...
     def sync(self) -> None:
-        """Put it there; OSError."""
+        """Sync the file. May raise OSError."""
         ...
 
 
 class CommitTicket(OneShot):
-    """Done when the commit is on disk."""
+    """A ticket that is done when its commit is durable."""
 
     __slots__ = ("_group", "_number")
 
@@ -61,32 +61,33 @@ class CommitTicket(OneShot):
         return self._group.ask(self._number, notifier)
 
     def complete(self, error: FaunaError | None = None) -> None:
-        """Call everybody back, now that it is done."""
+        """Run the callbacks of the finished ticket."""
         self._call_back()
 
 
 class GroupCommit:
-    """After a failed sync nobody knows what is on disk: the shard must refuse writes until it is opened again.
+    """The group commit of one shard. After a failed sync the state on disk is unknown, so writes are refused until
+    reopening.
 
-    syncs   what puts the log on disk
+    syncs   the object that syncs the log
     """
 
     def __init__(
         self, wal: Path, sync: Callable[[int], None] = sync_data, foundation: Foundation | None = None, *, threads: bool = True
     ) -> None:
-        """threads: False: nobody syncs but who waits or calls `sync`."""
+        """Open the log. With `threads` False, only waiters and callers of `sync` sync it."""
         # Held open for good. SQLite keeps the same file until the last connection closes.
         self._descriptor = os.open(wal, os.O_RDWR | os.O_CLOEXEC)
         self._foundation = foundation
         library = native.compiled() if sync is FDATASYNC else None
         self.syncs: Any = library.Syncs(self._descriptor) if library is not None else SyncsInPython(self._descriptor, sync)
         self._numbers = count(1)
-        self._latest = 0  # commit; `must_sync` takes numbers too
+        self._latest = 0  # the latest commit's number; `must_sync` takes numbers too
         self._called_back: list[CommitTicket] = []  # those that have callbacks
         self._calling = threading.Lock()
         self._wanted = threading.Event()
         self._stopping = False
-        self._reason = ""  # of what failed elsewhere
+        self._reason = ""  # the reason given to `fail`
         self._runner: threading.Thread | None = None
         self._has_threads = threads
         if threads:
@@ -94,26 +95,26 @@ class GroupCommit:
             self._runner.start()
 
     def ticket(self) -> CommitTicket:
-        """For a commit that has just been made, by the holder of the write lock."""
+        """Return a ticket for the commit just made. Requires the write lock."""
         self._latest = number = next(self._numbers)
         return CommitTicket(self, number)
 
     # -- one commit
 
     def is_over(self, number: int) -> bool:
-        """Whether it is on disk, or known not to be."""
+        """Return whether the commit is durable or its sync has failed."""
         over: bool = self.syncs.is_over(number)
         return over
 
     def check_commit(self, number: int) -> None:
-        """Raise when it is known not to be on disk."""
+        """Raise if the commit's sync has failed."""
         if self.syncs.problem and self.syncs.synced < number:
             self.check()
 
     def wait(self, number: int, timeout_s: float | None = None) -> bool:
-        """Until it `is_over`.  False: the time ran out."""
+        """Wait until the commit `is_over`. Return False on timeout."""
         if not self.syncs.is_over(number):
-            latest = self._latest  # before what it rests on is synced
+            latest = self._latest  # read before the foundation is synced
             if self._foundation is not None:
                 self._sync_foundation(self._foundation)
             if not self.syncs.wait(number, max(number, latest), timeout_s):
@@ -123,8 +124,8 @@ class GroupCommit:
         return True
 
     def ask(self, number: int, notifier: Any) -> bool:
-        """Have an event loop's bell rung when it `is_over`, without Python.  False: that cannot be."""
-        latest = self._latest  # before what it rests on is looked at
+        """Have C signal an event loop's notifier when the commit `is_over`. Return False if that is impossible."""
+        latest = self._latest  # read before the foundation is checked
         if not self._has_threads or (self._foundation is not None and not self._foundation.is_synced()):
             return False
         asked: bool = self.syncs.ask(number, latest, notifier)
@@ -149,19 +150,19 @@ class GroupCommit:
         for ticket in done:
             ticket.complete()
 
-    # -- all of them
+    # -- all commits
 
     @property
     def is_behind(self) -> bool:
-        """Whether something is committed that has yet to be synced."""
+        """Return whether any commit has yet to be synced."""
         return not self.is_over(self._latest)
 
     def sync(self) -> None:
-        """Everything committed before this call is on disk, or known not to be."""
+        """Wait until all earlier commits are durable or their sync has failed."""
         self.wait(self._latest)
 
     def must_sync(self) -> None:
-        """Put the log as it is on disk; for those that rest on it without a commit of their own (prepare)."""
+        """Sync the log as it is now, for callers that depend on it without a commit of their own (prepare)."""
         self.wait(next(self._numbers))
         self.check()
 
@@ -181,7 +182,7 @@ class GroupCommit:
         return bool(self.syncs.problem)
 
     def fail(self, reason: str) -> None:
-        """A sync failed in a checkpoint: what the system had not written yet may be lost for good."""
+        """Record a failed sync in a checkpoint, after which unwritten data may be permanently lost."""
         self._reason = reason
         self.syncs.fail()
 

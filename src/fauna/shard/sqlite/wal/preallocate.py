@@ -1,7 +1,7 @@
-"""Room in the file of the write-ahead log, ahead of what is written.
+"""Preallocation of the write-ahead log file.
 
-To put a page on disk where the file has been costs two thirds of what it costs to make the file longer, for then the file system
-has to note that, too.  SQLite stops reading at the first page that is none.
+Syncing an overwritten page costs two thirds as much as syncing an appended one, which also updates file system metadata.
+SQLite stops reading at the first invalid page.
 """
 
 from __future__ import annotations
@@ -15,26 +15,26 @@ from typing import Final
 _PAGE_BYTES: Final = 4096 + 24  # with its header in the log
 _FIRST_PAGES: Final = 32
 _MOST_PAGES: Final = 256
-"""What is made at a time: as much as there is already, from the first up to the most."""
+"""The bounds of one extension, which otherwise doubles the file."""
 _FREE_BYTES_MIN: Final = 256 << 20
-"""Of a disk on which room is made: what is left on a fuller one is for what has to be written."""
+"""The free disk space required for preallocation. A fuller disk is left to necessary writes."""
 
 
 class WalPreallocator:
-    """pages: so many are written before there has to be more.  Used by the holder of the write lock alone."""
+    """The preallocator, used only under the write lock. `pages` is the log size at which the next extension is due."""
 
     def __init__(self, log: Path) -> None:
         self._descriptor = os.open(log, os.O_RDWR | os.O_CLOEXEC)
         self.pages = 0
 
     def extend(self, pages: int) -> None:
-        """There are `pages` in the log."""
+        """Extend the file beyond the `pages` that are in the log."""
         more = min(max(pages, _FIRST_PAGES), _MOST_PAGES)
         self.pages = pages + more
         size = os.fstat(self._descriptor).st_size
         missing = (pages + more) * _PAGE_BYTES - size
         if missing <= 0:
-            return  # it has been started over, and is as long as before
+            return  # the log has restarted, and the file is still long enough
         if shutil.disk_usage(self._descriptor).free < _FREE_BYTES_MIN:
             return
         try:

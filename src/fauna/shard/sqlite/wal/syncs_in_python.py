@@ -1,6 +1,7 @@
-"""Syncs of the write-ahead log, as `fauna.native` has them in C.
+"""The Python fallback for the WAL syncs of `fauna.native`.
 
-Commits have numbers from 1 on.  Who names one has it in the log, with all before it: what is synced after that has them on disk.
+Commits are numbered from 1. A caller passes a number only when that commit and all earlier ones are in the log, so any later
+sync makes them durable.
 """
 
 from __future__ import annotations
@@ -11,10 +12,11 @@ from collections.abc import Callable
 
 
 class SyncsInPython:
-    """synced   the latest commit that is on disk
-    times    how often the log was synced
-    problem  the system's number for why a sync has failed, or 0: nobody knows what is on disk after it, and nothing is synced
-             any more
+    """The sync state of one log.
+
+    synced   the latest durable commit
+    times    the number of syncs
+    problem  the errno of a failed sync, or 0. After a failure the state on disk is unknown, and no more syncs are made
     """
 
     def __init__(self, descriptor: int, sync: Callable[[int], None]) -> None:
@@ -27,13 +29,12 @@ class SyncsInPython:
         self.problem = 0
 
     def is_over(self, number: int) -> bool:
-        """Whether a commit is on disk, or known not to be."""
+        """Return whether a commit is durable or its sync has failed."""
         return self.synced >= number or self.problem != 0
 
     def wait(self, number: int, latest: int, timeout_s: float | None) -> bool:
-        """Until a commit `is_over`.  Who waits syncs the log, with all that is in it up to the `latest` commit, when nobody is at
-        it.  False: the time ran out."""
-        self._named = max(self._named, latest)  # who is at it later has these on disk too
+        """Wait until a commit `is_over`, syncing the log up to `latest` unless a sync is running. Return False on timeout."""
+        self._named = max(self._named, latest)  # a later sync covers these commits too
         if not self._syncing.acquire(timeout=-1 if timeout_s is None else max(timeout_s, 0)):
             return self.is_over(number)
         try:
@@ -51,12 +52,12 @@ class SyncsInPython:
         return True
 
     def ask(self, number: int, latest: int, notifier: object) -> bool:
-        """Have a bell rung when a commit `is_over`.  False: nobody rings it, because it is over, or without C."""
+        """Return False: only the C implementation can signal a notifier when a commit `is_over`."""
         return False
 
     def fail(self) -> None:
-        """Nobody knows any more what is on disk."""
+        """Record that the state on disk is unknown."""
         self.problem = self.problem or errno.EIO
 
     def close(self) -> None:
-        """Nothing is synced any more, and the descriptor can be closed."""
+        """Stop syncing, so that the descriptor can be closed."""
