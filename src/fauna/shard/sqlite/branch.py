@@ -1,28 +1,26 @@
-"""A transaction on the embedded engine.
+"""The life cycle of a transaction on the embedded engine: locking, waiting, yielding and ending.
 
-    READ COMMITTED            each statement reads the latest state, with the transaction's own writes over it
-    REPEATABLE READ           a reader connection holds the snapshot of the first read; writes go to the latest state, and a row
-                              that others have changed since the snapshot is moved past (when nothing that was read has
-                              changed) or is error 1213: first committer wins, unless `Terms.overwrites` says otherwise
-    SERIALIZABLE              as REPEATABLE READ, but the first write keeps the write lock to the end, and asks `shard.conflict`
-                              whether all that was read is still so, or the transaction must end with error 1213
+    READ COMMITTED    each statement reads the latest state, overlaid with the transaction's own writes
+    REPEATABLE READ   a read connection holds the snapshot of the first read, and writes go to the latest state. Writing a row
+    that others have changed moves the snapshot if nothing that was read has changed, and is otherwise error 1213: first
+    committer wins, unless `Terms.overwrites` is set
+    SERIALIZABLE      like REPEATABLE READ, but the first write keeps the write lock to the end, and `shard.conflict` checks
+                      that nothing that was read has changed (otherwise error 1213)
 
-The write lock is for moments, except at SERIALIZABLE and for large transactions.  Between statements (`pause`) a transaction
-offers it; its rows stay its own by row locks, which others wait for.
+The write lock is held only briefly, except at SERIALIZABLE and by large transactions. Between statements (`pause`) a
+transaction offers it, and row locks protect its rows.
 
-A *worker* has passed over locked rows (SKIP LOCKED), and other workers are not to wait for it.  It may change more rows and still
-offer the write lock; the rows that it takes are its own as they are now, whatever its snapshot; and at SERIALIZABLE, if it begins
-so, it offers the lock until it reads something that row locks do not keep as it is.
+A *worker* is a transaction that has used SKIP LOCKED, and other workers must not wait for it. It may change more rows and
+still offer the write lock, and it takes rows in their current versions, whatever its snapshot. At SERIALIZABLE, a transaction
+that begins as a worker offers the lock until it reads something that row locks do not protect.
 
-Here is a transaction's course: when it locks, waits, gives way and ends.  Its parts:
-
-    statements.py     running statements: reads, locking reads, writes, definitions
-    snapshot.py       what it reads from REPEATABLE READ on; how a conflict is found
-    work.py           what it has written, which is in the engine only as long as it has the write lock
-    savepoints.py     what it can go back to; how a statement is undone
-    transaction_row_locks.py      its row locks
-    waiting.py        what it waits for
-    open_results.py   results that are still being read
+    statements.py            runs reads, locking reads, writes and DDL
+    mvcc/snapshot.py         the snapshot and conflict detection
+    mvcc/pending_writes.py   the writes, which are in the engine only while the write lock is held
+    mvcc/savepoints.py       savepoints and statement rollback
+    mvcc/row_locks.py        the row locks
+    mvcc/lock_waits.py       the current lock wait
+    open_results.py          results that are still being read
 """
 
 from __future__ import annotations
@@ -58,10 +56,12 @@ _DEADLOCK: Final = 1213
 
 
 class SqliteBranch:
-    """pausable            others may write between its statements
-    reads_lock          it is pausable at SERIALIZABLE: it reads under the write lock, which it keeps from then on
-    placed              the version of the homes by which its rows have been placed, or an older one
-    may_wait_for_rows   what was found under the write lock is among what it has read
+    """A transaction on one embedded shard.
+
+    pausable            others may write between its statements
+    reads_lock          it is pausable at SERIALIZABLE: it reads under the write lock, which it then keeps
+    placed              the row ownership version that routed its rows, or an older one
+    may_wait_for_rows   the rows found under the write lock are in its read set
     """
 
     __slots__ = (
@@ -77,7 +77,7 @@ class SqliteBranch:
         self, shard: ShardParts, terms: Terms, siblings: Siblings | None,
         statements: Callable[[ShardParts, SqliteBranch], Statements],
     ) -> None:  # fmt: skip
-        """statements: makes what runs on it."""
+        """Begin the transaction. `statements` is the factory of its statement executor."""
         self._shard = shard
         self._statements = statements
         self.terms = terms
@@ -137,7 +137,7 @@ class SqliteBranch:
 
     @property
     def statements(self) -> Statements:
-        """Kept until the end: a transaction that has ended is freed when nobody asks for it any more."""
+        """Return the statement executor. It is cached only while the transaction is open, to avoid a reference cycle."""
         made = self._made
         if made is None:
             made = self._statements(self._shard, self)
@@ -159,7 +159,7 @@ class SqliteBranch:
         self.snapshot.remember_everything()
 
     def go_on(self, ticket: LockTicket | RowTicket) -> None:
-        """Return when it is granted; raises MustWait, or what it failed with.  A deadlock ends the transaction."""
+        """Return if the ticket is granted; otherwise raise MustWait or the ticket's error. A deadlock aborts the transaction."""
         try:
             self.waiting.go_on(ticket)
         except SqlError as failed:
@@ -185,7 +185,7 @@ class SqliteBranch:
         try:
             self._shard.check_writable()
         except SqlError:
-            waiting.give_place_up()  # for nobody goes on with it
+            waiting.give_place_up()  # the caller will not retry
             raise
         ticket, queue = waiting.ticket, self._shard.queue
         if isinstance(ticket, RowTicket):
@@ -209,8 +209,9 @@ class SqliteBranch:
             self.snapshot.settle(self.terms.isolation)
 
     def _queue_up(self) -> LockTicket:
-        """For the write lock.  A circle of waits that its siblings' write locks close is no deadlock: they let go, and the
-        statement begins anew."""
+        """Queue for the write lock. A cycle through the siblings' write locks is no deadlock: they yield, and the statement
+        restarts.
+        """
         queue, siblings = self._shard.queue, self.siblings
         timeout_s = max(self.lock_wait_timeout_s, queue.moment_s)
         if siblings is None:
@@ -228,13 +229,13 @@ class SqliteBranch:
         raise MustWait(ticket)
 
     def lock_to_write(self) -> None:
-        """As `lock`, which locking reads use also in READ ONLY transactions."""
+        """Take the write lock for a write. Unlike `lock`, which locking reads use, this fails in a READ ONLY transaction."""
         if self.terms.read_only:
             raise error("READ_ONLY_TRANSACTION")
         self.lock()
 
     def pause(self) -> None:
-        """The statement is over and the client's next one may take its time: others may write meanwhile."""
+        """Let others write until the client's next statement."""
         work, rows, results = self.work, self.rows, self.results
         if not work.locked or not self.pausable:
             return
@@ -245,7 +246,7 @@ class SqliteBranch:
             rows.keeps_lock = True
             return
         if self.reads_lock:
-            self.snapshot.open()  # it is settled with the next lock, and with it those of its siblings
+            self.snapshot.open()  # the next lock settles it together with those of its siblings
         elif self.snapshot.found_rows and not self.reads_latest and not self.snapshot.queues:
             self.snapshot.pin()
         work.offer()
@@ -260,7 +261,7 @@ class SqliteBranch:
         return bool(self.snapshot.queues)
 
     def become_worker(self, tables: Set[str]) -> None:
-        """With the write lock: it is going to pass over locked rows of these."""
+        """Prepare to skip locked rows of these tables. Requires the write lock."""
         work, rows, snapshot = self.work, self.rows, self.snapshot
         snapshot.queues = snapshot.queues.union(tables)
         if self.pausable or self.terms.alone or work.savepoints.statements:
@@ -271,23 +272,25 @@ class SqliteBranch:
             rows.become_pausable()
 
     def rely_on(self, reads: Sequence[TableAccess]) -> None:
-        """With the write lock, of what is locked or written: at SERIALIZABLE which rows match has to stay so, but in a queue."""
+        """Record the reads of a write or lock, under the write lock. At SERIALIZABLE their matches must not change, except
+        in queues.
+        """
         if self.reads_lock:
             self.read_locked([access for access in reads if access.table not in self.snapshot.queues])
         elif not self.pausable:
             self.snapshot.remember(reads)
 
     def read_locked(self, reads: Sequence[TableAccess]) -> None:
-        """Where `reads_lock`: these stay as they are now until its end."""
+        """Keep the tables of `reads` unchanged until the transaction ends, if `reads_lock` is set."""
         if reads:
             self.lock()
             self.snapshot.remember(reads)
             self.keep_lock()
 
-    # -- others' rows
+    # -- lock conflicts
 
     def give_way(self, key: Key, *, shared: bool = False) -> NoReturn:
-        """The statement needs what another transaction has: undo it, let the write lock go, wait."""
+        """Undo the statement, release the write lock, and wait for a key that another transaction holds."""
         self._not_in_a_function(partial(self.give_way, key, shared=shared))
         work, rows, snapshot = self.work, self.rows, self.snapshot
         undone = self.terms.alone or self.pausable and not rows.keeps_lock
@@ -297,12 +300,12 @@ class SqliteBranch:
             self.siblings.let_go(self)
         # A transaction of one statement reads everything again, so its reads need not stay valid.
         if (self.reads_lock or not self.pausable and not self.terms.alone) and snapshot.reads and snapshot.reader is None:
-            snapshot.open_all()  # nobody else can commit just now: what was read is still so
+            snapshot.open_all()  # no other commit is possible now, so the reads are still valid
         work.undo_statement()
         work.locked = False
         snapshot.mixed = None
         rows.unbar()
-        # First let the lock go: whoever wants it meanwhile does not wait for one who waits.
+        # Release the lock first, so that others do not queue behind a transaction that is itself waiting.
         self._shard.queue.release()
         try:
             ticket = rows.locks.wait_for(rows.owner, key, self.lock_wait_timeout_s, shared=shared)
@@ -356,50 +359,50 @@ class SqliteBranch:
             self.work.writer.handle.renew_cursor()
         if reader is not None:
             reader.renew_cursor()
-        streams, results.streams = results.streams, []  # they cannot be read on while they are being read
+        streams, results.streams = results.streams, []  # they cannot be detached in the middle of a read
         try:
             yield
         finally:
             results.streams = [*streams, *results.streams]
 
     def end_statement(self, *, keep: bool) -> None:
-        """Does nothing when the statement's failure has ended the transaction."""
+        """Keep or undo the statement, unless its failure has ended the transaction."""
         if self.is_open:
             self.work.savepoints.end_statement(keep=keep)
 
     def write_failed(self) -> None:
-        """The engine has refused a write, and may have undone the whole transaction with it."""
+        """Recover from a refused write, with which the engine may have rolled back the whole transaction."""
         work = self.work
         if self._shard.writer.in_transaction:
             return
         if self.pausable and not self.rows.keeps_lock:
-            work.undo_statement()  # and what earlier statements did is done again
+            work.undo_statement()  # earlier statements are replayed
         elif work.savepoints.wrote:
             _let_go(self)
             return
-        # Nothing but this statement is lost: begin again, the lock is still ours.
+        # Only this statement is lost: begin again under the lock that is still held.
         try:
             work.begin()
         except BaseException:
             _let_go(self)
             raise
 
-    # -- the end
+    # -- commit and rollback
 
     def hold(self) -> dict[int, SqliteBranch]:
         return {0: self}  # the only shard's number
 
     def retreat(self) -> None:
-        """It has undone what it did when it began to wait."""
+        """Do nothing: the branch undid its work when it began to wait."""
 
     def record(self, gtrid: str, shards: Sequence[int]) -> RecordedBranch | None:
         shard, work, rows = self._shard, self.work, self.rows
         if not self.is_open or not self.pausable or work.locked or rows.keeps_lock or self.waiting.ticket is not None:
             return None
         if shard.writer.sealer is None:
-            return None  # it is known by its block whether it is here
+            return None  # recovery needs the block to tell whether it committed here
         recorded = shard.prepared.record(gtrid, rows.owner, work, user=self.terms.user, shards=tuple(shards))
-        homes = shard.homes  # looked at now: who moves rows has looked at what is prepared after it had said so
+        homes = shard.homes  # checked after registering, because resharding sets its flag before it looks at prepared branches
         if recorded is not None and homes is not None and (homes.are_moving or homes.version != self.placed):
             recorded.leave()
             return None
@@ -442,7 +445,7 @@ class SqliteBranch:
             writer.rollback()
             _let_go(self)
             raise
-        # What it has locked is the prepared branch's from now on.
+        # The prepared branch owns the locks from now on.
         self._is_prepared = True
         self.is_open = self.work.locked = False
         self._made = None
@@ -490,7 +493,7 @@ class SqliteBranch:
         return ticket
 
     def _commit_rows(self, at_us: int) -> Ticket | None:
-        """Of rows that the engine has not seen yet, or not any more, if nobody has to be waited for.  None: nothing is done."""
+        """Commit a write set that is not in the engine, if no wait is needed. Otherwise return None, having done nothing."""
         shard, work = self._shard, self.work
         homes = shard.homes
         if work.savepoints.are_set or self.results.streams or self.waiting.ticket is not None or self.published is not None:
@@ -511,7 +514,7 @@ class SqliteBranch:
         return ticket
 
     def rollback(self) -> None:
-        """What is prepared is left as it is: `PreparedBranch.undo` ends it."""
+        """Roll back, unless the branch is prepared: `PreparedBranch.undo` ends that."""
         if not self.is_open:
             return
         if self.results.streams:
@@ -533,7 +536,7 @@ def _closes_circle(ticket: LockTicket) -> bool:
 
 
 def _let_go(branch: SqliteBranch) -> None:
-    """Of everything.  The writer's transaction is over already."""
+    """Release all resources of a branch whose engine transaction has ended."""
     branch.is_open = False
     branch._made = None
     work, rows = branch.work, branch.rows

@@ -1,7 +1,7 @@
-"""Rows of one INSERT written by `fauna.native`, where nobody looks at a row between two.
+"""Bulk INSERT through `fauna.native`, for statements that need no work between rows.
 
-That is so in a table without computed columns, of which nobody else has locked rows.  What the pre-update hook would
-tell of each row is known from its values.
+It applies to tables without generated columns in which no other transaction holds row locks. The changes are derived from the
+values instead of the pre-update hook.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ if TYPE_CHECKING:
     from fauna.shard.sqlite.branch import SqliteBranch
 
 ROWS_MAX: Final = 1_024
-"""So many are written before somebody looks whether to stop."""
+"""The number of rows written between two cancellation checks."""
 MORE: Final = True
 _OF_ROWID: Final = -1
 _CLASSES: Final = {"ANY": 0, "INTEGER": 1, "REAL": 2, "TEXT": 3, "BLOB": 4}
 
 
 class BulkInserter:
-    """last_rowid: of the row that was written last."""
+    """A bulk insert into one table. `last_rowid` is the rowid of the latest row."""
 
     __slots__ = ("_branch", "_connection", "_insert", "_is_sealed", "_table", "last_rowid")
 
     def __init__(self, branch: SqliteBranch, table: str, insert: Any, *, is_sealed: bool) -> None:
-        """insert: `library.Insert`."""
+        """Wrap a `library.Insert`."""
         self._branch = branch
         self._table = table
         self._insert = insert
@@ -41,8 +41,11 @@ class BulkInserter:
         self.last_rowid = 0
 
     def write(self, rows: Iterator[Params]) -> tuple[int, Any]:
-        """How many were written, and what ended it: None, there are no more; `MORE`, there may be; a row that has to be written
-        by itself, which may tell why."""
+        """Write rows, and return their count and the reason for stopping.
+
+        The reason is None at the end, `MORE` if there may be more, or a row that must be written alone, which may raise its
+        error.
+        """
         branch = self._branch
         writer, change_capture = branch.work.writer, branch.work.writer.change_capture
         found: list[Any] = []
@@ -58,7 +61,7 @@ class BulkInserter:
         finally:
             self._connection.preupdate_hook(change_capture.note)
         if ended is not None and ended is not MORE and not writer.in_transaction:
-            branch.write_failed()  # the disk is full, or worse: the engine has undone everything
+            branch.write_failed()  # disk full or worse: the engine has rolled everything back
             raise translate(apsw.FullError("database or disk is full"))
         if count:
             mark = len(change_capture.changes)
@@ -78,7 +81,7 @@ class BulkInserter:
 
 
 def many_inserts(branch: SqliteBranch, sql: str, into: Into) -> BulkInserter | None:
-    """For rows that `sql` writes; None: they are written one by one."""
+    """Return a bulk inserter for `sql`, or None if the rows must be written one by one."""
     writer, rows, table = branch.work.writer, branch.rows, into.table
     library = native.library(writer.handle.connection)
     sealer = writer.sealer

@@ -1,4 +1,4 @@
-"""A table's columns as SQLite has them: what `PRAGMA table_xinfo` and `table_list` say, read in one place."""
+"""A table's columns as SQLite has them, read from `PRAGMA table_xinfo` and `table_list`."""
 
 from __future__ import annotations
 
@@ -18,9 +18,14 @@ _STORED: Final = 3
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """declared: its type as the definition has it.  default: the text of what it holds in rows that are older than it; "": NULL.
-    key: its place in the primary key, from 1; 0: it is not in it.
-    virtual: it is in no row; computed: it is generated, virtual or not."""
+    """A column in SQLite.
+
+    declared  its declared type
+    default   the SQL text of its value in rows that predate it; "" for NULL
+    key       its position in the primary key, from 1; 0 if it is not in it
+    virtual   it is not stored
+    computed  it is generated, whether virtual or stored
+    """
 
     name: str
     declared: str
@@ -32,23 +37,23 @@ class Column:
 
 @dataclass(frozen=True, slots=True)
 class Columns:
-    """columns: all; none, when there is no such table."""
+    """The columns of a table; empty if the table does not exist."""
 
     columns: tuple[Column, ...]
 
     @property
     def stored(self) -> tuple[Column, ...]:
-        """What rows hold, in order: all but the VIRTUAL ones."""
+        """Return the stored columns in order: all but the VIRTUAL ones."""
         return tuple([column for column in self.columns if not column.virtual])
 
     @property
     def key(self) -> tuple[str, ...]:
-        """The primary key's, in its order."""
+        """Return the primary key's column names in key order."""
         return tuple([column.name for column in sorted(self.columns, key=lambda column: column.key) if column.key])
 
     @property
     def rowid(self) -> str:
-        """The column that is the rowid; "": none is.  Not for tables WITHOUT ROWID."""
+        """Return the column that is the rowid, or "". Not valid for tables WITHOUT ROWID."""
         keyed = [column for column in self.columns if column.key]
         return keyed[0].name if len(keyed) == 1 and keyed[0].declared.upper() == "INTEGER" else ""
 
@@ -62,7 +67,7 @@ def read_columns(execute: Execute, table: str) -> Columns:
 
 
 def value_before(execute: Execute, column: Column) -> Stored:
-    """What a column holds in rows that are older than it.  REAL columns have no negative zero."""
+    """Return a column's value in rows that predate it. REAL columns have no negative zero."""
     if not column.default:
         return None
     value: Any = execute(f"SELECT {column.default}").fetchall()[0][0]
@@ -70,6 +75,6 @@ def value_before(execute: Execute, column: Column) -> Stored:
 
 
 def is_without_rowid(execute: Execute, table: str) -> bool:
-    # Read to the end: as long as a query goes on no table can be dropped.
+    # Read to the end: no table can be dropped while a query is open.
     rows: list[Any] = execute(f'PRAGMA main.table_list("{table}")').fetchall()
     return any(row[4] for row in rows)

@@ -1,4 +1,4 @@
-"""Opening connections to the shard's file, and stopping the statements that run on them."""
+"""Connections to a shard's file, and cancellation of the statements that run on them."""
 
 from __future__ import annotations
 
@@ -33,23 +33,23 @@ Configure = Callable[[apsw.Connection], None]
 NOWHERE: Final = -1
 
 LARGE_BYTES: Final = 1024 * 1024
-"""Of parameters: a statement that had such ones is not kept prepared, for it would keep them with it until it runs again."""
+"""The parameter size above which a statement is not cached, because it would keep its values until it runs again."""
 
-# A statement on the event loop meets no larger value: there are functions that take a second for 30 MB, and nothing stops them.
+# The largest value for a statement on the event loop: some functions take a second for 30 MB and cannot be stopped.
 _INLINE_VALUE_BYTES: Final = 1024 * 1024
 # A writer meets a lock only while a checkpoint resets the log, for a moment.
 _BUSY_TIMEOUT_MS: Final = 10_000
-# Looks at the clock that an inline statement survives.  Two, because SQLite's count goes on from one run of a
-# cached statement to the next: the first look may come after a single step.
+# Progress checks that an inline statement survives. Two, because SQLite's step count carries over between runs of a cached
+# statement, so the first check may come after a single step.
 _INLINE_LOOKS: Final = 2
-# Likewise of the looks that come every 20 ms, however few steps were made: the first may come at once.
+# The same for the timed checks, which come every 20 ms regardless of steps: the first may come at once.
 _INLINE_TIMED_LOOKS: Final = 4
 # CPU time in which a LATER_WRITE may still end by itself.  A write of one row has no journal, so it cannot be undone alone.
 _WRITE_GRACE_S: Final = 0.05
 
 
 class Mode(IntEnum):
-    """What stopping costs.  SQLite rolls the whole transaction back when it interrupts a statement that writes."""
+    """The cost of stopping a statement. SQLite rolls back the whole transaction when it interrupts a write."""
 
     READ = 0  # nothing
     FIRST_WRITE = 1  # nothing: there is nothing else in the transaction
@@ -57,16 +57,16 @@ class Mode(IntEnum):
 
 
 class Guard:
-    """Stops the statement on one connection: inline budget, KILL QUERY, max_statement_time.
+    """The cancellation guard of one connection, for the inline budget, KILL QUERY and max_statement_time.
 
     An inline statement must also move when it meets a large value: SQLite fails with `TooBigError` when one is read, bound or
-    made, which undoes that statement alone.  A DELETE reads none, and asks `fauna_long()`.
+    made, which undoes only that statement. A DELETE reads no values, so it calls `fauna_long()`.
 
-    A FIRST_WRITE is stopped by SQLite's interrupt.  A LATER_WRITE is not, for that would cost its transaction: the progress
-    handler in C fails it with SQLITE_NOMEM, and a statement that calls `fauna_tick()` is stopped there by an ordinary error.
+    A FIRST_WRITE is stopped by SQLite's interrupt. That would abort the transaction of a LATER_WRITE, so the progress handler
+    in C fails it with SQLITE_NOMEM instead, and a statement that calls `fauna_tick()` is stopped there by an ordinary error.
 
     interrupted  the progress handler has raised
-    stop         why the LATER_WRITE is to be stopped
+    stop         the reason for stopping the LATER_WRITE
     """
 
     __slots__ = (
@@ -75,7 +75,7 @@ class Guard:
     )  # fmt: skip
 
     def __init__(self, connection: apsw.Connection | None = None) -> None:
-        """connection: None where nothing runs on the event loop."""
+        """Create the guard. `connection` is None if nothing runs on the event loop."""
         self._limit = connection.limit if connection is not None else None
         self._value_bytes = connection.limit(apsw.SQLITE_LIMIT_LENGTH) if connection is not None else 0
         self.pace = pace_of(connection) if connection is not None else WorkMeter()
@@ -84,8 +84,8 @@ class Guard:
         self.looks_left = 0
         self.mode = Mode.READ
         self.overran = False
-        self.timed = False  # the looks by the clock count; they also come in the engine's own short statements
-        self.replaying = False  # changes that have happened once are made again
+        self.timed = False  # timed checks count; they also fire in the engine's own short statements
+        self.replaying = False  # earlier changes are being replayed
         self._ticked = False
         self._timed_looks = 0
         self._pending: Exception | None = None
@@ -110,7 +110,7 @@ class Guard:
         self.interrupted = False
 
     def install(self, connection: apsw.Connection, steps: int) -> None:
-        """Be the connection's progress handler; where C is compiled, it is also called by the clock."""
+        """Become the connection's progress handler, which the native module also calls on a timer."""
         look = self.look
         connection.set_progress_handler(look, steps)
         library = native.library(connection)
@@ -119,7 +119,7 @@ class Guard:
             self._fails_writes = True
 
     def look(self, by_clock: bool = False) -> bool:
-        """SQLite's progress handler: raising interrupts the statement, and True fails a write."""
+        """Check the statement, as SQLite's progress handler: raising interrupts it, and True fails a write."""
         watch = self.watch
         reason: Exception | None = watch.stop_reason() if watch is not None else None
         if by_clock and not self.timed:
@@ -128,7 +128,7 @@ class Guard:
             if self._ticked or self.mode is not Mode.LATER_WRITE:
                 reason = MustMove()
             else:
-                self.overran = True  # let it finish; whoever asks can keep it off the loop next time
+                self.overran = True  # let it finish; the caller can keep it off the loop next time
         if reason is None:
             return False
         if self._ticked and self.mode is not Mode.READ:
@@ -158,12 +158,12 @@ class Guard:
             self.watch.add_stats(stats)
 
     def forget_stats(self) -> None:
-        """The statement is run again another way."""
+        """Discard the statistics of a statement that will be rerun on another path."""
         if self.watch is not None:
             self.watch.stats = None
 
     def tick(self, *arguments: object) -> int:
-        """fauna_tick(): 1, or the error that stops the statement."""
+        """Implement fauna_tick(): return 1, or raise the error that stops the statement."""
         self._ticked = True
         if self._pending is not None:
             reason, self._pending = self._pending, None
@@ -171,21 +171,21 @@ class Guard:
         return 1
 
     def meet_long_row(self, *arguments: object) -> int:
-        """fauna_long(): 1 off the event loop."""
+        """Implement fauna_long(): raise MustMove on the event loop, otherwise return 1."""
         if self.inline:
             raise MustMove
         return 1
 
     def is_replaying(self, *arguments: object) -> int:
-        """fauna_replaying(): 1 while what has happened before is done again."""
+        """Implement fauna_replaying(): return 1 during a replay."""
         return int(self.replaying)
 
 
 class Handle:
-    """One connection with its guard and a cursor that is used again and again.
+    """A connection with its guard and a reusable cursor.
 
-    in_c              what runs queries in C, where that can be
-    read_transaction  for `lasting_reads`, which says what `reads_at` is
+    in_c              the query runner in C, if available
+    read_transaction  used by `read_transactions.py`, which also explains `reads_at`
     """
 
     __slots__ = (
@@ -193,7 +193,7 @@ class Handle:
     )  # fmt: skip
 
     def __init__(self, connection: apsw.Connection, guard: Guard, versions: Path | None = None, cache_kib: int = 0) -> None:
-        """versions: the file of row versions, which a statement may need."""
+        """Wrap a connection. `versions` is the row versions file, which a statement may need."""
         self.connection = connection
         self.guard = guard
         self.cache = PageCache(connection, cache_kib)
@@ -206,9 +206,10 @@ class Handle:
         self.execute = self.cursor.execute
 
     def attach_versions(self, failed: apsw.Error) -> bool:
-        """Whether a statement failed because it reads row versions, whose file was not attached: now it is; run it again.
+        """Attach the row versions file if its absence caused this error. Return whether the statement should be retried.
 
-        Not before, because a transaction that begins, and a commit, look at every file that is attached."""
+        The file is attached lazily because BEGIN and COMMIT visit every attached file.
+        """
         if self.has_versions or self._versions is None or f"no such table: {SCHEMA}." not in str(failed):
             return False
         if not self._versions.exists():
@@ -220,28 +221,28 @@ class Handle:
         return True
 
     def end_reading(self) -> None:
-        """End the transaction that `lasting_reads` has left open."""
+        """End the transaction that `ReadTransactions` has left open."""
         if self.reads_at != NOWHERE and self.read_transaction is not None and self.read_transaction.end():
             self.reads_at = NOWHERE
 
     def detach_versions(self) -> None:
-        """No transaction is open."""
+        """Detach the row versions file. No transaction may be open."""
         self.connection.cursor().execute(f"DETACH {SCHEMA}")
         self.has_versions = False
 
     def set_cache(self, kib: int) -> None:
-        """How much of the file it may keep in memory."""
+        """Set the size of the page cache."""
         self.guard.start(None, inline=False)
         self.execute(f"PRAGMA cache_size = -{kib}").fetchall()
         self.cache.kib = kib
 
     def pages(self) -> int:
-        """Of the file, as the open transaction has it."""
+        """Return the file's page count, as the open transaction sees it."""
         self.guard.start(None, inline=False)
         return int(self.execute("PRAGMA page_count").fetchall()[0][0])  # type: ignore[arg-type]
 
     def renew_cursor(self) -> apsw.Cursor:
-        """The cursor in use, which is the caller's from now on."""
+        """Replace the cursor, and hand the old one to the caller."""
         cursor = self.cursor
         self.cursor = self.connection.cursor()
         self.execute = self.cursor.execute
@@ -259,9 +260,9 @@ class Handle:
 def open_connection(
     path: Path, configure: Configure, settings: EngineSettings, *, writer: bool, busy: bool = False, versions: Path | None = None
 ) -> Handle:
-    """A connection as all of ours are: WAL, no sync at commit, no checkpoint of its own.
+    """Open a connection with the standard settings: WAL, no sync at commit, no automatic checkpoint.
 
-    `busy`: it runs what many sessions ask, so it keeps more prepared statements and pages.  `versions`: see Handle.
+    A `busy` connection serves many sessions, so it caches more statements and pages. For `versions`, see Handle.
     """
     flags = apsw.SQLITE_OPEN_READWRITE | (apsw.SQLITE_OPEN_CREATE if writer else 0)
     connection = connect(path, flags=flags, statements=settings.statement_cache if busy else settings.reader_statement_cache)
@@ -274,7 +275,7 @@ def open_connection(
         guard = Guard(connection)
         connection.create_scalar_function("fauna_tick", guard.tick, 0)
         connection.create_scalar_function("fauna_long", guard.meet_long_row, 0)
-        if not writer:  # they lock rows; a reader only explains statements that have them
+        if not writer:  # these functions lock rows; a reader only explains statements that use them
             connection.create_scalar_function("fauna_hold", _locks_nothing, 2)
             connection.create_scalar_function("fauna_leave", _locks_nothing, 2)
             FreeRows(connection)
@@ -301,7 +302,7 @@ def open_connection(
 
 
 def open_for_thread(path: Path, collate: Configure, settings: EngineSettings) -> apsw.Connection:
-    """A reader's connection for a thread in C: it knows collations, and no function that is not SQLite's own."""
+    """Open a read connection for a worker thread in C. It has the collations, but only SQLite's built-in functions."""
     connection = connect(path, flags=apsw.SQLITE_OPEN_READWRITE, statements=0)
     try:
         _set_pragmas(connection, settings, settings.inline_cache_kib, writer=False)

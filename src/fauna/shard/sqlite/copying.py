@@ -1,6 +1,6 @@
-"""Copying a shard's file while it is written to, and what makes of the copy a file of another database directory.
+"""Online copies of a shard's file, and their conversion into files of another data directory.
 
-A copy is an image (`shard.sealed_images`), as one read transaction sees the file; its rows and blocks are of one moment.
+A copy is an image (`shard.sealed_images`) made in one read transaction, so its rows and blocks are consistent.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ _FREE_BYTES_MIN: Final = 64 << 20
 _RECEIVED: Final = ".image"
 _STEPS_BETWEEN_LOOKS: Final = 200_000
 Told = Callable[[int, int], None]
-"""Is called often with the bytes that are done and all of them, and may raise."""
+"""A progress callback, called often with the bytes done and the total. It may raise."""
 
 
 def must_have_room(path: Path, directory: Path) -> None:
-    """OSError with what is missing, unless a copy of the file fits into the directory."""
+    """Raise OSError, naming the shortfall, unless a copy of the file fits into the directory."""
     needed = path.stat().st_size + _FREE_BYTES_MIN
     free = shutil.disk_usage(directory).free
     if free < needed:
@@ -40,15 +40,17 @@ def must_have_room(path: Path, directory: Path) -> None:
 
 
 def copy_file(path: Path, copy: Path, configure: Configure, told: Told) -> None:
-    """Make an image of a shard's file as it is at one moment, which nobody else may read.  apsw.Error when it cannot be read or
-    written.  configure: registers what definitions name."""
+    """Make a consistent image of a shard's file, readable only by its owner. Raise apsw.Error on an I/O failure.
+
+    `configure` registers the functions and collations that definitions use.
+    """
     write_image(copy).close()
     handle = open_connection(path, configure, EngineSettings(), writer=False)
     try:
         if is_image(copy):
             rewrite_file(handle.connection, copy, told)
         else:
-            handle.execute("BEGIN")  # so that all steps see one moment
+            handle.execute("BEGIN")  # so that all steps see one snapshot
             _copy_pages(handle.connection, copy, told)
     finally:
         handle.close()
@@ -70,7 +72,7 @@ def _copy_pages(connection: apsw.Connection, copy: Path, told: Told) -> None:
 
 
 def rewrite_file(connection: apsw.Connection, path: Path, told: Told) -> None:
-    """Write what a connection sees to a new file, encrypted as the directory is that it is in: pages have another form there."""
+    """Write a connection's snapshot to a new file with the encryption of its directory, where pages have another format."""
     (pages,) = connection.execute("PRAGMA page_count").fetchall()[0]
     (size,) = connection.execute("PRAGMA page_size").fetchall()[0]
     assert isinstance(pages, int) and isinstance(size, int)
@@ -88,7 +90,7 @@ def rewrite_file(connection: apsw.Connection, path: Path, told: Told) -> None:
 
 @contextmanager
 def received(path: Path, configure: Configure) -> Iterator[IO[bytes]]:
-    """Write an image into the file that this gives: at the end there is the shard's file at `path`, on disk."""
+    """Yield a file to write an image into. On exit it becomes the durable shard file at `path`."""
     if keyring.key_of(path) is None:
         with write_image(path) as file:
             yield file
@@ -109,7 +111,7 @@ def received(path: Path, configure: Configure) -> Iterator[IO[bytes]]:
 
 
 def leave_behind(copy: Path) -> int:
-    """Drop what belongs to transactions and sessions of the moment when the file was copied; how many were prepared."""
+    """Remove the copied state of open transactions and sessions, and return the number of prepared transactions."""
     connection = connect(copy)
     try:
         counting = f"SELECT count(*) FROM {prepared_records.TABLE} WHERE {prepared_records.WITHOUT_PARTS}"
@@ -124,7 +126,7 @@ def leave_behind(copy: Path) -> int:
 
 
 def complete(path: Path) -> None:
-    """What no block has: how many DDL statements a shard has run, which is the same on all of them."""
+    """Initialize the state that no block contains: the DDL count, which must be equal on all shards."""
     connection = connect(path)
     try:
         connection.execute("INSERT OR REPLACE INTO definition_count VALUES (1, 0)")

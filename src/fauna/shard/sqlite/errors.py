@@ -1,4 +1,4 @@
-"""apsw's exceptions in neutral words (`fauna.shard.engine_errors`)."""
+"""Translation of apsw's exceptions into engine-neutral errors (`fauna.shard.engine_errors`)."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ _TOO_MANY_ARGUMENTS: Final = "too many arguments on function "
 
 
 def translate(raised: apsw.Error) -> FaunaError:
-    """What to raise in place of `raised`."""
+    """Return the error to raise in place of `raised`."""
     text = str(raised).removeprefix(type(raised).__name__ + ": ")
     extended = getattr(raised, "extendedresult", 0)
     if isinstance(raised, apsw.ConstraintError):
@@ -60,7 +60,7 @@ def translate(raised: apsw.Error) -> FaunaError:
     if isinstance(raised, apsw.TooBigError):
         return TooBig(text)
     if isinstance(raised, apsw.CantOpenError):  # it was there when the server started
-        return error("OUT_OF_RESOURCES", "a file of the database cannot be opened; too many may be open")
+        return error("OUT_OF_RESOURCES", "a database file cannot be opened; there may be too many open files")
     if isinstance(raised, apsw.NoMemError):
         return error("OUT_OF_RESOURCES", text)
     if isinstance(raised, (apsw.CorruptError, apsw.NotADBError)):
@@ -69,7 +69,7 @@ def translate(raised: apsw.Error) -> FaunaError:
         return Busy(text)
     if isinstance(raised, apsw.MismatchError):
         return TypeViolation(text)
-    if isinstance(raised, apsw.SchemaChangeError):  # a statement that was kept did not fit the schema any more
+    if isinstance(raised, apsw.SchemaChangeError):  # a cached statement no longer fits the schema
         return NoSuchObject(text)
     if isinstance(raised, apsw.SQLError):
         return _sql(text)
@@ -94,7 +94,7 @@ def _constraint(text: str, extended: int) -> EngineError:
 
 
 def _unique(text: str, subject: str, *, primary: bool) -> UniqueViolation:
-    """`subject` is "t1.c1, t1.c2" or "index 'i1'"."""
+    """Parse a uniqueness error whose `subject` is "t1.c1, t1.c2" or "index 'i1'"."""
     if subject.startswith("index '"):
         return UniqueViolation(text, "", (), subject[len("index '") : -1], primary=primary)
     parts = [part.rpartition(".") for part in subject.split(", ")]

@@ -1,4 +1,4 @@
-"""Queries that C runs on one connection, from their arguments to the packets of their rows."""
+"""The fast path for queries: C runs them on one connection, from their arguments to the packets of their rows."""
 
 from __future__ import annotations
 
@@ -14,23 +14,23 @@ if TYPE_CHECKING:
     from fauna.native.library import Query
 
 PACKETS_BYTES_MAX: Final = 256 * 1024
-"""Of one result: a longer one is read in pieces."""
+"""The size limit of one result. A longer result is streamed."""
 
 
 class StatsCounter(Protocol):
-    """Of the statement that runs on a connection."""
+    """The receiver of the statistics of a connection's running statement."""
 
     def worked(self, stats: StatementStats) -> None: ...
     def forget_stats(self) -> None: ...
 
 
 class PacketReader:
-    """What it gives is None when the query has to go another way, which finds out why; nothing has been done then."""
+    """The query runner in C. Its methods return None, having done nothing, when the query must take the general path."""
 
     __slots__ = ("_connection", "_counter", "_kept_max", "_library", "_queries", "_rows_max")
 
     def __init__(self, library: Any, connection: apsw.Connection, counter: StatsCounter, *, kept_max: int, rows_max: int) -> None:
-        """library: `fauna.native`'s.  kept_max: so many queries stay prepared."""
+        """Create the runner. `library` is from `fauna.native`; `kept_max` is the number of cached prepared queries."""
         self._library = library
         self._connection = connection
         self._counter = counter
@@ -39,7 +39,7 @@ class PacketReader:
         self._rows_max = rows_max
 
     def packets(self, sql: str, params: Sequence[Any], form: PacketForm) -> Packets | None:
-        """All rows."""
+        """Return all rows as packets."""
         query = self._queries.get(sql) or self._prepared(sql)
         if query is None:
             return None
@@ -47,7 +47,7 @@ class PacketReader:
         return self._answered(data, query, form)
 
     def answer(self, wanted: PacketQuery, packet: bytes) -> Packets | None:
-        """All rows, for the arguments in a client's packet."""
+        """Return all rows as packets, for the arguments in a client's packet."""
         query = self._queries.get(wanted.sql) or self._prepared(wanted.sql)
         if query is None:
             return None
@@ -74,15 +74,15 @@ class PacketReader:
         return query
 
     def once(self, sql: str) -> Query | None:
-        """One that is not kept."""
+        """Prepare a query without caching it."""
         try:
             query: Query = self._library.Query(self._connection, sql)
-        except ValueError:  # what is wrong with it, SQLite tells the other way
+        except ValueError:  # the general path reports SQLite's error
             return None
         return query
 
     def close(self) -> None:
-        """The connection can be closed."""
+        """Finalize the cached queries, so that the connection can be closed."""
         for query in self._queries.values():
             query.close()
         self._queries = {}

@@ -1,4 +1,4 @@
-"""A long result that C writes as packets, in pieces, while its client takes them."""
+"""Streaming of a long result, which C encodes as packets while the client reads them."""
 
 from __future__ import annotations
 
@@ -19,29 +19,29 @@ _DETACHED_BYTES: Final = 1 << 20
 
 
 class PacketStream:
-    """sequence  the id of the next packet
-    count     how many rows there have been
-    done      there are no more
+    """A streamed result. Errors may occur midway. `finish` is called once, when the connection is no longer needed.
 
-    Errors may come in the middle.  `finish` is called once, when the connection is no longer needed.
+    sequence  the id of the next packet
+    count     the number of rows so far
+    done      there are no more rows
     """
 
     __slots__ = ("_ahead", "_failed", "_finish", "_format", "_handle", "_query", "count", "done", "sequence")
 
     def __init__(self, handle: Handle, query: Query, form: PacketForm, finish: Callable[[PacketStream], None]) -> None:
-        """query: started."""
+        """Wrap a query that has been started."""
         self._handle: Handle | None = handle
         self._query = query
         self._format: Any = form.format
         self._finish = finish
-        self._ahead: list[tuple[bytes, int, int]] = []  # what was read when the connection was needed: packets, sequence, count
+        self._ahead: list[tuple[bytes, int, int]] = []  # buffered by `detach`: packets, sequence, count
         self._failed: FaunaError | None = None
         self.sequence = form.sequence
         self.count = 0
         self.done = False
 
     def take(self, bytes_max: int) -> bytes:
-        """The next packets, of about so many bytes."""
+        """Return the next packets, about `bytes_max` bytes of them."""
         if self._ahead:
             packets, self.sequence, self.count = self._ahead.pop(0)
         elif self._handle is not None:
@@ -73,7 +73,7 @@ class PacketStream:
         return self._handle is handle
 
     def detach(self, rows_max: int) -> None:
-        """The connection is needed for something else: read the rest into memory, or fail beyond `rows_max`."""
+        """Free the connection by reading the remaining rows into memory. The result fails beyond `rows_max`."""
         sequence, started_at = self.sequence, self.count
         try:
             while self._handle is not None and self._query.count - started_at < rows_max:
@@ -88,7 +88,7 @@ class PacketStream:
         self._let_go()
 
     def close(self) -> None:
-        """The rest is not wanted."""
+        """Discard the remaining rows."""
         self._ahead = []
         self._let_go()
 
@@ -99,14 +99,14 @@ class PacketStream:
             self._finish(self)
 
     def __del__(self) -> None:
-        """Somebody forgot to close: the connection must not be lost with the result."""
+        """Return the connection if the result was never closed."""
         self._let_go()
 
 
 def packet_stream(
     handle: Handle, sql: str, params: Sequence[Any], form: PacketForm, finish: Callable[[PacketStream], None]
 ) -> PacketStream | None:
-    """None: not by this way, and nothing was done."""
+    """Start a streamed query. Return None, having done nothing, if this fast path does not apply."""
     query = handle.in_c.once(sql) if handle.in_c is not None else None
     if query is None or not query.start(params):
         return None

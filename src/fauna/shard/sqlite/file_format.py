@@ -1,4 +1,4 @@
-"""The format of a shard's file: the engine's own tables, and never a newer one by mistake."""
+"""The format of a shard's file: the engine's own tables and the format version check."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fauna.shard.sqlite.chain import block_sealer
 from fauna.shard.sqlite.two_phase import prepared_records
 
 FORMAT_VERSION: Final = 2
-"""2: commits are sealed.  A file of format 1 has rows that no block has."""
+"""The current format. Since format 2 commits are sealed; a file of format 1 has rows that are in no block."""
 CREATE_META: Final = "CREATE TABLE IF NOT EXISTS fauna_meta (key TEXT PRIMARY KEY, value ANY) STRICT, WITHOUT ROWID"
 ENGINE_TABLES: Final = (CREATE_META, prepared_records.CREATE, *block_sealer.CREATE)
 """The engine's own tables."""

@@ -1,7 +1,7 @@
-"""Full-text indexes as the engine has them: tables of FTS5's, named as indexes are, that triggers keep with the rows.
+"""Full-text indexes in the engine: FTS5 tables that are named like indexes and maintained by triggers.
 
-What is in them is in no block and in no write set: it follows from the rows.  So these triggers have to fire also where changes
-are done again, when those of foreign keys do nothing.
+Their content is derived from the rows, and is in no block or write set. Their triggers must therefore also fire during a
+replay, when foreign key triggers do nothing.
 """
 
 from __future__ import annotations
@@ -14,10 +14,10 @@ _KEEPS: Final = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND name GLO
 
 
 def is_index(table: str) -> bool:
-    """Whether it is one of the tables that such an index consists of."""
+    """Return whether the table is part of a full-text index."""
     return table[0] == "i" and table[1:2].isdigit()
 
 
 def silence_triggers(connection: apsw.Connection) -> None:
-    """No trigger fires from here on, unless there is an index to keep.  The caller sees to it that `fauna_replaying()` is 1."""
+    """Disable triggers, unless an index needs them. The caller must make `fauna_replaying()` return 1."""
     connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, int(bool(connection.execute(_KEEPS).fetchall())))

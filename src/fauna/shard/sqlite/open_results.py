@@ -1,4 +1,4 @@
-"""Queries of a transaction, and those of their results that are still being read."""
+"""A transaction's queries and their open results."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fauna.shard.sqlite.settings import EngineSettings
 
 
 class OpenResults:
-    """streams: the results that have a cursor open."""
+    """The open results of a transaction. `streams` are those with an open cursor."""
 
     __slots__ = ("_settings", "streams", "watch")
 
@@ -33,7 +33,7 @@ class OpenResults:
         return rows
 
     def stream(self, handle: Handle, sql: str, params: Params, form: PacketForm) -> PacketStream | None:
-        """The same with rows written as packets, in pieces.  None: not by this way, and nothing was done."""
+        """Run a query and stream its rows as packets. Return None, having done nothing, if this fast path does not apply."""
         handle.guard.start(self.watch, inline=False)
         stream = packet_stream(handle, sql, params, form, self._finished)
         if stream is not None:
@@ -48,13 +48,13 @@ class OpenResults:
         return any(stream.reads_from(handle) for stream in self.streams)
 
     def read_ahead(self, handle: Handle, rows_max: int) -> None:
-        """Of those that read from this connection."""
+        """Read ahead in the results that use this connection."""
         for stream in tuple(self.streams):
             if isinstance(stream, StreamRows) and stream.reads_from(handle):
                 stream.read_ahead(rows_max)
 
     def detach(self, *, keep: bool = True) -> None:
-        """Their connection is about to move on: read the rest into memory, or without `keep` forget it."""
+        """Free the connections: read the remaining rows into memory or, without `keep`, discard them."""
         for stream in tuple(self.streams):
             stream.detach(self._settings.stream_buffer_rows_max if keep else 0)
         self.streams.clear()

@@ -1,4 +1,4 @@
-"""What the page caches of a shard's connections have counted, for SHOW STATUS.  Nothing is done until somebody asks."""
+"""Page cache counters of a shard's connections, for SHOW STATUS. They are collected on demand."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class CacheCounts(NamedTuple):
 
 
 class PageCache:
-    """Of one connection.  kib: what it may hold"""
+    """The page cache of one connection. `kib` is its capacity."""
 
     def __init__(self, connection: apsw.Connection, kib: int) -> None:
         self._connection = connection
@@ -30,7 +30,7 @@ class PageCache:
         self._counted = [0] * len(_COUNTED)
 
     def counts(self) -> CacheCounts:
-        """From any thread.  Nobody waits for a statement that runs: what that reads is told the next time."""
+        """Return the counters, from any thread and without waiting. A running statement's reads are included next time."""
         with suppress(apsw.ThreadingViolationError, apsw.ConnectionClosedError):
             for place, counter in enumerate(_COUNTED):
                 more = self._connection.status(counter, True)[0]
@@ -41,13 +41,13 @@ class PageCache:
         return CacheCounts(max(self.kib * 1024, self._bytes_used), self._bytes_used, *self._counted)
 
     def close(self) -> None:
-        """Before its connection is."""
+        """Collect the final counters, before the connection is closed."""
         self.counts()
         self.is_closed = True
 
 
 class PageCaches:
-    """Safe to use from any thread."""
+    """The page caches of one shard. Thread-safe."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()

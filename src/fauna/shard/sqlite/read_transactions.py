@@ -1,11 +1,10 @@
-"""Read transactions that stay open from one statement to the next, as long as nobody commits.
+"""Reuse of read transactions across statements, until the next commit.
 
-To begin and end one takes longer than to read a row.  A connection that reads the latest state therefore keeps its transaction,
-and begins another only when there has been a commit since.  So it sees every commit that anybody has been told of, or
-has seen: while one is under way no transaction is trusted.
+Beginning and ending a transaction takes longer than reading a row. A connection that reads the latest state therefore keeps
+its transaction until there is a new commit. It still sees every commit that any client has seen or had acknowledged, because
+no transaction is reused while a commit is in progress.
 
-A transaction that stays open would keep the log from being moved into the file, and from being started over: whoever does that
-has them end first.
+An open transaction would block WAL checkpoints and log restarts, so the checkpointer ends them first.
 """
 
 from __future__ import annotations
@@ -20,46 +19,47 @@ from fauna.shard.sqlite.reader_threads import ReaderThreads
 
 
 class ReadTransactions:
-    """A connection's `reads_at` is the last commit that its transaction is sure to see."""
+    """The reused read transactions of a shard. A connection's `reads_at` is the last commit that it is sure to see."""
 
     __slots__ = ("_inline_reader", "_pool", "_recent_commits", "_threads")
 
     def __init__(self, recent_commits: RecentCommits, pool: ReaderPool, inline_reader: Handle, threads: ReaderThreads) -> None:
-        """inline_reader: read on the event loop alone, and ended in any thread.  threads: they see to the latest
-        state themselves."""
+        """Track the readers. `inline_reader` is read only on the event loop but ended in any thread; `threads` refresh
+        themselves.
+        """
         self._recent_commits = recent_commits
         self._pool = pool
         self._inline_reader = inline_reader
         self._threads = threads
 
     def see_latest(self, handle: Handle) -> None:
-        """What is read on it next is of the latest commit, or of a later one."""
+        """Ensure that the connection's next read sees the latest commit."""
         committing = self._recent_commits.committing  # first: a commit that ends now has its position by then
         position = self._recent_commits.position
         if handle.reads_at == position and not committing or handle.read_transaction is None:
             return
         if not handle.has_versions:
             handle.reads_at = position if handle.read_transaction.begin() else NOWHERE
-            if handle.connection.txn_state("main"):  # a statement that failed between two rows still reads what was then
+            if handle.connection.txn_state("main"):  # a statement that failed between rows still holds the old snapshot
                 handle.renew_cursor().close(True)
                 handle.reads_at = position if handle.read_transaction.begin() else NOWHERE
-        if handle.has_versions or self._pool.ends_reading:  # asked last: `none` may begin in another thread at any time
+        if handle.has_versions or self._pool.ends_reading:  # checked last: `none` may begin in another thread at any time
             handle.end_reading()
 
     def done(self, handle: Handle) -> None:
-        """What was to be read on it has been: without this one that reads while `none` begins would stay open."""
+        """Finish a read. Otherwise a transaction that was in use when `none` began would stay open."""
         if self._pool.ends_reading:
             handle.end_reading()
 
     def end(self) -> None:
-        """Of all.  What is being read just now ends by itself, with the next commit."""
+        """End all idle read transactions. Those in use end by themselves at the next commit."""
         self._inline_reader.end_reading()
         self._pool.end_reading()
         self._threads.end_reading()
 
     @contextmanager
     def none(self) -> Iterator[None]:
-        """None is left open for a while."""
+        """Keep no read transaction open during the block."""
         self._pool.ends_reading = True
         self._threads.let_last(False)
         try:

@@ -1,4 +1,4 @@
-"""The pool of reader connections, and results."""
+"""The pool of read connections, and streamed results."""
 
 from __future__ import annotations
 
@@ -18,8 +18,7 @@ from fauna.shard.sqlite.settings import EngineSettings
 from fauna.sqltypes import MustMove, Row
 
 _NO_ROWS: Final[list[Row]] = []
-# An inline result is looked at after this many rows: when the first and the last of them are large, the rest is not
-# fetched on the loop.
+# An inline result is checked after this many rows. If the first and last are large, the rest is not fetched on the loop.
 _FEW_ROWS: Final = 32
 _LARGE_ROW_BYTES: Final = 8 * 1024
 # Off the loop, the first rows of a batch tell how many make this size.
@@ -56,7 +55,7 @@ class StreamRows:
         return next(self._buffer)
 
     def fetch(self, rows_max: int) -> list[Row]:
-        """Large rows come in smaller batches; only an empty one is the end."""
+        """Return the next rows. Large rows come in smaller batches; only an empty batch marks the end."""
         rows = list(islice(self._buffer, rows_max))
         if len(rows) < rows_max:
             rows += self._read_batch(rows_max - len(rows))
@@ -69,7 +68,7 @@ class StreamRows:
         return rows
 
     def reads_from(self, handle: Handle) -> bool:
-        """Whether its cursor is open on that connection."""
+        """Return whether the cursor is open on this connection."""
         return self._cursor is not None and self._cursor.connection is handle.connection
 
     def close(self) -> None:
@@ -80,12 +79,12 @@ class StreamRows:
             self._finish(self)
 
     def __del__(self) -> None:
-        """Somebody forgot to close: the connection must not be lost with the result."""
+        """Return the connection if the result was never closed."""
         if self._cursor is not None:
             self.close()
 
     def detach(self, rows_max: int) -> None:
-        """The connection is needed for something else: read the rest into memory, or fail beyond `rows_max`."""
+        """Free the connection by reading the remaining rows into memory. The result fails beyond `rows_max`."""
         if self._cursor is None:
             return
         rows = list(self._buffer)
@@ -99,7 +98,7 @@ class StreamRows:
         self._buffer = iter(rows)
 
     def read_ahead(self, rows_max: int) -> None:
-        """Read so many more into memory: if those are all, the connection is free."""
+        """Read up to `rows_max` more rows into memory, which frees the connection if they are the last."""
         rows = list(self._buffer)
         try:
             rows += self._read(rows_max)
@@ -132,7 +131,7 @@ AnyRows = MemoryRows | StreamRows
 
 
 def run_inline(handle: Handle, sql: str, params: Params, rows_max: int) -> MemoryRows:
-    """All rows of a short query, or MustMove.  The caller has started the guard."""
+    """Return all rows of a short query, or raise MustMove. The caller has started the guard."""
     try:
         cursor = handle.execute(sql, params)
         rows: list[Row] = list(islice(cursor, _FEW_ROWS))
@@ -163,7 +162,7 @@ def _more_rows(sample: list[Row], rows_max: int) -> int:
 
 
 def run_streamed(handle: Handle, sql: str, params: Params, prefetch_rows: int, finish: Callable[[StreamRows], None]) -> AnyRows:
-    """The result; in memory when it is short.  `finish` is called only for a StreamRows."""
+    """Run a query. A short result is returned in memory; `finish` is called only for a StreamRows."""
     try:
         cursor = handle.execute(sql, params)
         wanted = min(prefetch_rows + 1, _SAMPLE_ROWS)
@@ -181,14 +180,14 @@ def run_streamed(handle: Handle, sql: str, params: Params, prefetch_rows: int, f
 
 
 class ReaderPool:
-    """Reader connections, opened on demand, last used first (its caches are warm).
+    """A pool of read connections, opened on demand and reused last-in-first-out for their warm caches.
 
-    Whoever reads gets one, as many as there may be: each open snapshot has its own, and clients are counted elsewhere.  Up to
-    `kept_max` have a large cache and stay open; those that are needed beyond it have a small one.
+    The pool has no limit: each open snapshot needs a connection, and clients are limited elsewhere. Up to `kept_max`
+    connections have a large cache and stay open; additional ones have a small cache.
     """
 
     def __init__(self, open_reader: Callable[[], Handle], settings: EngineSettings) -> None:
-        self.ends_reading = False  # `lasting_reads` wants none left open
+        self.ends_reading = False  # set by `ReadTransactions`: leave no transaction open
         self._open_reader = open_reader
         self._settings = settings
         self._kept_max = settings.readers_max
@@ -199,7 +198,7 @@ class ReaderPool:
         self._closed = False
 
     def take(self) -> Handle:
-        """One on which no transaction is open."""
+        """Return a connection without an open transaction."""
         handle = self.take_latest()
         handle.end_reading()
         if handle.connection.in_transaction:  # the previous statement's watch can interrupt the COMMIT of end_reading
@@ -209,7 +208,7 @@ class ReaderPool:
         return handle
 
     def take_latest(self) -> Handle:
-        """One for `lasting_reads`."""
+        """Return a connection that may still have a reusable read transaction."""
         try:
             return self._idle.pop()
         except IndexError:
@@ -231,7 +230,7 @@ class ReaderPool:
         return handle
 
     def give(self, handle: Handle) -> None:
-        """Back into the pool; no statement or transaction may be open on it, but for that of `lasting_reads`."""
+        """Put a connection back. It must have no open statement, and no transaction except a reusable read transaction."""
         if self.ends_reading:
             handle.end_reading()
         if len(self._idle) < self._kept_max and not self._closed:
@@ -246,7 +245,7 @@ class ReaderPool:
             self._open -= 1
 
     def end_reading(self) -> None:
-        """End what `lasting_reads` has left open, on those that are in nobody's use."""
+        """End the reusable read transactions of the idle connections."""
         for _ in range(len(self._idle)):
             try:
                 handle = self._idle.pop(0)
@@ -260,7 +259,7 @@ class ReaderPool:
         return self._open
 
     def close(self) -> None:
-        """Close what is idle; what is in use is closed when it comes back."""
+        """Close the idle connections; the others are closed when they are returned."""
         self._closed = True
         while self._idle:
             self._idle.pop().close()

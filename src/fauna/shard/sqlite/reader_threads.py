@@ -1,6 +1,6 @@
-"""Threads in C that read the latest state for clients whose sockets are lent to them (`native/reader_thread.c`).
+"""Worker threads in C that serve offloaded sockets from the latest state (`native/reader_thread.c`).
 
-One that has been started stays until the shard is closed.
+A started thread runs until the shard is closed.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
 
 class ReaderThreads:
-    """`offload_socket` is called in the event loop's thread, the others in any."""
+    """The worker threads of one shard. Only the event loop's thread calls `offload_socket`; any thread may call the rest."""
 
     def __init__(self, connect: Callable[[], apsw.Connection], commits: native.Generation, settings: EngineSettings) -> None:
-        """connect: opens a connection that knows no function of Python's."""
+        """Start without threads. `connect` opens a connection that has no Python functions."""
         self._connect = connect
         self._commits = commits
         self._settings = settings
@@ -36,7 +36,7 @@ class ReaderThreads:
     def offload_socket(
         self, socket: OffloadedSocket, reads: Sequence[OffloadedRead], generations: Sequence[native.GenerationCheck]
     ) -> ReadOffload | None:
-        """To the thread that has the fewest.  None: none takes it."""
+        """Offload a socket to the least busy thread. Return None if none takes it."""
         thread = least_busy(self._threads, self._threads_max, self._start)
         if thread is None:
             return None
@@ -47,7 +47,7 @@ class ReaderThreads:
         return thread.offload_socket(socket, tuple(generations), terms, self._settings.inline_rows, PACKETS_BYTES_MAX)
 
     def _start(self) -> None:
-        """Where files or memory have run out those that there are go on, and the loop."""
+        """Start a thread. If descriptors or memory have run out, the existing threads and the event loop do the work."""
         assert self._library is not None
         try:
             connection = self._connect()
@@ -64,22 +64,22 @@ class ReaderThreads:
 
     @property
     def answered(self) -> OffloadedCounts:
-        """By all of them, ever."""
+        """Return the total number of statements that the threads have served."""
         return OffloadedCounts(*map(sum, zip(*[thread.answered() for thread in self._threads], strict=True)))
 
     def let_last(self, may: bool) -> None:
-        """Whether their read transactions may stay open from one statement to the next."""
+        """Set whether the threads' read transactions may stay open between statements."""
         self._may_last = may
         for thread in self._threads:
             thread.let_last(may)
 
     def end_reading(self) -> None:
-        """End those that are open."""
+        """End the threads' open read transactions."""
         for thread in self._threads:
             thread.end_reading()
 
     def close(self) -> None:
-        """Loans that are left are over."""
+        """Stop the threads, which ends the remaining offloads."""
         self._threads_max = 0
         for thread, connection in zip(self._threads, self._connections, strict=True):
             thread.close()

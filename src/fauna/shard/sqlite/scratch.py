@@ -1,4 +1,4 @@
-"""A scratch database: a file without a name, of which SQLite keeps in memory what fits in its cache."""
+"""A scratch database: an anonymous file that SQLite keeps in memory as far as its cache allows."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ from fauna.sqltypes import Row
 _CACHE_KIB: Final = 64 * 1024
 _STEPS: Final = 20_000
 _PREFETCH_ROWS: Final = 256
-# So many rows, and values, are written by one INSERT: a row by itself costs twice as much.
+# The most rows and values in one INSERT. Single-row inserts cost twice as much.
 _INSERT_ROWS: Final = 64
 _INSERT_VALUES: Final = 1024
 
 
 class SqliteScratch:
-    """Implements `fauna.shard.scratch.Scratch`."""
+    """The SQLite implementation of `fauna.shard.scratch.Scratch`."""
 
     def __init__(self, configure: Configure) -> None:
         connection = connect_to_scratch()

@@ -9,31 +9,33 @@ from fauna.catalog.schema import TEMPORARY_IDS
 
 @dataclass(frozen=True, slots=True)
 class EngineSettings:
-    """inline_steps      virtual-machine steps between two looks at the clock; an inline statement gets about twice as many
-    inline_rows       rows that an inline query may return; more must move to a worker thread
-    readers_max       reader connections that stay open; more are open while more streams and snapshots are
-    spare_reader_cache_kib   of those
-    sorting_cache_kib  while an index is made, the least and the most: see `to_sort_kib`
-    untracked         tables whose changes never conflict: they are noted as the statements that make them
-    counters          those of them (AUTO_INCREMENT's) that count from when a transaction is prepared, whatever becomes of it
-    recent_rows_max   row changes remembered for open snapshots; a snapshot that falls behind them cannot write (1213)
+    """The limits and options of the engine.
+
+    inline_steps      virtual machine steps between two progress checks; an inline statement gets about twice as many
+    inline_rows       rows that an inline query may return; a larger one moves to a worker thread
+    readers_max       read connections that stay open; more are opened while streams and snapshots need them
+    spare_reader_cache_kib   the cache size of those additional connections
+    sorting_cache_kib  the smallest and largest cache for building an index; see `to_sort_kib`
+    untracked         tables whose changes never conflict, and are recorded as statements
+    counters          the untracked tables (AUTO_INCREMENT) whose changes commit at prepare, whatever the outcome
+    recent_rows_max   row changes remembered for open snapshots; a snapshot that falls further behind cannot write (1213)
     recent_commits_min  commits remembered for `changes` even when no snapshot needs them
     mmap_bytes        off: measured, mapped pages make reads 10 % slower and read-write transactions 1.5 times
-    tracked_rows_max  rows one transaction changes before it counts as having changed whole tables
-    prepared_rows_max rows that one changes which may have to commit together with other shards: it must know every one
-    images_max        rows whose values are noted with their change; more are never done again from the notes
-    write_set_rows_max, write_set_bytes_max   what a transaction may have changed and still let others write between its
-                      statements; a larger one keeps the write lock to its end
-    write_set_rows_per_locked   so many more for each row that it has read FOR UPDATE, up to `images_max`: a batch of jobs is
-                      marked, copied and removed.  Each time that others have written, all of it is done again
-    worker_rows_min   as many, at least, for one that has passed over locked rows: other workers are not to wait for its work
-    hidden_rowid      the column that is a rowid which nobody sees
+    tracked_rows_max  rows that a transaction may change before it counts as having changed whole tables
+    prepared_rows_max  the limit for a transaction that may commit with other shards, which must track every row
+    images_max        rows whose values are captured with their change; a larger transaction is never replayed
+    write_set_rows_max, write_set_bytes_max   the largest write set with which others can write between statements;
+                      a larger transaction keeps the write lock to its end
+    write_set_rows_per_locked   extra rows for each row read FOR UPDATE, up to `images_max`, since a batch of jobs is
+                      marked, copied and removed. All of it is replayed whenever others have written
+    worker_rows_min   the lowest such limit after SKIP LOCKED, so that other workers need not wait
+    hidden_rowid      the name of the invisible rowid column
     chain             whether commits are sealed in blocks
     unsealed          tables whose changes are in no block
-    temporary_from    tables whose name has this number or a higher one are temporary: they are in no block either
-    restart_pages     of the log, after which it is started over; if readers stay in it, when it has doubled, or grown by
-                      truncate_pages
-    sealer_rows_max, sealer_bytes_max   changes of a transaction that are kept in memory for its block; more go to a file
+    temporary_from    the lowest number in the name of a temporary table; those tables are not sealed either
+    restart_pages     the log size at which the log restarts; if readers prevent that, the next attempt comes when it
+                      has doubled or grown by truncate_pages
+    sealer_rows_max, sealer_bytes_max   the changes kept in memory for a transaction's block; more go to a file
     """
 
     page_size: int = 4096
@@ -73,9 +75,10 @@ class EngineSettings:
     truncate_pages: int = 64_000
 
     def to_sort_kib(self, pages: int) -> int:
-        """The cache with which an index is made in a file of so many pages.
+        """Return the cache size for building an index in a file of this many pages.
 
-        SQLite sorts in pieces as large as its cache, of which small ones are quicker, and merges 16 at a time.  Of more than 256
-        each row is written and read once more: ten million texts are fewer pieces than that at the most, and not at the least."""
+        SQLite sorts runs as large as its cache, small ones faster, and merges 16 at a time. With more than 256 runs each row
+        is written and read once more. Ten million texts stay below that with the largest cache, but not with the smallest.
+        """
         least, most = self.sorting_cache_kib
         return min(max(pages // 128, least), most)

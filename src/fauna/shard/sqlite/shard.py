@@ -57,7 +57,7 @@ from fauna.shard.write_lock import WriteQueue
 from fauna.sqltypes import Row, Ticket
 
 _AUTOCOMMIT: Final = "a row that is a transaction by itself"
-"""Who has its table for as long as it is written."""
+"""The lock owner that bars a table during an autocommit insert."""
 _NOTED: Final = "SELECT value FROM fauna_meta WHERE key = ?1"
 _NOTE: Final = "INSERT INTO fauna_meta VALUES (?1, ?2) ON CONFLICT DO NOTHING"
 _SEALED_AT: Final = (
@@ -67,8 +67,12 @@ _SEALED_AT: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Callbacks:
-    """What SQLite does not know by itself.  configure: called with every new connection, to register functions and collations on
-    it; equal_key: knows when two texts are equal by such a collation; collate: registers the collations alone."""
+    """Extensions for SQLite connections.
+
+    configure  registers functions and collations on every new connection
+    equal_key  decides whether two texts are equal under such a collation
+    collate    registers only the collations
+    """
 
     configure: Configure = lambda connection: None
     equal_key: EqualKey = binary_equal_key
@@ -77,7 +81,10 @@ class Callbacks:
 
 @dataclass(frozen=True, slots=True)
 class InstanceParts:
-    """What all shards of a node share.  grown: called after each commit, when others see it; foundation: what commits rest on."""
+    """The state that all shards of an instance share.
+
+    `grown` is called when a commit becomes visible; `foundation` must be synced before commits are.
+    """
 
     waits: WaitGraph
     clock: HybridClock
@@ -87,8 +94,10 @@ class InstanceParts:
 
 
 class SqliteShard(ShardParts):
-    """`threads` False: it has none of its own; who waits for a commit syncs it, and nothing else happens by itself: for tests
-    that say what happens when."""
+    """A shard in one SQLite file.
+
+    With `threads` False it has no background threads, and commits are synced only by their waiters: for deterministic tests.
+    """
 
     def __init__(
         self,
@@ -101,14 +110,14 @@ class SqliteShard(ShardParts):
         node: InstanceParts | None = None,
         threads: bool = True,
     ) -> None:
-        """node: None: it is a node of its own."""
+        """Open the shard. With `node` None, it forms an instance by itself."""
         self.settings = settings or EngineSettings()
         self.number = number
         self.path = directory.shard_file(number)
         self.homes: RowOwnership | None = None  # with several shards
         self._configure = callbacks.configure
         self._closed = False
-        self._refusal = ""  # why nothing is written any more
+        self._refusal = ""  # the reason why writes are refused
         self.recent_commits = RecentCommits(self.settings)
         node = node or InstanceParts(WaitGraph(), HybridClock())
         self.starts = node.starts
@@ -149,8 +158,8 @@ class SqliteShard(ShardParts):
             self._group.must_sync,
         )
         try:
-            sync_directory(directory.path)  # the files' names, when they are new
-            # A process that was killed may have left commits in the log that are not on disk.  They are acted upon from now on.
+            sync_directory(directory.path)  # makes the names of new files durable
+            # A killed process may have left unsynced commits in the log, which later work will depend on.
             self._group.must_sync()
             self.prepared.find(self.path)
         except BaseException:
@@ -221,7 +230,7 @@ class SqliteShard(ShardParts):
         return stream
 
     def read_latest(self, sql: str, params: Params, *, inline: bool, watch: Watch | None) -> Sequence[Row]:
-        """A few rows of the latest committed state: on the writing connection when that is free, which is cheapest."""
+        """Read a few rows of the latest committed state, on the write connection if it is free, which is cheapest."""
         queue = self.queue
         if not queue.acquire_if_free():
             return list(self.autocommit_query(sql, params, inline=inline, watch=watch))
@@ -274,7 +283,7 @@ class SqliteShard(ShardParts):
         self._refusal = f"on shard {self.number}: {reason}. Its writes are refused until the server is started again"
 
     def noted(self, key: str, value: str) -> str:
-        """What `fauna_meta` has under `key`: `value` from now on, when it has nothing."""
+        """Return the value of `key` in `fauna_meta`, first storing `value` if there is none."""
         rows = list(self.autocommit_query(_NOTED, (key,), inline=False))
         if rows:
             return str(rows[0][0])
@@ -287,21 +296,21 @@ class SqliteShard(ShardParts):
 
     @property
     def chain(self) -> ShardChain:
-        """Its blocks."""
+        """Return the shard's chain."""
         return ShardChain(self)
 
     @property
     def height(self) -> int:
-        """Of the latest block."""
+        """Return the height of the latest block."""
         return self._sealer.height if self._sealer is not None else 0
 
     @property
     def time_us(self) -> int:
-        """Of the latest block."""
+        """Return the time of the latest block."""
         return self._sealer.time_us if self._sealer is not None else 0
 
     def reading(self) -> contextlib.AbstractContextManager[apsw.Connection]:
-        """A reader's connection for a while, outside of any transaction."""
+        """Return a context manager for a read connection outside any transaction."""
         return self._reading()
 
     @contextlib.contextmanager
@@ -314,7 +323,7 @@ class SqliteShard(ShardParts):
             self.pool.give(handle)
 
     def _read_committed(self) -> Handle:
-        """A connection that sees what was committed last, for the holder of the write lock."""
+        """Return a connection that sees the latest commit, for the holder of the write lock."""
         if self._committed is None:
             self._committed = self._open_reader()
         self._committed.guard.start(None, inline=False)
@@ -332,7 +341,7 @@ class SqliteShard(ShardParts):
 
     @property
     def position(self) -> int:
-        """Of the latest commit, for `changes`."""
+        """Return the position of the latest commit, for `changes`."""
         return self.recent_commits.position
 
     def paging(self) -> Paging:
@@ -361,7 +370,7 @@ class SqliteShard(ShardParts):
         self._group.check()
 
     def integrity_errors(self) -> list[str]:
-        """What SQLite's own check finds wrong in the file; reads all of it."""
+        """Return the problems that SQLite's integrity check finds. It reads the whole file."""
         handle = self.pool.take()
         try:
             handle.guard.start(None, inline=False)
@@ -373,7 +382,7 @@ class SqliteShard(ShardParts):
         return [] if found == ["ok"] else found
 
     def close(self) -> None:
-        """Idempotent.  Open transactions are lost; what was committed is on disk and in the file."""
+        """Close the shard, if it is open. Open transactions are lost; all commits are synced and checkpointed."""
         if self._closed:
             return
         self._closed = True
@@ -412,7 +421,7 @@ class SqliteShard(ShardParts):
         return connection
 
     def _open_writer(self, path: Path) -> Handle:
-        """The first connection: recovers the log after a crash, and finds out whether the file can be used at all."""
+        """Open the first connection, which recovers the log after a crash and checks that the file is usable."""
         try:
             versions = versions_file(path)
             handle = open_connection(path, self._configure, self.settings, writer=True, busy=True, versions=versions)

@@ -1,4 +1,4 @@
-"""What a transaction, mixed reads, pruning and the chain use of the shard that they are part of."""
+"""The parts of a shard that transactions, mixed-mode reads, pruning and the chain use."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from fauna.sqltypes import Row
 
 
 class ShardParts:
-    """`shard.SqliteShard` has and explains them.  A base class, no protocol: calls of what is compiled are then direct."""
+    """The attributes that `shard.SqliteShard` defines and documents. A base class, unlike a protocol, gets direct mypyc calls."""
 
     settings: EngineSettings
     number: int

@@ -15,7 +15,7 @@ _UPSERT: Final = re.compile(r"INSERT INTO t\d+ .* ON CONFLICT", re.DOTALL)
 
 
 class Journaled(NamedTuple):
-    """is_padded: it returns rows that nobody has asked for."""
+    """A rewritten statement. `is_padded` means that it returns extra rows, which the caller discards."""
 
     sql: str
     is_padded: bool = False

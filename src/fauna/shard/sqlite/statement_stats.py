@@ -1,4 +1,4 @@
-"""What SQLite counts of each statement goes to the session that it ran for."""
+"""Reporting of SQLite's statement counters to the session that ran the statement."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _COUNTED: Final = ("SQLITE_STMTSTATUS_FULLSCAN_STEP", "SQLITE_STMTSTATUS_SORT", 
 
 
 def report_all_stats(connection: apsw.Connection, told: Callable[[StatementStats], None]) -> None:
-    """Of each statement on a new connection that has taken any, when it ends."""
+    """Call `told` at the end of each statement on a new connection that has non-zero counters."""
 
     def ended(rows_scanned: int, sorts: int, rows_indexed: int) -> None:
         spilled_bytes = connection.status(apsw.SQLITE_DBSTATUS_TEMPBUF_SPILL, True)[0]

@@ -1,8 +1,8 @@
-"""Running a transaction's statements on its shard: reads, locking reads, writes and DDL.
+"""Execution of a transaction's statements on its shard: reads, locking reads, writes and DDL.
 
-An INSERT, UPDATE or DELETE of one row by its rowid goes by `read_row` and `write_row`: the row is locked, and written with the
-next other statement or the commit.  All other writes have the write lock (`write`): the engine does them, then the rows and
-unique keys that they have touched are locked; when somebody else has one the statement is undone and waits.
+An INSERT, UPDATE or DELETE of one row by rowid uses `read_row` and `write_row`: the row is locked, and written with the next
+other statement or the commit. All other writes take the write lock (`write`): the engine runs them, and then the touched rows
+and unique keys are locked. If another transaction holds one, the statement is undone and waits.
 """
 
 from __future__ import annotations
@@ -41,14 +41,14 @@ from fauna.sqltypes import MustWait, Row
 if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
 
-# write_many looks whether it should stop every so many rows.
+# write_many checks for cancellation after this many rows.
 _LOOK_ROWS: Final = 64
-# Between finding a free row and locking it somebody may take it by its rowid, which needs no write lock.
+# Between finding a free row and locking it, another transaction may take it by rowid, which needs no write lock.
 _TAKE_TRIES_MAX: Final = 100
 
 
 class SqliteStatements:
-    """Of one transaction."""
+    """The statement executor of one branch."""
 
     __slots__ = ("_shard", "branch")
 
@@ -94,7 +94,7 @@ class SqliteStatements:
         if reader.in_c is None:
             return None
         branch.snapshot.remember(reads)
-        if branch.snapshot.is_latest():  # then all sessions read on one connection, whose pages are in memory
+        if branch.snapshot.is_latest():  # then all sessions share one connection, whose cache is warm
             packets = self._shard.packets(sql, params, form, branch.terms.watch)
             return packets if branch.snapshot.is_latest() else None
         reader.guard.start(branch.terms.watch, inline=True)
@@ -116,7 +116,7 @@ class SqliteStatements:
         else:
             reader.guard.start(branch.terms.watch, inline=True)
             packets = reader.in_c.answer(query, packet)
-        if packets is not None:  # else the packet may name other types, by which its arguments are to be read
+        if packets is not None:  # otherwise the packet may declare other argument types
             branch.snapshot.remember_later(query, packet)
         return packets
 
@@ -131,7 +131,7 @@ class SqliteStatements:
         return branch.results.stream(reader, sql, params, form)
 
     def _reads_alone(self) -> bool:
-        """Whether it has written nothing yet that it may have to see."""
+        """Return whether the transaction has no writes of its own that a read must see."""
         branch = self.branch
         if not branch.is_open:
             raise has_ended()
@@ -209,7 +209,7 @@ class SqliteStatements:
             snapshot.note_condition(match)
 
     def _lock_free(self, sql: str, params: Params, match: MatchCheck, *, shared: bool, inline: bool) -> AnyRows:
-        """Lock the matching rows that nobody else has, and read those."""
+        """Lock and read the matching rows that no other transaction holds."""
         branch = self.branch
         held, writer, matches = branch.rows, branch.work.writer, (match, *match.also)
         tables = {each.table for each in matches}
@@ -219,7 +219,7 @@ class SqliteStatements:
             if match.looks:
                 return self._all_rows(sql, params, inline=inline)
             taken = self._take_free(matches, shared=shared, inline=inline)
-        if taken is None:  # too many rows to tell them apart: wait for who has any
+        if taken is None:  # too many rows to track: wait for all holders
             held.keep_whole(tables)
             return branch.results.query(writer.handle, sql, params, inline=inline)
         if branch.pausable:
@@ -236,7 +236,7 @@ class SqliteStatements:
             return MemoryRows(list(rows))
 
     def _take_free(self, matches: Sequence[MatchCheck], *, shared: bool, inline: bool) -> dict[str, set[int]] | None:
-        """Their rowids, by table; None: they cannot be told apart."""
+        """Lock the free matching rows and return their rowids by table, or None if they cannot be tracked individually."""
         branch = self.branch
         held = branch.rows
         for _ in range(_TAKE_TRIES_MAX):
@@ -279,7 +279,7 @@ class SqliteStatements:
         return shard.read_latest(sql, params, inline=inline, watch=branch.terms.watch)
 
     def _wait_for_row(self, key: Key) -> None:
-        """Without the write lock.  Return at once where its table is barred: whoever has the write lock is at it."""
+        """Wait for a row without the write lock. Return at once if the holder of the write lock has barred its table."""
         branch, siblings = self.branch, self.branch.siblings
         locks, owner = branch.rows.locks, branch.rows.owner
         if locks.blocked(owner, (key,)) is None:
@@ -292,7 +292,7 @@ class SqliteStatements:
             branch.rollback()
             raise
         if siblings is not None and ticket.done():
-            # The others have undone the statement: it must be run again, though nobody is in its way.
+            # The siblings have undone the statement, so it must be rerun although the lock is granted.
             branch.waiting.ticket = ticket
             raise MustWait(ticket)
         branch.go_on(ticket)
@@ -338,7 +338,7 @@ class SqliteStatements:
             if branch.reads_lock:
                 return self._write_and_rely(sql, params, match.table, inline=inline)
             if branch.terms.isolation is Isolation.SERIALIZABLE:
-                snapshot.remember((TableAccess(match.table),))  # which of its rows match is known from now on
+                snapshot.remember((TableAccess(match.table),))  # the result depends on which rows match
             if snapshot.mixed is not None:
                 if not snapshot.mixed.may_write(branch.results, match, inline=inline):
                     branch.deadlock()
@@ -350,7 +350,9 @@ class SqliteStatements:
         return written
 
     def _write_and_rely(self, sql: str, params: Params, table: str, *, inline: bool) -> Written:
-        """Which of its rows match is known when the statement has an outcome: until then it can give way and wait for a row."""
+        """Write, and add the table to the read set only once there is an outcome, so that the statement can still wait for a
+        row.
+        """
         branch = self.branch
         try:
             written = self._write(sql, params, branch.terms.watch, inline=inline)
@@ -404,7 +406,7 @@ class SqliteStatements:
         blocked = rows.locks.take(rows.owner, keys, shared=True)
         if blocked is not None:
             self._wait_for_row(blocked)
-            branch.lock()  # the table is somebody's who has the write lock
+            branch.lock()  # the holder of the write lock has barred the table
         if branch.work.locked or branch.has_written:
             branch.lock()
             return bool(branch.results.query(branch.work.writer.handle, sql, params, inline=False).fetch(1))
@@ -421,7 +423,7 @@ class SqliteStatements:
         branch.begin_statement()
         changes = last_rowid = done = 0
         given = iter(rows)
-        # Others may write between the statements of a transaction that has changed a few rows alone.
+        # Others may write between the statements of a transaction only if it has changed few rows.
         few = branch.work.rows_max if branch.pausable and not branch.rows.keeps_lock else 0
         many: BulkInserter | None = None
         try:
@@ -465,7 +467,7 @@ class SqliteStatements:
         branch = self.branch
         branch.lock()
         locks, owner = branch.rows.locks, branch.rows.owner
-        # A trigger that is made now has not seen what open transactions have written, whatever their tables.
+        # A new trigger has not seen the writes of open transactions, in whatever table.
         if any("TRIGGER" in sql for sql, _ in script):
             key = locks.held_by_others(owner)
         else:
@@ -481,7 +483,7 @@ class SqliteStatements:
             self.await_rows(script, ())
             rows.keep_whole(tables)
             homes = self._shard.homes
-            branch.placed = homes.version if homes is not None else 0  # it was planned with the lock in hand
+            branch.placed = homes.version if homes is not None else 0  # it was planned under the write lock
             writer.shapes.forget()
             writer.defining(True)
             if any(" INDEX " in sql for sql, _ in script):
@@ -521,7 +523,9 @@ class SqliteStatements:
         return changes
 
     def _stop_between_rows(self) -> None:
-        """An ordinary error undoes one statement; SQLite's own interrupt would undo the transaction."""
+        """Raise if the statement must stop. An ordinary error undoes one statement; SQLite's interrupt would undo the
+        transaction.
+        """
         branch = self.branch
         reason = branch.terms.watch.stop_reason() if branch.terms.watch is not None else None
         if reason is not None:
@@ -529,7 +533,7 @@ class SqliteStatements:
 
 
 def _by_number(match: MatchCheck) -> MatchCheck:
-    """Of chosen rows those that are here, and free where locked ones are passed over."""
+    """Return a check for the chosen rows that exist here and, with SKIP LOCKED, are free."""
     sql = f"SELECT rowid FROM {match.table} WHERE rowid IN (SELECT value FROM json_each(?1))"
     if match.skips_locked:
         sql += f" AND {free(Free(match.table), ('rowid',))}"

@@ -31,10 +31,9 @@ _COUNTED_EQUALS: Final = 2_000  # a more frequent value's rows are estimated
 _DENSITY_ROWS: Final = 64
 _PREFIX_COLUMNS_MAX: Final = 4  # longer prefixes count as no more selective
 _ROWS_MIN: Final = 100
-"""The planner is told at least this many rows, because a small table can grow a lot before it is measured again."""
+"""The lowest row count given to the planner, because a small table can grow a lot before it is measured again."""
 _VALUES_MIN: Final = 4
-"""An index counts as having this many values at least.  Applications index a flag to find its rare value, so a search must
-still be preferred to a scan."""
+"""The fewest distinct values assumed for an index. A flag is indexed to find its rare value, so a search must beat a scan."""
 _SKEW_ROWS_MIN: Final = 5_000  # a poor plan for fewer rows is cheap enough
 _DOMINANT_SHARE: Final = 0.7
 _UNKNOWN_EQUALS: Final = 10  # SQLite's own guess
@@ -42,7 +41,7 @@ _EXISTS: Final = "SELECT 1 FROM pragma_table_info(?1) LIMIT 1"
 
 
 class SqliteStatistics:
-    """Implements `shard.statistics.Statistics`."""
+    """The SQLite implementation of `shard.statistics.Statistics`."""
 
     def __init__(self, shard: ShardParts) -> None:
         self._shard = shard

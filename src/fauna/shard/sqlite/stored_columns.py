@@ -1,4 +1,4 @@
-"""The columns that rows of a table hold, from its definition: implements `fauna.changes.table_definitions.StoredColumns`."""
+"""The stored columns of a table, from its definition: implements `fauna.changes.table_definitions.StoredColumns`."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ _KNOWN_MAX: Final = 4096
 
 
 class StoredColumns:
-    """Makes the table in memory, and looks."""
+    """A column reader that creates the table in memory and inspects it."""
 
     def __init__(self, configure: Configure) -> None:
-        """configure: registers the functions and collations that definitions name."""
+        """Create the reader. `configure` registers the functions and collations that definitions use."""
         self._configure = configure
         self._lock = threading.Lock()
         self._connection: apsw.Connection | None = None

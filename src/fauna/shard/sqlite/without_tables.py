@@ -1,6 +1,6 @@
-"""Queries that read no table, such as those about information_schema, on connections that have none.
+"""Queries that read no table, such as those on information_schema, run on connections with an empty schema.
 
-After a definition SQLite parses all definitions again on each connection to the file; here there are none to parse.
+After DDL, SQLite reparses the whole schema on each connection to the file. These connections have nothing to parse.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from fauna.shard.sqlite_files import WRITING, spill_to_files
 
 
 class WithoutTables:
-    """Connections are opened when they are first needed."""
+    """Schemaless connections, opened on first use."""
 
     def __init__(self, configure: Configure, settings: EngineSettings) -> None:
         self._configure = configure
@@ -40,7 +40,7 @@ class WithoutTables:
         return Handle(connection, guard)
 
     def query(self, sql: str, params: Params, *, inline: bool, watch: Watch | None) -> AnyRows:
-        """As `Shard.autocommit_query`."""
+        """Run a query like `Shard.autocommit_query`."""
         if inline:
             handle = self._inline or self._open_inline()
             handle.guard.start(watch, inline=True)

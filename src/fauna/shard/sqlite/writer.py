@@ -1,6 +1,6 @@
-"""The one writing connection: begins, commits and undoes, runs statements that write, and does noted changes again.
+"""The single write connection, which begins, commits and rolls back, runs writes and replays captured changes.
 
-Used only by the holder of the write lock.
+Only the holder of the write lock uses it.
 """
 
 from __future__ import annotations
@@ -34,21 +34,21 @@ from fauna.ticket import OneShot, done_ticket
 
 _OVERRAN_MAX: Final = 1_000
 _READ_ROWS_MAX: Final = 16
-_CHANGES_MANY: Final = ("U", "D")  # how statements begin that may change many rows
+_CHANGES_MANY: Final = ("U", "D")  # first letters of statements that may change many rows
 _MANY_FROM: Final = 64
 _TRIAL: Final = "fauna_trial"
 _LARGE_CACHE_KIB: Final = 2 * 1024
 
 
 class Writer:
-    """change_capture        what the open transaction has changed
-    showing      held from before a commit has its time until others see it
-    grown        told of each commit, when others see it
-    relied_on    of the running statement, by fauna_hold(table, rowid): rows that must stay as they are, for foreign keys rely on
-                 them
-    left_alone   the same by fauna_leave(table, rowid): rows that already are as an UPDATE would have them, and locked like those
-                 that it changes
-    free         which rows a read that passes over locked ones may take
+    """The write connection of a shard.
+
+    change_capture  the changes of the open transaction
+    showing         held from before a commit gets its timestamp until it is visible
+    grown           called when a commit becomes visible
+    relied_on       rows that the running statement's foreign keys depend on, from fauna_hold(table, rowid)
+    left_alone      rows that an UPDATE matched without changing, from fauna_leave(table, rowid); locked like changed rows
+    free            the rows that a SKIP LOCKED read may take
     """
 
     def __init__(
@@ -61,7 +61,7 @@ class Writer:
         equal_key: EqualKey,
         sealer: Sealer | None,
     ) -> None:
-        """sealer: None: commits are not sealed in blocks."""
+        """Create the writer. With `sealer` None, commits are not sealed in blocks."""
         self.handle = handle
         self.sealer = sealer
         self.showing = threading.Lock()
@@ -83,7 +83,7 @@ class Writer:
         self._change_capture: Any = None
         if library is not None and sealer is not None:
             self._change_capture = library.ChangeCapture(self._take_many, self._note, apsw.no_change)
-        self._captured_here = 0  # rows of the running statement that Python has noted, less those that it must beyond the usual
+        self._captured_here = 0  # rows of this statement captured in Python, less any extra that it must capture
         self._overran: set[str] = set()
         self.is_defining = False
         self._has_small_cache = False
@@ -98,13 +98,13 @@ class Writer:
     # -- transactions
 
     def begin(self, *, images: bool = False, every_row: bool = False) -> None:
-        """every_row: know each row that changes, because the transaction may be prepared."""
+        """Begin an engine transaction. `every_row` tracks each changed row, because the transaction may be prepared."""
         self._restart(images=images, every_row=every_row)
         if not self._connection.in_transaction:
             self._run_often("BEGIN IMMEDIATE")
 
     def _restart(self, *, images: bool, every_row: bool) -> None:
-        """Nothing has changed yet."""
+        """Reset the state for a new engine transaction."""
         self.change_capture.begin(images=images, every_row=every_row)
         if self.sealer is not None:
             self.sealer.begin()
@@ -113,10 +113,10 @@ class Writer:
             self.handle.set_cache(self._cache_kib)
 
     def read(self, sql: str, params: Params, watch: Watch | None, *, inline: bool) -> list[Row]:
-        """Read a few rows of the latest committed state, by the holder of the write lock, who has begun nothing.
+        """Read a few rows of the latest committed state. The caller holds the write lock and has begun nothing.
 
-        What is read here is in this connection's cache, which no commit empties.  The transaction stays open, and empty, for the
-        next read or the next to begin: nobody else writes the file, so its snapshot is the latest until then.
+        Commits do not invalidate this connection's cache. The empty transaction stays open for the next read or write: no
+        other connection writes the file, so its snapshot stays current.
         """
         if not self._connection.in_transaction:
             self._run_often("BEGIN IMMEDIATE")
@@ -134,11 +134,11 @@ class Writer:
         return run_inline(self.handle, sql, params, _READ_ROWS_MAX).rows
 
     def rest(self) -> None:
-        """End the empty transaction that `read` leaves: by the holder of the write lock, who wants the log to himself."""
+        """End the empty transaction that `read` leaves open, for a holder of the write lock that needs the log exclusively."""
         self.rollback()
 
     def repeat(self, changes: Sequence[Change]) -> None:
-        """Do frozen changes again.  They fit, because their rows are locked: error 1213 if one does not after all."""
+        """Replay frozen changes. Their rows are locked, so they should apply; raise error 1213 if one does not."""
         guard = self.handle.guard
         guard.start(None, inline=False)
         connection = self._connection
@@ -158,7 +158,7 @@ class Writer:
         self.change_capture.changes += changes
 
     def _repeat_in_c(self, changes: Sequence[Change]) -> int:
-        """Do as many of them as C knows how to; the images for their blocks are the rows themselves, so no hook is needed."""
+        """Replay as many changes as C can. The rows themselves serve as block images, so no hook is needed."""
         sealer, connection = self.sealer, self._connection
         if sealer is None:
             readers: dict[str, str | None] = {change[0]: "" for change in changes}
@@ -179,7 +179,7 @@ class Writer:
         self.handle.close()
 
     def do_again(self, sql: str, params: Params) -> None:
-        """Run a statement of which nothing is asked.  Raises what SQLite does."""
+        """Run a statement and ignore its result. SQLite's errors are not translated."""
         if has_large(params):
             self.write_through()
             self._again(sql, params, can_cache=False)
@@ -187,7 +187,7 @@ class Writer:
             self._again(sql, params)
 
     def keep_house(self, script: Iterable[Statement]) -> None:
-        """Change what is the engine's own, in the open transaction: it is noted nowhere and in no block."""
+        """Change the engine's own tables in the open transaction, without capturing or sealing the changes."""
         self.change_capture.pretending = True
         try:
             for sql, params in script:
@@ -204,7 +204,7 @@ class Writer:
             raise translate(raised) from None
 
     def write_ahead(self) -> None:
-        """Do what a large commit can do before `commit`: that is then short, and others may wait for it."""
+        """Do most of a large commit's work in advance, so that `commit`, for which others may wait, is short."""
         if self.sealer is None or not self.sealer.is_large:
             return
         self.change_capture.pretending = True
@@ -217,11 +217,11 @@ class Writer:
 
     @property
     def is_large(self) -> bool:
-        """Whether there is something for `write_ahead`."""
+        """Return whether `write_ahead` has work to do."""
         return self.sealer is not None and self.sealer.is_large
 
     def commit(self, stamp: Stamp = BY_ITSELF) -> OneShot:
-        """The open transaction is visible on return, and durable when the ticket is done; on an error it is undone."""
+        """Commit the open transaction: visible on return, durable when the ticket is done. An error rolls it back."""
         if self._group.failed:
             self.rollback()
             self._group.check()
@@ -230,7 +230,7 @@ class Writer:
         self._log_written = False
         try:
             if sealer is not None and sealer.is_large:
-                self.write_ahead()  # who asks what rows were waits as long as `showing` is held
+                self.write_ahead()  # history queries wait while `showing` is held
             with self.showing:
                 if sealer is not None:
                     change_capture.pretending = True
@@ -238,7 +238,7 @@ class Writer:
                     change_capture.pretending = False
                 self._run_often("COMMIT")
                 if sealer is not None:
-                    sealer.committed()  # whoever has waited for us knows of the block
+                    sealer.committed()  # so that threads waiting for `showing` see the block
         except BaseException as failed:
             change_capture.pretending = False
             recent_commits.give_up_commit()
@@ -251,7 +251,7 @@ class Writer:
         return self._visible()
 
     def _visible(self) -> OneShot:
-        """A commit is; the ticket of when it is durable."""
+        """Publish a commit, and return the ticket for its durability."""
         recent_commits = self.recent_commits
         if not self._log_written:  # nothing has changed
             recent_commits.give_up_commit()
@@ -263,8 +263,10 @@ class Writer:
         return ticket
 
     def commit_rows(self, changes: list[Change], stamp: Stamp) -> OneShot | None:
-        """Begin, do a few frozen changes again, and commit, in one call of C.  None: nothing was done, and `begin` and `commit`
-        meet what was in the way."""
+        """Begin, replay a few frozen changes and commit, in one call to C.
+
+        Return None if nothing was done; `begin` and `commit` then meet the obstacle.
+        """
         sealer, connection, guard = self.sealer, self._connection, self.handle.guard
         if self._rows is None or self.handle.has_versions or self._group.failed:
             return None
@@ -289,12 +291,12 @@ class Writer:
         return self._visible()
 
     def _commit_unsealed(self, changes: list[Change]) -> bool:
-        """As `Sealer.commit_rows`, where there are no blocks."""
+        """Do `Sealer.commit_rows` for a shard without a chain."""
         readers = {change[0]: "" for change in changes}
         return self._rows.commit(changes, readers, {}, "", None, 0, 0, b"", 0, None, "", 0) is not None
 
     def replaying(self, begins: bool) -> None:
-        """Changes are noted nowhere, and no trigger does anything, from here on; or they are again."""
+        """Start or end a replay, during which changes are not captured and triggers do nothing."""
         self.change_capture.pretending = self.handle.guard.replaying = begins
         self.handle.guard.start(None, inline=False)
         if begins:
@@ -303,12 +305,12 @@ class Writer:
             self._connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1)
 
     def define(self, sql: str) -> None:
-        """A DDL statement has run."""
+        """Record a DDL statement that has run."""
         if self.sealer is not None:
             self.sealer.captured.define(sql)
 
     def defining(self, begins: bool) -> None:
-        """DDL runs from here on, or no more."""
+        """Mark the start or end of DDL."""
         self.is_defining = begins
         if self.sealer is not None:
             self.sealer.captured.defining = begins
@@ -320,7 +322,7 @@ class Writer:
             self.handle.detach_versions()
 
     def _after_commit(self, connection: apsw.Connection, database: str, pages: int) -> int:
-        """SQLite's WAL hook: a commit has written to the log, which has `pages` now."""
+        """Record, as SQLite's WAL hook, that a commit has written to the log, which now has `pages` pages."""
         self._log_written = True
         self._checkpointer.log_has(pages)
         return apsw.SQLITE_OK
@@ -334,8 +336,10 @@ class Writer:
     def write(
         self, sql: str, params: Params, watch: Watch | None, *, inline: bool, mode: Mode, images_max: int = _MANY_FROM
     ) -> Written:  # fmt: skip
-        """Run one statement.  When it fails it has changed nothing, or `in_transaction` is False.  images_max: of so many of its
-        rows the values are noted, if of any."""
+        """Run one statement, capturing the values of at most `images_max` rows.
+
+        After a failure it has changed nothing, or `in_transaction` is False.
+        """
         handle, change_capture = self.handle, self.change_capture
         if inline and mode is Mode.LATER_WRITE and sql in self._overran:
             raise MustMove
@@ -388,7 +392,7 @@ class Writer:
         return Written(connection.changes(), connection.last_insert_rowid(), rows)
 
     def _change_many(self, sql: str, params: Params, images_max: int, is_padded: bool) -> list[Any]:
-        """Run an UPDATE or DELETE: from some rows on their changes are noted by `fauna.native`."""
+        """Run an UPDATE or DELETE. After the first few rows, `fauna.native` captures the changes."""
         kept = False
         self._captured_here = min(_MANY_FROM - images_max, 0)
         self._connection.preupdate_hook(self._change_capture.note)
@@ -401,7 +405,7 @@ class Writer:
         return rows
 
     def _note(self, update: apsw.PreUpdate) -> None:
-        """A row that `fauna.native` has not taken."""
+        """Capture a row that `fauna.native` has not handled."""
         self.change_capture.note(update)
         self._captured_here += 1
         if self._captured_here == _MANY_FROM:
@@ -413,26 +417,26 @@ class Writer:
             self._change_capture.end(True)  # rows of several tables change in turn
 
     def _take_many(self, table: str, changes: list[Change], encoded: bytes, first: int, last: int, ordered: int) -> None:
-        """Changes that `fauna.native` has noted."""
+        """Record changes that `fauna.native` has captured."""
         assert self.sealer is not None
         self.change_capture.note_many(table, changes)
         self.sealer.captured.capture_many(table, encoded, first, last, ordered=bool(ordered))
 
     def write_through(self) -> None:
-        """Large values go to the log as they are written, instead of all at the COMMIT, for which others may wait."""
+        """Send large values to the log as they are written, instead of at COMMIT, for which others may wait."""
         if not self._has_small_cache:
             self._has_small_cache = True
             self.handle.set_cache(_LARGE_CACHE_KIB)
 
     def _remember_overrun(self, sql: str) -> None:
-        """It ran long on the loop, where it could not be stopped without losing its transaction: not again."""
+        """Keep a statement off the event loop from now on: it ran long there, and stopping it would have lost its transaction."""
         self.handle.guard.overran = False
         if len(self._overran) >= _OVERRAN_MAX:
             self._overran.clear()
         self._overran.add(sql)
 
     def savepoint(self, name: str) -> int:
-        """The mark to hand to `rollback_to`."""
+        """Set a savepoint and return the mark for `rollback_to`."""
         self._run(f"SAVEPOINT {name}")
         if self.sealer is not None:
             self.sealer.captured.savepoint(name)
@@ -448,7 +452,7 @@ class Writer:
         self._run(f"RELEASE {name}")
 
     def _run_often(self, sql: str) -> None:
-        """As `_run`, of one of a few texts, which stay prepared."""
+        """Run one of a few fixed statements, which stay prepared."""
         if self._rows is None:
             self._run(sql)
             return
@@ -467,10 +471,10 @@ class Writer:
         except apsw.Error as raised:
             raise translate(raised) from None
 
-    # -- rows in the way
+    # -- conflicting rows
 
     def standing_in_the_way(self, sql: str, params: Params) -> list[tuple[str, int]]:
-        """The rows with whose unique keys an INSERT or UPDATE has collided: those that it would replace."""
+        """Return the rows whose unique keys an INSERT or UPDATE has violated: those that it would replace."""
         verb, _, rest = sql.partition(" ")
         if verb not in ("INSERT", "UPDATE"):
             return []
@@ -486,7 +490,7 @@ class Writer:
             self.handle.guard.start(None, inline=False)
             self.handle.execute(f"{verb} OR REPLACE {rest}", params).fetchall()
         except (apsw.Error, FaunaError):
-            pass  # it fails for another reason as well: nobody is known to stand in the way
+            pass  # it also fails for another reason, so no conflicting row is known
         finally:
             self._connection.preupdate_hook(self.change_capture.note)
             self.rollback_to(_TRIAL, len(self.change_capture.changes))
@@ -494,7 +498,7 @@ class Writer:
         return found
 
     def give_new_rowid(self, table: str, index: int, rowid: int) -> None:
-        """The row inserted by change number `index` gets another rowid, which nobody sees."""
+        """Give a new hidden rowid to the row inserted by change number `index`."""
         name, op, old_rowid, _, _, new = self.change_capture.changes[index]
         shape = self.shapes.of(table)
         self.handle.guard.start(None, inline=False)

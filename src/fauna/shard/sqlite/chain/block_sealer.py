@@ -1,13 +1,13 @@
-"""Sealing: what a transaction has changed becomes a block, in the transaction itself.
+"""Sealing: a transaction's changes are written as a block, within the same transaction.
 
-    fauna_blocks(height, header, payload, hash)  one row per block; payload: codec byte, then the changes; hash: of the header,
-                                                 which no later block confirms as long as this one is the latest
-    fauna_block_parts(height, part, payload)     of a block too large for one row: its payload in parts, each with a codec byte
-    fauna_transactions(gtrid, height)            the blocks of transactions that have a name; a client may use one again
-    fauna_pruned(name, until_us, height, looked, changes)   what retention has taken out of the blocks, see pruning.py
+    fauna_blocks(height, header, payload, hash)  one row per block. The payload is a codec byte and the changes; the hash
+    covers the header, which no successor confirms while the block is the latest
+    fauna_block_parts(height, part, payload)     the payload of a block too large for one row; each part has a codec byte
+    fauna_transactions(gtrid, height)            the blocks of named transactions; a client may reuse a name
+    fauna_pruned(name, until_us, height, looked, changes)   the changes that retention has removed; see pruning.py
 
-What has changed is in `captured.py`, row by row; it is netted at the end (`netting.py`), so that a block says what each row was
-before and is after.  A large block is written in parts before its commit has its time.
+`captured.py` collects the changes row by row. `netting.py` combines them at the end, so that a block has each row's old and
+new values once. A large block is written in parts before its commit gets a timestamp.
 """
 
 from __future__ import annotations
@@ -54,8 +54,9 @@ _HEAD: Final = "SELECT header FROM fauna_blocks ORDER BY height DESC LIMIT 1"
 
 
 class Stamp:
-    """What a block says of its transaction besides the changes.  time_us 0: the clock's next; user: who commits; gtrid and
-    shards: of one that is on several shards, or that a client has named."""
+    """The metadata of a block: commit time (0: the clock's next), user, and the gtrid and shards of a named or cross-shard
+    commit.
+    """
 
     __slots__ = ("gtrid", "shards", "time_us", "user")
 
@@ -66,29 +67,29 @@ class Stamp:
         self.shards: Final = shards
 
     def name(self) -> bytes:
-        """gtrid and shards, as a header has them."""
+        """Return gtrid and shards in the header's encoding."""
         if not self.gtrid and not self.shards:
             return _NO_NAME
         return b"".join([text(self.gtrid), varint(len(self.shards)), *[varint(number) for number in self.shards]])
 
 
 BY_ITSELF: Final = Stamp()
-"""The server's own transactions, on one shard."""
+"""The stamp of the server's own single-shard transactions."""
 
 
 class Sealer:
-    """Used only by the holder of the write lock, on the writing connection.
+    """The block writer of a shard. Only the holder of the write lock uses it, on the write connection.
 
-    captured        what the open transaction has changed
-    tables          which are sealed, and how their rows are
-    rows            what writes rows in C; None: nothing does
-    height, hash    of the latest block that is committed
+    captured        the changes of the open transaction
+    tables          the sealed tables and their row layouts
+    rows            the row writer in C, or None
+    height, hash    those of the latest committed block
     """
 
     def __init__(
         self, handle: Handle, number: int, clock: HybridClock, settings: EngineSettings, committed: Callable[[], Handle]
     ) -> None:
-        """committed: a connection that reads what was committed last."""
+        """Create the sealer. `committed` returns a connection that reads the latest commit."""
         self._execute = handle.connection.cursor().execute
         self._guard = handle.guard
         self._number = number
@@ -100,8 +101,8 @@ class Sealer:
         self.tables = SealedTables(self._execute, committed, settings)
         self._to_read = RowsToRead(handle, self.tables, committed)
         self.captured = Captured(self.tables, self._to_read, settings)
-        self._ahead: tuple[Frontier, bytes, bool] | None = None  # what `seal_ahead` has written: hashes, payload, DDL?
-        self._sealing: Header | None = None  # of the latest block that is in the open transaction
+        self._ahead: tuple[Frontier, bytes, bool] | None = None  # from `seal_ahead`: hashes, payload, has DDL
+        self._sealing: Header | None = None  # the latest block in the open transaction
         self._sealing_hash = b""
         self.height = 0
         self.hash = b""
@@ -120,22 +121,21 @@ class Sealer:
             self._clock.observe(header.time_us)
 
     def begin(self) -> None:
-        """Nothing has changed yet."""
+        """Reset the state for a new engine transaction."""
         self._sealing = None
         self._ahead = None
         self.captured.clear()
         if self.tables.redefined:
-            self.tables.forget_redefined()  # what it was is as good as gone: the transaction before has been undone
+            self.tables.forget_redefined()  # the previous transaction was rolled back
 
     @property
     def is_large(self) -> bool:
-        """Whether `seal_ahead` has something to do."""
+        """Return whether `seal_ahead` has work to do."""
         captured = self.captured
         return (captured.size > _PART_BYTES or captured.spool is not None) and self._ahead is None and self._sealing is None
 
     def seal_ahead(self) -> None:
-        """Write the changes of a large transaction, which are most of its block, before it has its time.  Nothing else is
-        changed until `seal`."""
+        """Write the changes of a large transaction before it gets its timestamp. Nothing else may change until `seal`."""
         self._guard.start(None, inline=False)
         captured = self.captured
         if captured.spool is None:
@@ -147,12 +147,13 @@ class Sealer:
         self._ahead = frontier, self._put_parts(self.height + 1, changes, frontier), defines
 
     def seal(self, stamp: Stamp) -> None:
-        """Write the block of what has changed, if anything has, into the open transaction, whose COMMIT comes next.
+        """Write the block of the changes, if there are any, into the open transaction just before its COMMIT.
 
-        One that is on several shards has a block on each of them, also where it has changed nothing in the end: the others'
-        blocks say so, and its time is known from any of them."""
+        A cross-shard transaction has a block on each of its shards, even one without net changes: the other blocks name that
+        shard, and any of them gives the commit time.
+        """
         if self._sealing is not None:
-            return  # it has been adopted
+            return  # the block was adopted
         captured = self.captured
         if not captured.images and captured.spool is None and not stamp.shards:
             return
@@ -177,11 +178,11 @@ class Sealer:
             self._put(stamp, frontier.root(), frontier.size, payload, defines)
 
     def _seal_in_c(self, stamp: Stamp, images: list[Image]) -> bool:
-        """The block of a small transaction that has changed rows alone.  False: nothing was done."""
+        """Seal a small transaction of row changes in C. Return False if nothing was done."""
         if len(images) > _IN_C_MAX:
             return False
         for image in images:
-            if image[0] > DELETE:  # of a definition, which has its statement where others have their table
+            if image[0] > DELETE:  # DDL, which has its statement in place of the table
                 return False
         tables = self.tables
         found = self._library.changes_of(images, tables.readers([image[1] for image in images]), tables.names)
@@ -219,9 +220,9 @@ class Sealer:
         self._execute(_INSERT_PART, (height, part, packed), can_cache=len(packed) < LARGE_BYTES)
 
     def _put_parts(self, height: int, changes: Iterable[bytes], frontier: Frontier) -> bytes:
-        """Store changes in parts, and add them to the frontier; the payload that says so."""
+        """Store changes in parts and add them to the frontier. Return the payload that marks a multi-part block."""
         parts: list[bytes] = []
-        few: list[bytes] = []  # that are not in `parts` yet
+        few: list[bytes] = []  # changes not yet in `parts`
         size = of_few = part = 0
         for change in changes:
             length = len(change)
@@ -231,18 +232,18 @@ class Sealer:
                 of_few += length
                 if of_few < _AT_ONCE_BYTES:
                     continue
-            time.sleep(0)  # compiled code lets nobody else run by itself, and readers must not wait for a large commit
+            time.sleep(0)  # mypyc code never yields the interpreter lock, and readers must not wait
             if few:
                 parts.append(add_changes(frontier, few))
                 few, of_few = [], 0
             if length >= _AT_ONCE_BYTES:
                 leaf = sha256(b"\x00")
-                leaf.update(change)  # it is hashed from where it is, while others have the interpreter
+                leaf.update(change)  # hashed in place, without the interpreter lock
                 frontier.add(leaf.digest())
                 parts.append(varint(length))
                 parts.append(change)
             if size >= _PART_BYTES:
-                del change  # of a large one there is no more than one copy at a time, beside the engine's
+                del change  # keep at most one copy of a large change besides the engine's
                 self._put_part(height, part, self._packer.pack(parts))
                 size = 0
                 part += 1
@@ -278,7 +279,7 @@ class Sealer:
         return genesis(str(rows[0][0]) if rows else "", self._number)
 
     def commit_rows(self, changes: list[Change], stamp: Stamp) -> bool:
-        """Do a few frozen changes and commit them with their block, in one call of C.  False: nothing was done."""
+        """Apply a few frozen changes and commit them with their block, in one call to C. Return False if nothing was done."""
         tables = self.tables
         height, time_us = self.height + 1, stamp.time_us or self._clock.next_us()
         name = (stamp.name(), _INSERT_TRANSACTION, (stamp.gtrid, height)) if stamp.gtrid else None
@@ -286,12 +287,12 @@ class Sealer:
             changes, tables.readers([change[0] for change in changes]), tables.names, _INSERT_BLOCK, self._packer.packed,
             self._number, height, self.hash or self._genesis(), time_us, name, stamp.user, self._schema,
         )  # fmt: skip
-        if found:  # else each row is as it was
+        if found:  # otherwise no row has changed
             self.hash, self.height, self.time_us = found, height, time_us
         return found is not None
 
     def committed(self) -> None:
-        """The transaction has been committed."""
+        """Record that the transaction has committed."""
         sealing = self._sealing
         if sealing is not None:
             self.hash = self._sealing_hash
@@ -305,19 +306,18 @@ class Sealer:
 
     @property
     def latest(self) -> tuple[int, int]:
-        """Height and time of the latest block, the open transaction's own included."""
+        """Return the height and time of the latest block, including those of the open transaction."""
         sealing = self._sealing
         return (sealing.height, sealing.time_us) if sealing is not None else (self.height, self.time_us)
 
     def previous(self) -> bytes:
-        """What the next block has as the hash before it."""
+        """Return the `previous` hash for the next block."""
         if self._sealing is not None:
             return self._sealing_hash
         return self.hash or self._genesis()
 
     def adopt(self, header: bytes, changes: Iterable[bytes]) -> None:
-        """Write a block that was sealed elsewhere, which the caller has checked, into the open transaction; it may be one of
-        several."""
+        """Write a block that was sealed elsewhere and that the caller has checked. A transaction may adopt several."""
         self._guard.start(None, inline=False)
         self.tables.redefined.add(ANY)
         decoded = decode_header(header)

@@ -1,4 +1,4 @@
-"""Reading the blocks of a shard's file, on a connection that may be anybody's: a server's reader, or one of a file at rest."""
+"""Block reader for a shard's file, on any connection: a server's read connection or one to an offline file."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from fauna.shard.sqlite.errors import translate
 
 _HEADERS_AT_ONCE: Final = 512
 _HEAD: Final = "SELECT header FROM fauna_blocks ORDER BY height DESC LIMIT 1"
-_BLOCKS_AT_ONCE: Final = 32  # of at most a part each, and one change
+_BLOCKS_AT_ONCE: Final = 32  # each has at most one part plus one change
 _RANGE: Final = "SELECT height, header, payload FROM fauna_blocks WHERE height BETWEEN ?1 AND ?2 ORDER BY height LIMIT ?3"
 _HEADERS: Final = "SELECT header FROM fauna_blocks WHERE height BETWEEN ?1 AND ?2 ORDER BY height"
 HEADERS_OF: Final = "SELECT header FROM fauna_transactions JOIN fauna_blocks USING (height) WHERE gtrid = ?1"
-"""Of the blocks whose transaction has that name."""
+"""The query for the headers of the blocks with a given gtrid."""
 _COUNT_PARTS: Final = "SELECT count(*) FROM fauna_block_parts WHERE height = ?1"
 _PARTS: Final = "SELECT payload FROM fauna_block_parts WHERE height = ?1 ORDER BY part"
 _PART: Final = "SELECT part, payload FROM fauna_block_parts WHERE height = ?1 AND part >= ?2 ORDER BY part LIMIT 1"
@@ -31,7 +31,7 @@ _PART: Final = "SELECT part, payload FROM fauna_block_parts WHERE height = ?1 AN
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """A block as it is stored.  header: encoded; payload: with its codec byte."""
+    """A stored block: the encoded header, and the payload with its codec byte."""
 
     height: int
     header: bytes
@@ -46,23 +46,24 @@ class Block:
 
 
 def rest_after(data: bytes) -> None:
-    """Let others run: whoever has made `data` has copied it, and large ones are copied again and again."""
+    """Yield the interpreter lock after large `data` was copied, because it will be copied again."""
     if len(data) >= LARGE_BYTES:
-        time.sleep(0)  # compiled code lets nobody else run by itself
+        time.sleep(0)  # mypyc code never yields the interpreter lock by itself
 
 
 class BlockReader:
-    """Each call reads what is committed when it is made, or what the connection's open transaction sees.  Only while `blocks` is
-    being read is a transaction open that was not: whoever may be slow asks for one block after another.
+    """A block reader. Each call reads the latest commits, or the snapshot of the connection's open transaction.
 
-    Nothing is held back: memory is bounded by the largest part of a block (about 1 MiB, or one change)."""
+    It opens a transaction only while `blocks` is read, so slow callers should fetch one block at a time. Memory is bounded by
+    the largest part of a block (about 1 MiB, or one change).
+    """
 
     def __init__(self, connection: apsw.Connection) -> None:
         self._connection = connection
         self._unpacker = ZstdUnpacker()
 
     def head(self) -> Header | None:
-        """Of the latest block; None: the chain is empty."""
+        """Return the header of the latest block, or None if the chain is empty."""
         for (header,) in self._rows(_HEAD):
             return decode_header(header)
         return None
@@ -73,34 +74,35 @@ class BlockReader:
         return None
 
     def must_get_header(self, height: int) -> Header:
-        """Malformed when there is no such block."""
+        """Return a block's header. Raise Malformed if there is no such block."""
         header = self.header(height)
         if header is None:
             raise Malformed(f"block {height} is missing")
         return decode_header(header)
 
     def must_get_block(self, height: int) -> Block:
-        """Malformed when there is no such block."""
+        """Return a block. Raise Malformed if there is no such block."""
         for _, header, payload in self._rows(_RANGE, height, height, 1):
             return Block(height, bytes(header), bytes(payload))
         raise Malformed(f"block {height} is missing")
 
     def headers(self, first: int, last: int) -> Iterator[bytes]:
-        """Encoded, of the blocks `first` to `last`, both included, as far as they are there."""
+        """Yield the encoded headers of the existing blocks from `first` to `last`, inclusive."""
         while first <= last:
             found = [bytes(row[0]) for row in self._rows(_HEADERS, first, min(last, first + _HEADERS_AT_ONCE - 1))]
             yield from found
             first += _HEADERS_AT_ONCE
 
     def headers_of(self, gtrid: str) -> list[bytes]:
-        """Encoded, of the blocks whose transaction has that name."""
+        """Return the encoded headers of the blocks with this gtrid."""
         return [bytes(row[0]) for row in self._rows(HEADERS_OF, gtrid)]
 
     def blocks(self, first: int, last: int) -> Generator[Block, None, None]:
-        """The blocks `first` to `last`, both included, in order, as far as they are there; who has had enough may stop.
+        """Yield the existing blocks from `first` to `last`, inclusive. The caller may stop early.
 
-        A few at a time, and no statement is left open between: one that is open keeps the connection at what it saw first, and
-        nobody can say when a generator that was left is closed."""
+        Blocks are fetched in small batches, with no statement left open in between: that would pin the connection's snapshot
+        until an abandoned generator happens to be closed.
+        """
         while first <= last:
             rows = self._rows(_RANGE, first, last, _BLOCKS_AT_ONCE)
             for height, header, payload in rows:
@@ -110,16 +112,15 @@ class BlockReader:
             first = int(rows[-1][0]) + 1
 
     def changes(self, block: Block) -> Iterator[bytes]:
-        """The encoded changes of a block, in order.  Malformed when they cannot be read."""
+        """Return the encoded changes of a block in order. Raise Malformed if they cannot be read."""
         return chain.from_iterable(map(split_payload, self.payloads(block.height, block.payload)))
 
     def changes_at(self, height: int) -> Iterator[bytes]:
-        """As `changes`.  Malformed when there is no such block."""
+        """Return the `changes` of the block at `height`. Raise Malformed if there is no such block."""
         return self.changes(self.must_get_block(height))
 
     def payloads(self, height: int, payload: bytes) -> Iterator[bytes]:
-        """The payload of a block, unpacked, in one piece or in as many as it is stored in; each has whole changes.  Malformed
-        when they cannot be read."""
+        """Yield the decompressed parts of a block's payload, each of whole changes. Raise Malformed if they cannot be read."""
         if payload != IN_PARTS:
             yield self._unpacked(payload)
             return
@@ -133,7 +134,7 @@ class BlockReader:
             yield self._unpacked(rows.pop()[1])
 
     def height_at(self, time_us: int) -> int:
-        """The height of the latest block that was committed at `time_us` or before; 0: none was."""
+        """Return the height of the latest block committed at or before `time_us`, or 0."""
         head = self.head()
         if head is None or head.time_us <= time_us:
             return head.height if head is not None else 0
@@ -166,7 +167,7 @@ class BlockReader:
         return found
 
     def stored(self, block: Block) -> Iterator[bytes]:
-        """The payload as it is stored, each part with its codec byte."""
+        """Yield the payload as stored, each part with its codec byte."""
         if block.payload != IN_PARTS:
             yield block.payload
             return
@@ -174,12 +175,11 @@ class BlockReader:
             yield bytes(payload)
 
     def parts(self, block: Block) -> int:
-        """How many parts `stored` gives."""
+        """Return the number of parts that `stored` yields."""
         return 1 if block.payload != IN_PARTS else int(self._rows(_COUNT_PARTS, block.height)[0][0])
 
     def as_stored(self, first: int, last: int) -> Iterator[tuple[int, int, int, bytes, bytes]]:
-        """The blocks `first` to `last` in their parts: height, number of the part, how many there are, the header with the first
-        of them, and what is stored."""
+        """Yield (height, part number, number of parts, header if first part, stored payload) for the blocks `first` to `last`."""
         for block in self.blocks(first, last):
             parts = self.parts(block)
             header = block.header
@@ -195,7 +195,7 @@ class BlockReader:
 
 
 class OwnBlockReader(BlockReader):
-    """With a connection of its own, until it is closed.  What SQLite says went wrong comes in neutral words."""
+    """A block reader that owns its connection until it is closed, and translates SQLite's errors."""
 
     def _rows(self, sql: str, *params: Any) -> list[tuple[Any, ...]]:
         try:

@@ -1,6 +1,6 @@
-"""What the open transaction has changed in tables that are sealed, as SQLite's pre-update hook shows it.
+"""The open transaction's changes to sealed tables, as reported by SQLite's pre-update hook.
 
-Beyond `sealer_rows_max` rows or `sealer_bytes_max` bytes it goes to a temporary file as it comes, and is not netted.
+Beyond `sealer_rows_max` rows or `sealer_bytes_max` bytes, changes go straight to a temporary file and are not netted.
 """
 
 from __future__ import annotations
@@ -30,11 +30,13 @@ DDL: Final = re.compile(
 
 
 class Captured:
-    """images     the changes, in order, as long as they are few
-    size       how many bytes their rows had
-    spool      where they are, encoded, when they are many
-    defines    whether DDL is among those in there
-    defining   DDL is running: rows that are inserted are old ones
+    """The changes collected for the next block.
+
+    images     the changes in order, while they are few
+    size       the bytes of their rows
+    spool      the encoded changes, once they are many
+    defines    whether the spool contains DDL
+    defining   DDL is running, so inserted rows are copies of old ones
     """
 
     def __init__(self, tables: SealedTables, to_read: RowsToRead, settings: EngineSettings) -> None:
@@ -47,11 +49,11 @@ class Captured:
         self.spool: Spool | None = None
         self.defines = False
         self.defining = False
-        self._offsets: array[int] = array("q")  # where in it each image begins that was in memory before, and where they end
+        self._offsets: array[int] = array("q")  # spool offsets of the spilled images, and of their end
         self._marks: dict[str, int] = {}
 
     def clear(self) -> None:
-        """Nothing has changed yet."""
+        """Reset the state for a new engine transaction."""
         if self.images or self.spool is not None:
             self.images = []
             self._drop_spool()
@@ -63,10 +65,11 @@ class Captured:
         self._marks.clear()
 
     def capture(self, update: apsw.PreUpdate, table: str) -> Any:
-        """The pre-update hook: a row of the table is about to change.
+        """Record a row that is about to change, for the pre-update hook.
 
-        Gives its new values as far as they were fetched, which costs: of an UPDATE those that change, and `no_change` for the
-        others; None for a DELETE.  `NOT_FETCHED`: they were not."""
+        Return its new values if they were fetched, which is expensive: for an UPDATE the changed ones and `no_change` for the
+        others, and None for a DELETE. Otherwise return `NOT_FETCHED`.
+        """
         name = self._tables.names.get(table)
         if name is None:
             name = self._tables.name(table)
@@ -94,7 +97,7 @@ class Captured:
         size = len(before) + len(after)
         self.size += size
         if size >= LARGE_BYTES:
-            time.sleep(0)  # compiled code lets nobody else run by itself
+            time.sleep(0)  # mypyc code never yields the interpreter lock by itself
         self._add((kind, table, update.rowid, update.rowid_new, before, after))
         return new
 
@@ -102,29 +105,29 @@ class Captured:
         return bool(self._tables.names.get(table) or self._tables.name(table))
 
     def capture_inserted(self, table: str, changes: bytes) -> None:
-        """Rows that were inserted without the hook: their changes, as a payload has them."""
+        """Record rows that were inserted without the hook, given as changes in payload format."""
         self.size += len(changes)
         self._add((INSERTED, table, 0, 0, b"", changes))
 
     def plain_name(self, table: str) -> bytes:
-        """The encoded name of a table whose rows are as the pre-update hook shows them; b"" for any other."""
+        """Return the encoded name of a table whose rows the pre-update hook shows as stored, or b"" for any other."""
         return self._tables.names.get(table, b"") if not self.defining and self._tables.is_plain_in_hook(table) else b""
 
     def capture_many(self, table: str, changes: bytes, first: int, last: int, *, ordered: bool) -> None:
-        """Changes of rows, as a payload has them.  first, last: their rowids; ordered: each has a higher one than that before."""
+        """Record row changes in payload format. `first` and `last` are their rowids; `ordered` means that the rowids ascend."""
         if changes:
             self.size += len(changes)
             self._add((CHANGED, table, first, last, b"" if ordered else b"\x01", changes))
 
     def add(self, images: Sequence[Image | None]) -> None:
-        """Changes that the hook was not told of; None: one that is in no block."""
+        """Record changes that bypassed the hook. None stands for a change that is not sealed."""
         for image in images:
             if image is not None:
                 self.size += len(image[4]) + len(image[5])
                 self._add(image)
 
     def define(self, sql: str) -> None:
-        """A DDL statement has run."""
+        """Record a DDL statement that has run."""
         found = DDL.match(sql)
         if found is None:
             return
@@ -149,11 +152,11 @@ class Captured:
 
     @property
     def mark(self) -> int:
-        """Where the transaction is now, for `cut_back`."""
+        """Return the current position, for `cut_back`."""
         return len(self.images) if self.spool is None else len(self._offsets) + self.spool.size
 
     def cut_back(self, mark: int) -> None:
-        """What came after the mark has been undone."""
+        """Discard the changes after `mark`, which were rolled back."""
         if self.spool is None:
             del self.images[mark:]
         else:
@@ -169,7 +172,7 @@ class Captured:
     # -- many changes
 
     def _spill(self) -> None:
-        """From here on they go to a file."""
+        """Move the changes to a file, where later ones go too."""
         images, self.images = self.images, []
         spool = self.spool = Spool()
         offsets = self._offsets

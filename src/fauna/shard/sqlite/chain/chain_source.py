@@ -13,8 +13,10 @@ from fauna.shard.sqlite.shard_parts import ShardParts
 
 
 class SqliteChain:
-    """Subtrees are computed when they are first asked for, and kept beside the row versions; nothing rests on them but the speed
-    of proofs, whose roots are checked against what checkpoints say."""
+    """A chain source that computes subtrees on demand and caches them in the row versions file.
+
+    The cache only speeds up proofs, whose roots are checked against checkpoints.
+    """
 
     def __init__(self, shard: ShardParts) -> None:
         self._shard = shard
@@ -62,5 +64,5 @@ class SqliteChain:
 def _hashes(connection: apsw.Connection, shard: int, first: int, last: int) -> list[bytes]:
     found = [block_hash(header) for header in BlockReader(connection).headers(first, last)]
     if len(found) != last - first + 1:
-        raise Malformed(f"of the blocks {first} to {last} of shard {shard} only {len(found)} are there")
+        raise Malformed(f"only {len(found)} of the blocks {first} to {last} of shard {shard} exist")
     return found

@@ -1,4 +1,4 @@
-"""Many changes of a block at once, as leaves of its Merkle tree."""
+"""Batched hashing of a block's changes as leaves of its Merkle tree."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from fauna.chain.merkle import Frontier, leaf_hash
 
 
 def add_changes(frontier: Frontier, changes: list[bytes]) -> bytes:
-    """Add changes, none of them large; gives them as a payload has them, each with its length before it."""
+    """Add small changes to the frontier, and return them in payload format, each prefixed with its length."""
     library = native.compiled()
     if library is not None:
         payload: bytes = library.add_leaves(changes, frontier.peaks, frontier.size)

@@ -23,33 +23,35 @@ from fauna.shard.sqlite.chain.sealed_tables import SealedTables
 
 ENGINE: Final = "sqlite"
 CATALOG: Final = "catalog_entries"
-"""Where the node keeps what tables mean: names, types.  It may change without any statement that SQLite is given."""
+"""The catalog table, with SQL names and types. It can change without any DDL statement in SQLite."""
 UNSEEN: Final = 0
-"""What an image is of besides the kinds of changes: a row that the hook could not show."""
+"""The image kind of a row that the hook could not show."""
 INSERTED: Final = -1
-"""Many rows that were inserted: their changes, encoded, stand where the row after stands in others."""
+"""The image kind of many inserted rows, whose encoded changes take the place of the new row."""
 CHANGED: Final = -2
-"""Changes of many rows, likewise.  The rowids are those of the first and the last; the row before is empty when they ascend."""
+"""The image kind of many changed rows. The rowids are the first and the last; the old row is empty if they ascend."""
 
 Image = tuple[int, str, int, int, bytes, bytes]
-"""(kind, table, rowid before, rowid after, encoded row before, encoded row after).  UNSEEN: the row before is empty unless a
-definition has made it anew.  SCHEMA: the statement instead of the table."""
+"""A captured change: (kind, table, old rowid, new rowid, encoded old row, encoded new row).
+
+For UNSEEN the old row is empty unless DDL has rebuilt it. For SCHEMA the statement takes the place of the table.
+"""
 
 
 def encode_row_change(kind: int, name: bytes, key: int, key_after: int, before: bytes, after: bytes) -> list[bytes]:
-    """Two, when the row has moved.  name: of the table, encoded."""
+    """Encode a row change, as two changes if the rowid has changed. `name` is the encoded table name."""
     if kind == UPDATE and key != key_after:
         return [encode_change(DELETE, name, key, before, b""), encode_change(INSERT, name, key_after, b"", after)]
     return [encode_change(kind, name, key_after if kind != DELETE else key, before, after)]
 
 
 def encode_ddl(kind: int, subject: str) -> bytes:
-    """SCHEMA, of a statement, or RESET, of a table."""
+    """Encode a SCHEMA change for a statement, or a RESET for a table."""
     return encode_schema(ENGINE, subject) if kind == SCHEMA else encode_reset(subject)
 
 
 def netted(images: Sequence[Image], tables: SealedTables, to_read: RowsToRead) -> tuple[list[bytes], bool]:
-    """The encoded changes, and whether DDL is among them."""
+    """Return the netted, encoded changes, and whether they include DDL."""
     changes: list[bytes] = []
     if len(images) == 1:
         kind, table, key, key_after, before, after = images[0]
@@ -97,9 +99,9 @@ def netted(images: Sequence[Image], tables: SealedTables, to_read: RowsToRead) -
 
 
 def _changed_once(images: Sequence[Image]) -> frozenset[str]:
-    """Tables with changes of many rows in which no row has changed twice: all were inserted, or the rowids ascend."""
+    """Return the tables with bulk changes in which no row changed twice: all were inserts, or the rowids ascend."""
     last: dict[str, int] = {}
-    inserted: set[str] = set()  # without a word of their rowids
+    inserted: set[str] = set()  # their rowids are unknown
     changed: set[str] = set()
     mixed: set[str] = set()
     for kind, table, key, key_after, before, _ in images:
@@ -127,7 +129,7 @@ def _flushed(net: dict[tuple[str, int], tuple[int, bytes, bytes]], tables: Seale
     changes: list[bytes] = []
     for (table, key), (kind, before, after) in net.items():
         if before == after:
-            continue  # as it was, or never there
+            continue  # unchanged, or inserted and deleted again
         if before and after:
             kind = UPDATE
         elif before:

@@ -1,18 +1,18 @@
-"""Retention: changes that are older than their table keeps them are taken out of the blocks.
+"""Pruning: removal of changes that are older than their table's retention from the blocks.
 
-A change becomes a PRUNED entry, which has the table's name and the hash that the change had as a leaf.  So the Merkle root over
-the block's changes comes out as before: headers, links, checkpoints and proofs of other changes hold.  Only rows of users' tables
-are pruned: INSERT, UPDATE, DELETE, REWRITE.  Definitions, RESET and the server's own tables stay for good.
+A change becomes a PRUNED entry with the table's name and the change's leaf hash. The block's Merkle root is thus unchanged,
+and headers, links, checkpoints and proofs of other changes stay valid. Only row changes of user tables are pruned: INSERT,
+UPDATE, DELETE, REWRITE. DDL, RESET and the server's own tables are kept forever.
 
     fauna_pruned(name, until_us, height, looked, changes)
-        until_us, height   the last block out of which something of the table was taken: from then on its past is known
-        looked             up to which block its changes have been looked for
-        changes            how many have been taken out
+        until_us, height   the last block pruned for the table, from which on its history is complete
+        looked             the last block scanned for its changes
+        changes            the number of pruned changes
 
-It is derived: each PRUNED entry names its table, and its block has the time.  It is in no block itself; verification compares it.
+This table is derived from the PRUNED entries and the times of their blocks. It is not sealed; verification checks it.
 
-What is done in one transaction is small; it has the write lock, like any writer's.  First it is noted up to when the past is not
-known any more, in the transaction that removes it; only after that row versions are deleted.
+Pruning runs in small transactions under the write lock. Each records the new start of the history together with the removal,
+and row versions are deleted only afterwards.
 """
 
 from __future__ import annotations
@@ -37,8 +37,8 @@ if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
 
 LOCK_WAIT_S: Final = 5.0
-"""So long a batch waits for the write lock; error 1205 then, and it is tried again another time."""
-_LOOK_S: Final = 0.1  # so often it is asked whether to stop, while somebody else prunes
+"""The time that a batch waits for the write lock. It then fails with error 1205 and is retried later."""
+_LOOK_S: Final = 0.1  # interval for polling `stop` while another thread prunes
 _BLOCKS_AT_ONCE: Final = 2_000
 _REWRITTEN_AT_ONCE: Final = 256
 _BYTES_AT_ONCE: Final = 1 << 20
@@ -51,10 +51,10 @@ _SET_PART: Final = "UPDATE fauna_block_parts SET payload = ?1 WHERE height = ?2 
 
 @dataclass(slots=True)
 class Pruned:
-    """What has been taken out of a table's changes.
+    """The pruning state of a table.
 
-    until_us, height   the last block that this concerned: the table's past is known from that time on; 0: all of it is
-    looked             the block up to which changes have been looked for
+    until_us, height   the last pruned block, from which on the history is complete; 0 if nothing is pruned
+    looked             the last block scanned for changes
     """
 
     until_us: int = 0
@@ -65,8 +65,9 @@ class Pruned:
 
 @dataclass(slots=True)
 class _Batch:
-    """Blocks up to `last` have been looked through.  found: what there was of each table: how many changes, and the last block
-    with some, its height and time."""
+    """A batch of blocks scanned up to `last`. `found` has, by table, the count of changes and their last block's height and
+    time.
+    """
 
     last: int
     script: list[tuple[str, Sequence[Stored]]] = field(default_factory=list)
@@ -75,10 +76,10 @@ class _Batch:
 
 
 class Pruning:
-    """Of one shard.  Any thread may call; one at a time prunes."""
+    """The pruner of one shard. Thread-safe; one thread prunes at a time."""
 
     def __init__(self, shard: ShardParts, connection: apsw.Connection) -> None:
-        """connection: on the shard's file, read here alone."""
+        """Load the pruning state through `connection`, which is used only here."""
         self._shard = shard
         self._lock = threading.Lock()
         self._packer = Packer()
@@ -87,7 +88,7 @@ class Pruning:
             self._known[str(name)] = Pruned(int(until_us), int(height), int(looked), int(changes))
 
     def kept_from(self, name: str) -> int:
-        """The time from which on the past of a table is known: of the commit after which nothing of it is missing; 0: always."""
+        """Return the commit time after which a table's history is complete, or 0 if all of it is kept."""
         known = self._known.get(name)
         return max(known.until_us if known is not None else 0, self._shard.past.versions.lost_until(name))
 
@@ -103,10 +104,11 @@ class Pruning:
         rest: Callable[[], None] = lambda: None,
         watch: Watch | None = None,
     ) -> dict[str, int]:
-        """Take out what was committed at the table's limit or before, of each table named; how many changes that were.
+        """Prune each named table's changes committed at or before its limit, and return their number per table.
 
-        stop: asked between two transactions; rest: called there.  watch: ends the wait for the write lock.  Error 1205 when
-        that was not to be had."""
+        `stop` is polled and `rest` is called between transactions. `watch` cancels the wait for the write lock; a timeout of
+        that wait is error 1205.
+        """
         pruned: dict[str, int] = {}
         with self._alone(stop) as alone:
             if not alone:
@@ -114,7 +116,7 @@ class Pruning:
             heights = self._heights(limits)
             if heights:
                 last = max(heights.values())
-                # Row versions are made from blocks: those that are still to be taken in must be whole.
+                # Row versions are built from blocks, so index these while they are still complete.
                 self._shard.past.versions.catch_up(last, stop=stop)
                 at = min(self.looked(name) for name in heights) + 1
                 part = 0
@@ -132,7 +134,7 @@ class Pruning:
 
     @contextlib.contextmanager
     def _alone(self, stop: Callable[[], bool]) -> Iterator[bool]:
-        """Once nobody else prunes; False when `stop` has said so before that."""
+        """Wait for exclusive use of the pruner. Yield False if `stop` returns true first."""
         while not (alone := self._lock.acquire(timeout=_LOOK_S)) and not stop():
             pass
         try:
@@ -142,7 +144,7 @@ class Pruning:
                 self._lock.release()
 
     def _heights(self, limits: Mapping[str, int]) -> dict[str, int]:
-        """Up to which block each table is to be pruned, where there is something to look at."""
+        """Return the block up to which each table must be pruned, for tables with unscanned blocks."""
         found: dict[str, int] = {}
         at_time: dict[int, int] = {}
         with self._shard.reading() as connection:
@@ -155,7 +157,7 @@ class Pruning:
         return found
 
     def _next(self, first: int, part: int, last: int, heights: Mapping[str, int]) -> tuple[_Batch, int, int]:
-        """What to do in the next transaction; the block, and the part of it, with which the one after that begins."""
+        """Return the next transaction's batch, and the block and part at which the one after it starts."""
         wanted = {text(name): (name, self.looked(name), height) for name, height in heights.items()}
         batch = _Batch(first - 1)
         end = min(last, first + _BLOCKS_AT_ONCE - 1)
@@ -180,7 +182,7 @@ class Pruning:
     def _look(
         self, batch: _Batch, here: Mapping[bytes, str], height: int, time_us: int, part: int | None, payload: bytes
     ) -> None:
-        """Rewrite one piece of a block, if it has changes of these tables."""
+        """Rewrite one part of a block, if it has changes of these tables."""
         kept: list[bytes] = []
         changed = False
         for change in split_payload(payload):
@@ -201,7 +203,7 @@ class Pruning:
                 batch.script.append((_SET_PART, (new, height, part)))
 
     def _write(self, batch: _Batch, heights: Mapping[str, int], watch: Watch | None, *, finished: bool) -> None:
-        """In one transaction: the blocks, and what is known of them.  That nothing was found is noted at the end alone."""
+        """Write the blocks and the pruning state in one transaction. A scan that found nothing is recorded only at the end."""
         change_capture: dict[str, Pruned] = {}
         for name, height in heights.items():
             known = self._known.get(name, Pruned())
@@ -225,12 +227,12 @@ class Pruning:
         except BaseException:
             branch.rollback()
             raise
-        # Nobody may rely on what is gone, not even if the machine should bring it back by losing this commit.
+        # Readers must not rely on pruned data, even if a crash could still undo this commit.
         self._known |= change_capture
         ticket.wait()
 
 
 def _table(change: bytes) -> bytes:
-    """The table's name, encoded."""
+    """Return the encoded table name of a change."""
     name, end = read_bytes(change, 1)
     return change[1:end] if name else b""

@@ -1,10 +1,10 @@
-"""Applying blocks that another shard has sealed: for restoring, following, and moving to another file.
+"""Replay of blocks that another shard has sealed, for restores, followers and moves to another file.
 
-A block is checked before it is applied: it must be the next of this chain, its changes must have its Merkle root, and each row
-must be what the block says it was before.  It is applied and stored as it is, in one transaction, so that the chain here is the
-very same; nothing is applied of one that does not fit.
+A block is checked first: it must be the next of this chain, its changes must match its Merkle root, and each row must have
+the old values that the block records. It is applied and stored verbatim in one transaction, so the chain stays identical. A
+block that does not fit changes nothing.
 
-Known limits: the caller must see to it that nobody else writes.
+Known limits: the caller must exclude other writers.
 """
 
 from __future__ import annotations
@@ -45,17 +45,18 @@ _SAVEPOINT: Final = "fauna_replay"
 
 
 class Replay:
-    """One shard, which takes blocks from elsewhere.  One thread at a time."""
+    """The block replay of one shard, used by one thread at a time."""
 
     def __init__(self, shard: ShardParts) -> None:
         self._shard = shard
         self._tables: dict[str, _Table | None] = {}
 
     def apply(self, header: bytes, changes: Changes) -> Ticket:
-        """Apply the next block and store it.  Visible on return, durable when the ticket is done.
+        """Apply and store the next block. It is visible on return and durable when the ticket is done.
 
-        header: encoded.  changes: gives the encoded changes, in order, each time it is called (twice or three times).
-        DoesNotFit, having done nothing."""
+        `header` is encoded. `changes` is called two or three times, and returns the encoded changes in order each time.
+        DoesNotFit means that nothing was done.
+        """
         applying = self.begin()
         try:
             applying.add(header, changes)
@@ -65,14 +66,15 @@ class Replay:
         return applying.commit()
 
     def begin(self) -> Applying:
-        """Several blocks in one transaction, which others see at once.  DoesNotFit when the shard keeps no chain."""
+        """Begin a transaction for several blocks, which become visible together. Raise DoesNotFit if the shard has no chain."""
         return Applying(self._shard, self._tables)
 
 
 class Applying:
-    """Blocks that are being applied; the shard's write lock is held until `commit` or `rollback`.
+    """A replay transaction, which holds the shard's write lock until `commit` or `rollback`.
 
-    changed  the tables that rows of have changed so far"""
+    changed  the tables whose rows have changed so far
+    """
 
     def __init__(self, shard: ShardParts, tables: dict[str, _Table | None]) -> None:
         self._shard = shard
@@ -85,15 +87,14 @@ class Applying:
         self.changed: set[str] = set()
         self._branch = locked(shard)
         try:
-            self._branch.statements.execute_ddl((), ())  # it has the lock to its end, and whoever has read has to look again
+            self._branch.statements.execute_ddl((), ())  # keeps the lock to the end, and makes earlier readers recheck
             self._writer.replaying(True)
         except BaseException:
             self._branch.rollback()
             raise
 
     def add(self, header: bytes, changes: Changes) -> None:
-        """Apply the next block.  DoesNotFit: nothing of it has been done, and what was added before is as it was.  After
-        any other error only `rollback` is left."""
+        """Apply the next block. DoesNotFit leaves the transaction as it was; after any other error only `rollback` is allowed."""
         run = self._connection.execute
         try:
             self._check(header, changes)
@@ -116,11 +117,11 @@ class Applying:
             raise DoesNotFit(f"{self._named(header)}: {problem}") from None
 
     def read(self, sql: str) -> list[tuple[Any, ...]]:
-        """What a query gives on the state so far, which others do not see yet."""
+        """Run a query on the uncommitted state."""
         return self._connection.execute(sql).fetchall()
 
     def commit(self) -> Ticket:
-        """Visible on return, durable when the ticket is done."""
+        """Commit. The changes are visible on return and durable when the ticket is done."""
         self._writer.replaying(False)
         return self._branch.commit()
 
@@ -162,8 +163,11 @@ class Applying:
     # -- changes
 
     def _apply(self, changes: Changes) -> None:
-        """Changes are either netted, and a row that gets another's unique value may come before that one gives it up; or in the
-        order in which they happened, and a row may come twice.  The first is undone when it turns out to be wrong."""
+        """Apply the changes in order, and if that fails, undo them and remove the old rows first.
+
+        Netted changes may give a row a unique value before its previous owner drops it. Unnetted ones are in their original
+        order, and may change a row twice.
+        """
         run = self._connection.execute
         run(f"SAVEPOINT {_SAVEPOINT}")
         try:
@@ -193,7 +197,7 @@ class Applying:
                 self._define(change)
 
     def _old_rows_first(self, changes: Changes) -> None:
-        """Between two DDL statements, remove what changes before anything new is there."""
+        """Apply the changes between DDL statements by removing all old rows before adding new ones."""
         for run in _runs(changes):
             for change in run():
                 self.changed.add(change.table)
@@ -210,7 +214,7 @@ class Applying:
     def _define(self, change: Change) -> None:
         if change.kind == SCHEMA:
             if DDL.match(change.statement) is None:
-                raise _Misfit(f"it has a definition that defines nothing: {change.statement[:100]}")
+                raise _Misfit(f"it has a schema change that is not a DDL statement: {change.statement[:100]}")
             self._tables.clear()
             self._writer.shapes.forget()
             self._connection.execute(change.statement)
@@ -232,11 +236,11 @@ class Applying:
 
 
 class _Misfit(Exception):
-    """What does not fit."""
+    """The reason why a block does not fit."""
 
 
 def _runs(changes: Changes) -> Iterator[Callable[[], Iterator[Change]]]:
-    """The changes, up to and including each DDL statement."""
+    """Split the changes into runs, each ending with a DDL statement."""
     bounds = [0]
     count = 0
     for encoded in changes():
@@ -251,7 +255,7 @@ def _runs(changes: Changes) -> Iterator[Callable[[], Iterator[Change]]]:
 
 
 class _Table:
-    """How rows of a table are written and compared."""
+    """The statements that write and compare a table's rows."""
 
     def __init__(self, connection: apsw.Connection, name: str) -> None:
         self._name = name
@@ -281,7 +285,7 @@ class _Table:
         return tuple(row[i] for i in self._keys)
 
     def expect(self, change: Change) -> None:
-        """The row is what the change says it was."""
+        """Check that the row has the change's old values."""
         found = self._run(self._select, self._key(change, change.row_before)).fetchall()
         if not found:
             raise _Misfit(f"table {self._name}, row {change.key}: it is not there, {change.row_before} was expected")

@@ -1,7 +1,7 @@
-"""Rows that are read when a transaction ends, because what it has changed does not tell all that a block says of them.
+"""Rows that must be read at commit, because the captured changes lack values that the block needs.
 
-SQLite cannot tell in the pre-update hook what is in a table with VIRTUAL columns: its rows are read instead, before from another
-connection, which sees what was committed last, and after from the writing one.
+The pre-update hook cannot show rows of a table with VIRTUAL columns. Their old values are read from another connection, which
+sees the latest commit, and their new values from the write connection.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ from fauna.shard.sqlite.connection import Handle
 
 
 class RowsToRead:
-    """unseen    (table, rowid) of rows that the hook could not show, and whether a definition has made them anew"""
+    """The rows to read. `unseen` maps each (table, rowid) that the hook could not show to whether DDL has rebuilt it."""
 
     def __init__(self, handle: Handle, tables: SealedTables, committed: Callable[[], Handle]) -> None:
-        """committed: a connection that reads what was committed last."""
-        self._execute = handle.connection.cursor().execute  # its own: whoever takes the changes writes them meanwhile
+        """Start empty. `committed` returns a connection that reads the latest commit."""
+        self._execute = handle.connection.cursor().execute  # a separate cursor: the consumer writes while the changes are read
         self._tables = tables
         self._committed = committed
         self.unseen: dict[tuple[str, int], bool] = {}
@@ -30,11 +30,11 @@ class RowsToRead:
         self.unseen = {}
 
     def empty(self, table: str) -> None:
-        """The table has no rows now."""
+        """Forget the rows of a table that was emptied."""
         self.unseen = {row: made for row, made in self.unseen.items() if row[0] != table}
 
     def changes(self) -> Iterator[bytes]:
-        """What has become of them, encoded."""
+        """Yield the encoded changes of these rows."""
         unseen, self.unseen = self.unseen, {}
         again: set[str] = set()
         for (table, key), made in unseen.items():
@@ -54,8 +54,11 @@ class RowsToRead:
                 yield encode_change(kind, self._tables.names[table], key, old, new)
 
     def _before(self, table: str, key: int, sql: str) -> list[Any] | None:
-        """The row as it was committed last, if there was one.  None: its table has other columns now.  Not in the generator: what
-        mypyc makes of a `yield` within `except` is not known to tools/release_order.py."""
+        """Return the row as last committed, if it existed, or None if its table has other columns now.
+
+        This is separate from the generator because tools/release_order.py cannot analyze mypyc's code for `yield` inside
+        `except`.
+        """
         connection = self._committed().connection
         try:
             return connection.execute(sql, (key,)).fetchall()

@@ -1,6 +1,6 @@
-"""Which tables are sealed in blocks, and how their rows are encoded.
+"""The tables that are sealed in blocks, and their row encodings.
 
-How a table is gets read when it is first needed, and kept until a definition changes it.
+A table's metadata is read on first use and cached until DDL changes it.
 """
 
 from __future__ import annotations
@@ -21,26 +21,29 @@ _NUMBERED: Final = re.compile(r"[a-z]+(\d+)", re.ASCII)
 
 @dataclass(frozen=True, slots=True)
 class RowLayout:
-    """columns: the stored ones, quoted, in order."""
+    """The row layout of a table. `columns` lists the stored columns, quoted and in order."""
 
     without_rowid: bool
     columns: str
 
 
 def read_layout(execute: Execute, table: str) -> RowLayout:
-    """How rows of a table are encoded."""
+    """Read the row layout of a table."""
     names = [f'"{column.name}"' for column in read_columns(execute, table).stored]
     return RowLayout(is_without_rowid(execute, table), ", ".join(names))
 
 
 class SealedTables:
-    """names       of tables that were asked for, encoded; empty: it is not sealed
-    redefined   those that the open transaction has defined anew; `ANY`: any of them may be
+    """A cache of the metadata of sealed tables.
 
-    In the pre-update hook the writing connection may not be used: there a table is read from another one."""
+    names       the encoded name of each table seen so far; empty if it is not sealed
+    redefined   the tables that the open transaction has redefined; `ANY` if any may be
+
+    The pre-update hook must not use the write connection, so there the metadata is read from another one.
+    """
 
     def __init__(self, execute: Execute, committed: Callable[[], Handle], settings: EngineSettings) -> None:
-        """execute: on the writing connection; committed: a connection that reads what was committed last."""
+        """Start empty. `execute` runs on the write connection; `committed` returns a connection that reads the latest commit."""
         self._execute = execute
         self._committed = committed
         self._temporary_from = settings.temporary_from
@@ -53,12 +56,12 @@ class SealedTables:
         self._readers: dict[str, str | None] = {}
 
     def name(self, table: str) -> bytes:
-        """For `names`, which has it from then on."""
+        """Compute and cache a table's entry in `names`."""
         name = self.names[table] = text(table) if self.is_lasting(table) and table not in self._unsealed else b""
         return name
 
     def is_lasting(self, name: str) -> bool:
-        """Whether it is neither the engine's own nor temporary."""
+        """Return whether the table is neither the engine's own nor temporary."""
         if name.startswith(("fauna_", "sqlite_")):
             return False
         found = _NUMBERED.match(name)
@@ -71,8 +74,11 @@ class SealedTables:
         return layout
 
     def readers(self, tables: Iterable[str]) -> dict[str, str | None]:
-        """For these at least, what selects a row by its rowid as blocks have it; "": blocks have none of its rows.  None: the
-        hook may show something else than a row before and after, or a trigger may add to it."""
+        """Return, for at least these tables, the query that selects a row by rowid in the form that blocks store.
+
+        It is "" for an unsealed table, and None if the hook may show something other than the old and new row, or a trigger
+        may add changes.
+        """
         readers = self._readers
         for table in tables:
             if table not in readers:
@@ -90,7 +96,7 @@ class SealedTables:
         return f'SELECT {self.layout(table).columns} FROM "{table}" WHERE rowid = ?'
 
     def layout_in_hook(self, table: str) -> RowLayout:
-        """As `layout`."""
+        """Return the `layout` from within the pre-update hook."""
         layout = self._layouts.get(table)
         if layout is None:
             committed = self._committed()
@@ -98,7 +104,7 @@ class SealedTables:
         return layout
 
     def is_plain_in_hook(self, table: str) -> bool:
-        """Whether the pre-update hook shows its rows as they are stored, by their rowids."""
+        """Return whether the pre-update hook shows the table's rows as stored, by their rowids."""
         found = self._plain.get(table)
         if found is None:
             run = self._committed().connection.execute
@@ -108,8 +114,9 @@ class SealedTables:
         return found
 
     def true_old(self, table: str, old: Any) -> Any:
-        """The values before, as the hook has them; SQLite shows the default of a REAL column, in a row that is older than the
-        column, as it is written in the definition, be it an integer."""
+        """Correct the hook's old values: for a row older than a REAL column, SQLite shows the default as written, even as an
+        integer.
+        """
         reals = self._reals.get(table)
         if reals is None:
             committed = self._committed()
@@ -124,10 +131,10 @@ class SealedTables:
                 values[i] = float(values[i])
         return values
 
-    # -- definitions
+    # -- DDL
 
     def redefine(self, table: str) -> None:
-        """The open transaction has defined it, or a trigger of that name, anew."""
+        """Record that the open transaction has redefined the table, or a trigger of that name."""
         self.redefined.add(table)
         self._readers.clear()
         self._layouts.pop(table, None)
@@ -135,8 +142,10 @@ class SealedTables:
         self._plain.pop(table, None)
 
     def forget_redefined(self) -> None:
-        """The transaction is over: how the tables are that it has defined anew is read anew.  Of the others it stays known: to
-        ask for it would have SQLite read every definition there is."""
+        """Drop the cached metadata of redefined tables, at the end of the transaction.
+
+        The rest stays cached, because reading it again would make SQLite parse the whole schema.
+        """
         if ANY in self.redefined:
             self._layouts.clear()
             self._reals.clear()

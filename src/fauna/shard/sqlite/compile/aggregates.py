@@ -1,4 +1,4 @@
-"""Aggregates.  `over` is the window, or ""; `order` is ` ORDER BY …` inside, or ""."""
+"""SQLite text for aggregates. `over` is the window clause and `order` the inner ` ORDER BY …`; either may be ""."""
 
 from __future__ import annotations
 

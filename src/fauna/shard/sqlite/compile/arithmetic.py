@@ -1,4 +1,4 @@
-"""Arithmetic: SQLite's own where a result surely fits, else watched by `ck` and its like, else ours."""
+"""SQLite text for arithmetic: native if the result must fit, checked by functions such as `ck`, or else FaunaDB's own."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fauna.catalog.literals import sqlite_literal
 from fauna.ir.operations import Arithmetic, NumberAfter, Quotient, Rounded, RowsOfAll, WideProduct
 from fauna.sqltypes import to_wide
 
-# {shown}: the expression in the words of error 1690, which whatever has that place may raise.
+# {shown} is the expression as error 1690 prints it; any template with that placeholder may raise the error.
 ARITHMETIC: Final[dict[tuple[str, str], str]] = {
     ("+", "FITTING"): "({0} + {1})",
     ("-", "FITTING"): "({0} - {1})",

@@ -53,7 +53,7 @@ def among(operation: Among, operands: Sequence[str]) -> str:
 
 
 def looked_for(operation: Among, operands: Sequence[str]) -> str:
-    """`a COLLATE x IN`, `(a, b) NOT IN`."""
+    """Return the left side of IN: `a COLLATE x IN`, `(a, b) NOT IN`."""
     values = ", ".join([collated(value, collation) for value, collation in zip(operands, operation.collations, strict=False)])
     return f"{f'({values})' if len(operation.collations) > 1 else values} {'NOT IN' if operation.negated else 'IN'}"
 
@@ -85,7 +85,7 @@ _WIDE_ZERO: Final = sqlite_literal(to_wide(0))
 
 
 def free(operation: Free, operands: Sequence[str]) -> str:
-    """See `free_rows`.  What is in a subquery is computed once."""
+    """Return the SKIP LOCKED test of `mvcc/skip_locked.py`. The subqueries make each function run once."""
     table = sqlite_literal(operation.table)
     are_free, listed = f"(SELECT fauna_free({table}))", f"SELECT value FROM json_each(fauna_listed({table}))"
     return f"({are_free} IS NOT NULL AND ({operands[0]} IN ({listed})) = {are_free})"

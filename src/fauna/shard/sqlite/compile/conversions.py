@@ -1,4 +1,4 @@
-"""Conversions: SQLite's own where they are exactly MySQL's, else `cv`, which knows all of them by their rule."""
+"""SQLite text for conversions: native where SQLite matches MySQL exactly, otherwise `cv`, which implements every rule."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from fauna.ir.operations import (
 )
 from fauna.shard.sqlite.compile.text import chained
 
-_TIMESTAMP_MAX: Final = 2147483647_999999  # what a TIMESTAMP(6) holds: MariaDB's row_end of a current row
+_TIMESTAMP_MAX: Final = 2147483647_999999  # the largest TIMESTAMP(6): MariaDB's row_end of a current row
 
 
 def converted(operation: Converted, operands: Sequence[str]) -> str:

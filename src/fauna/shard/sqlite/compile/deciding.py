@@ -1,6 +1,6 @@
-"""AND and OR as values: what stands behind an operand that decides is not computed, so `b <> 0 AND a / b > 1` never divides by 0.
+"""Short-circuit evaluation of AND and OR as values, so that `b <> 0 AND a / b > 1` never divides by 0.
 
-SQLite does so by itself in WHERE, ON, HAVING, CHECK and WHEN; of a value it computes all operands.
+SQLite short-circuits by itself in WHERE, ON, HAVING, CHECK and WHEN, but evaluates all operands of a value.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from fauna.ir.operations import AND, OR, Among, Between, Collated, Comparison, I
 
 _LEAKPROOF: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same)
 _OPERANDS_MAX: Final = 32  # each is a level of the engine's expression
-_REPEATED_MAX: Final = 4096  # characters of an operand that is written twice: nesting must not double a text without end
+_REPEATED_MAX: Final = 4096  # characters of a repeated operand, so that nesting cannot keep doubling the text
 
 
 def as_value(node: Typed) -> Typed:
-    """The same, with `InTurn` wherever it could show that an operand is computed in vain; the node itself where it could not."""
+    """Insert `InTurn` wherever a needless evaluation could be observed. Return the node itself if there is no such place."""
     if not isinstance(node, (Op, AggregateOp)):
         return node
     args = tuple([as_value(each) for each in node.args])
@@ -28,14 +28,14 @@ def as_value(node: Typed) -> Typed:
 
 
 def _may_tell(node: Typed) -> bool:
-    """Whether computing it may warn, fail or change something."""
+    """Return whether evaluating the node may warn, fail or have a side effect."""
     if isinstance(node, Op):
         return not isinstance(node.operation, _LEAKPROOF) or any(map(_may_tell, node.args))
     return isinstance(node, QueryOp)
 
 
 def in_turn(operation: InTurn, operands: Sequence[str]) -> str:
-    """Each operand is computed once at most.  NULL decides nothing."""
+    """Evaluate each operand at most once, until one decides the result. NULL does not decide."""
     operator = operation.operator
     decided = int(operator == "OR")
     text = operands[0]

@@ -1,4 +1,4 @@
-"""DISTINCT of texts, where C leaves out most doubles before anything is sorted: which queries it is for, and how it is asked."""
+"""DISTINCT over text with a pre-filter in C, which removes most duplicates before the sort."""
 
 from __future__ import annotations
 
@@ -11,16 +11,17 @@ from fauna.sqltypes import CHARS
 
 
 def few_doubles(rows: str, names: Sequence[str]) -> str:
-    """The rows of a query that runs once, with few of those that were there before: a sorter gets the rest.
+    """Wrap a query that runs once, so that most duplicate rows are dropped before the sorter removes the rest.
 
-    With a LIMIT the engine computes the rows before it asks `is_new`, whatever conditions they have.  Without C to ask it has
-    the same plan, so that rows which are equal to ORDER BY come in the same order."""
+    The LIMIT makes the engine compute the rows, with all their conditions, before it calls `is_new`. The plan is the same
+    without C, so that rows which tie in ORDER BY come in the same order.
+    """
     asked = f" WHERE is_new(0, {', '.join(names)})" if native.compiled() is not None else ""
     return f"SELECT * FROM ({rows} LIMIT -1){asked}"
 
 
 def counts_texts(select: BoundSelect) -> bool:
-    """Whether all it tells is how many different texts a column has, which no index knows."""
+    """Return whether the query only counts the distinct texts of a column, and no index can provide that."""
     count = select.outputs[0].expr
     if len(select.outputs) > 1 or select.group_by or select.having is not None or select.order_by or select.source is None:
         return False

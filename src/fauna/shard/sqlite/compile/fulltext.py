@@ -1,4 +1,4 @@
-"""What is looked up in the indexes that triggers keep: MATCH … AGAINST, a row's relevance; and shapes near another."""
+"""SQLite text for lookups in trigger-maintained indexes: MATCH … AGAINST with its relevance, and spatial searches."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fauna.ir.operations import Near, Searched
 
 
 def searched(operation: Searched, operands: Sequence[str]) -> str:
-    """operands: what is looked for, the row's number, and its texts."""
+    """Write MATCH … AGAINST. The operands are the search text, the rowid and the row's texts."""
     text, rowid, *texts = operands
     index, rules = operation.index, sqlite_literal(operation.words)
     if not index:
@@ -18,7 +18,7 @@ def searched(operation: Searched, operands: Sequence[str]) -> str:
     mode = operation.mode
     matching = f"FROM {index} WHERE {index} MATCH ft_search({rules}, '{mode}', {text})"
     if operation.tests:
-        return f"({rowid} IN (SELECT rowid {matching}) AND {rowid} IS NOT NULL)"  # false of a row that an outer join has not
+        return f"({rowid} IN (SELECT rowid {matching}) AND {rowid} IS NOT NULL)"  # false for the NULL row of an outer join
     rank = f"ft_rank({index}, '{index}', {rules}, '{mode}', {text}, {int(operation.alone)})"
     # All rows are ranked at once, the first time that one is asked for.
     rows = f"WITH ranked(d, r) AS MATERIALIZED (SELECT rowid, {rank} {matching}) SELECT r FROM ranked WHERE d = {rowid}"
@@ -26,7 +26,7 @@ def searched(operation: Searched, operands: Sequence[str]) -> str:
 
 
 def near(operation: Near, operands: Sequence[str]) -> str:
-    """operands: the shape, and the row's number."""
+    """Write a bounding-box search. The operands are the geometry and the rowid."""
     shape, rowid = operands
     tests = " AND ".join(
         [f"{mine} {test} shape_bound('{its}', {shape})" for mine, test, its in (

@@ -1,4 +1,4 @@
-"""Functions: those that SQLite computes as MySQL does, and calls of ours."""
+"""SQLite text for functions: native where SQLite matches MySQL, otherwise calls of FaunaDB's functions."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ NATIVE: Final[dict[str, str]] = {
     "UNTYPED": "(+{0})",
     # The second operand is the ending, followed by '$', which the first one does not contain.
     "WITHOUT ENDING": "rtrim(replace({0}||'$', {1}, ''), '$')",
-    # Of a DATE or a DATETIME, which are text:
+    # Functions of a DATE or DATETIME, which are stored as text.
     "DATE": "substr({0},1,10)",
     "YEAR": "CAST(substr({0},1,4) AS INTEGER)",
     "QUARTER": "((CAST(substr({0},6,2) AS INTEGER)+2)/3)",
@@ -38,7 +38,7 @@ NATIVE: Final[dict[str, str]] = {
     "HOUR": "CAST(substr({0},12,2) AS INTEGER)",
     "MINUTE": "CAST(substr({0},15,2) AS INTEGER)",
     "SECOND": "CAST(substr({0},18,2) AS INTEGER)",
-    # Of a TIMESTAMP as it is stored, in UTC; the digits of its fraction follow those of the seconds.
+    # A TIMESTAMP is stored in UTC; the digits of its fraction follow those of the seconds.
     "UNIX_TIMESTAMP": "iif(substr({0},1,4)='0000', 0, CAST(unixepoch(substr({0},1,19))||substr({0},21) AS INTEGER))",
 }
 # A TIME is microseconds.
@@ -80,7 +80,7 @@ def position(operation: Position, operands: Sequence[str]) -> str:
 
 
 def outermost(operation: Outermost, operands: Sequence[str]) -> str:
-    """SQLite's max() takes the first of equal values, its min() the last."""
+    """Write GREATEST or LEAST. SQLite's max() takes the first of equal values, and its min() the last."""
     first, *others = operands if operation.greatest else operands[::-1]
     text = called("max" if operation.greatest else "min", [collated(first, operation.collation), *others])
     return f"substr({text}, 1, 10)" if operation.dates else text
@@ -90,6 +90,6 @@ def window(operation: Window, operands: Sequence[str], over: str, order: str) ->
     if operation.name == "NTH_VALUE":
         value, place = operands
         known = f"typeof({place}) = 'integer'"
-        # SQLite refuses a place below 1, MariaDB answers NULL.
+        # SQLite refuses a position below 1; MariaDB returns NULL.
         return f"iif({known} AND {place} > 0, nth_value({value}, iif({known}, max({place}, 1), 1)){over}, NULL)"
     return f"{operation.name.lower()}({', '.join(operands)}){over}"

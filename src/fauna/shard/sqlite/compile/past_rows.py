@@ -1,4 +1,4 @@
-"""A table as it was: a subquery on the tables of row versions."""
+"""SQLite text for a table's past rows: a subquery on its version tables."""
 
 from __future__ import annotations
 
@@ -22,7 +22,9 @@ _VALID: Final = {
 def past_rows(
     source: TableSource, past: PastRows, place: Callable[[SessionValue], str], expression: Callable[[Typed], str]
 ) -> str:
-    """place: the parameter for a value; expression: the text of one over such a table's own columns."""
+    """Write the subquery. `place` returns the parameter for a value, and `expression` the text of an expression on its
+    columns.
+    """
     valid = _VALID[past.kind].format(*[place(time) for time in past.times])
     if not past.versions:
         names = [column.physical for column in source.table.columns]

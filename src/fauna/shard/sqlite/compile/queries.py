@@ -62,11 +62,13 @@ from fauna.shard.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
 from fauna.shard.sqlite.compile.text import sql_literal
 from fauna.sqltypes import CHARS, Kind, SqlType
 
-_AS_IT_IS: Final = (SAME, Arithmetic("NEG", "FITTING"), Native("COALESCE"))  # of one operand
+_AS_IT_IS: Final = (SAME, Arithmetic("NEG", "FITTING"), Native("COALESCE"))  # operations that return a single operand unchanged
 
 
 def _is_integer(node: Typed) -> bool:
-    """Whether SQLite's parser makes an integer of it: of one with a sign, of a constant's test for NULL, of `0 AND x`."""
+    """Return whether SQLite's parser folds the node to an integer, as it does a signed one, a constant's NULL test and `0
+    AND x`.
+    """
     if isinstance(node, Const):
         return isinstance(node.value, int)
     if not isinstance(node, Op):
@@ -81,16 +83,16 @@ def _has_volatile_call(node: Typed) -> bool:
 
 
 def _no_position(text: str, node: Typed) -> str:
-    """`text` as a sort or group key; SQLite would read an integer alone as the number of a column."""
+    """Return `text` as a sort or group key. SQLite would read a bare integer as a column number."""
     return f"({text})+0" if _is_integer(node) else text
 
 
 class Emitter:
-    """Collects parameters while it writes one statement.
+    """The SQL writer of one statement, which also collects its parameters.
 
-    whole   the statement, where it is a query: it runs once, which its subqueries may not
-    params  in the order of their numbers
-    given   how many come before them, which whoever runs it has: the values of a row
+    whole   the statement, if it is a query; unlike its subqueries, it is sure to run once
+    params  the parameters in the order of their numbers
+    given   the number of preceding parameters that the caller supplies: the values of a row
     """
 
     def __init__(self, whole: object = None) -> None:
@@ -101,7 +103,7 @@ class Emitter:
         self._volatile = 0  # how many volatile calls have been written
 
     def place(self, source: ParamSource) -> str:
-        """The `?N` under which `source` will be bound."""
+        """Return the `?N` under which `source` will be bound."""
         number = self._numbers.get(source)
         if number is None:
             self.params.append(source)
@@ -171,11 +173,11 @@ class Emitter:
         return f"CASE WHEN {' AND '.join(saved)} THEN {text} END" if saved else text
 
     def value(self, node: Typed) -> str:
-        """Of what is shown or stored, and is no condition."""
+        """Write an expression that is returned or stored, as opposed to a condition."""
         return self.expr(as_value(node))
 
     def _looked_for(self, column: ColumnRef, args: tuple[Typed, ...]) -> list[str]:
-        """Of a column whose values are compared as they are stored."""
+        """Write the operands of a search in a column whose values are compared in their stored form."""
         table, definition = column.table, column.column
         assert table is not None and definition is not None
         texts = []
@@ -216,13 +218,13 @@ class Emitter:
         return text
 
     def _sort_key(self, node: Typed) -> str:
-        """Text by its sort key: computed once per row, where a collation's comparison would be called n log n times."""
+        """Write text as its sort key, which is computed once per row; a collation would be called n log n times."""
         if node.type.kind in CHARS and node.type.collation and not indexed(node):
             return f"sk('{node.type.collation}', {self.expr(node)})"
         return self._collated(node)
 
     def key(self, key: OrderKey) -> str:
-        """One term of ORDER BY."""
+        """Write one term of ORDER BY."""
         if key.expr is not None and key.collation and not indexed(key.expr):
             text = self._sort_key(key.expr)
         elif key.position:
@@ -239,8 +241,9 @@ class Emitter:
         return text + (" DESC" if key.descending else "")
 
     def _compared(self, key: OrderKey) -> str:
-        """One term of an ORDER BY of which only the first rows are wanted: most rows are compared once, with the last of them,
-        which takes C less than to make a key."""
+        """Write one ORDER BY term of a top-N sort. Most rows are compared only once, which costs less in C than making a
+        sort key.
+        """
         node = key.expr
         if not isinstance(node, ColumnRef) or node.table is None or indexed(node):
             return self.key(key)
@@ -294,7 +297,7 @@ class Emitter:
     # ── queries ──
 
     def query(self, query: BoundQuery) -> str:
-        """The text of a query whose output columns are named by their aliases."""
+        """Write a query whose output columns are named by their aliases."""
         with_ = self._ctes(query.ctes)
         if isinstance(query, BoundSelect):
             select = for_indexes(query)
@@ -339,7 +342,7 @@ class Emitter:
         return text + self._tail(select)
 
     def _count_of_texts(self, select: BoundSelect) -> str:
-        """COUNT(DISTINCT …), by sorting: the engine would look for each text in a tree, which may be larger than its cache."""
+        """Write COUNT(DISTINCT …) as a sort. The engine would look up each text in a tree, which may exceed its cache."""
         count = select.outputs[0].expr
         assert isinstance(count, AggregateOp) and isinstance(count.operation, Count)
         column = OutputColumn("", "d", count.args[0])
@@ -348,12 +351,12 @@ class Emitter:
         return f"SELECT count(d) AS {select.outputs[0].alias} FROM ({groups}){self._tail(select)}"
 
     def _distinct_texts(self, select: BoundSelect) -> str:
-        """DISTINCT without an order of its own."""
+        """Write DISTINCT without ORDER BY."""
         rows, names, shown = self._before_distinct(select)
         return without_doubles(rows, names, [self._sort_key(column) for column in shown]) + self._tail(select)
 
     def _sorted_distinct_texts(self, select: BoundSelect, places: list[int | None]) -> str:
-        """DISTINCT, sorted by these columns of the result."""
+        """Write DISTINCT, sorted by these result columns."""
         rows, names, shown = self._before_distinct(select)
         sorted_by = [shown[place] for place in places if place is not None]
         order = tuple([replace(key, expr=by, position=0) for key, by in zip(select.order_by, sorted_by, strict=True)])
@@ -361,7 +364,7 @@ class Emitter:
         return f"SELECT {', '.join(names)} FROM ({rows}) GROUP BY {keys}{self._tail(replace(select, order_by=order))}"
 
     def _before_distinct(self, select: BoundSelect) -> tuple[str, list[str], list[Typed]]:
-        """(The rows with their doubles, but for many that are easily known; their columns' names; the columns)"""
+        """Return the query for the pre-filtered rows before DISTINCT, their column names, and the columns."""
         rows = self._select(replace(select, distinct=False, order_by=(), limit=None, offset=None))
         names = [o.alias for o in select.outputs]
         if select is self.whole:
@@ -369,15 +372,19 @@ class Emitter:
         return rows, names, [Op(o.expr.type, o.expr.nullable, "DISTINCT", (), Named(o.alias)) for o in select.outputs]
 
     def _made_aggregate(self, select: BoundSelect) -> str:
-        """The select list of a query of one group that has no aggregate in it: they are in HAVING or ORDER BY, or only their type
-        was asked for.  SQLite wants one here, which is not NULL."""
+        """Write the select list of a single-group query that has no aggregate in that list, adding the non-NULL one that
+        SQLite needs.
+
+        The query's aggregates are in HAVING or ORDER BY, or only their type was used.
+        """
         first, *rest = select.outputs
         texts = [f"iif(count(*) IS NULL, NULL, {self.expr(first.expr)}) AS {first.alias}"]
         return ", ".join(texts + [self._output(o, False) for o in rest])
 
     def _first_of_group(self, select: BoundSelect) -> tuple[OutputColumn, ...]:
-        """Beside MIN or MAX, SQLite takes a group's other columns from the row of the extreme; the text that a group is
-        shown by must be that of its first row."""
+        """Make a group's key text come from its first row. Beside MIN or MAX, SQLite would take it from the row of the
+        extreme.
+        """
         keys = [k.expr for k in select.group_by]
         if not keys or not any(has_extreme(o.expr) for o in select.outputs):
             return select.outputs
@@ -389,7 +396,7 @@ class Emitter:
         )
 
     def _distinct_by_key(self, select: BoundSelect) -> bool:
-        """DISTINCT over text is done as GROUP BY of sort keys."""
+        """Return whether DISTINCT is over text, and so is written as GROUP BY of sort keys."""
         if any(isinstance(o.expr, (WindowOp, QueryOp)) for o in select.outputs) or select.source is None:
             return False
         return any(o.expr.type.kind in CHARS and not indexed(o.expr) for o in select.outputs) and not has_window(select)
@@ -404,7 +411,7 @@ class Emitter:
         if query.order_by:
             first = query.limit is not None and isinstance(query, BoundSelect) and not (query.group_by or query.distinct)
             terms = [self._compared(key) if first else self.key(key) for key in query.order_by]
-            if native.compiled() is None:  # Python compares slowly.  The later terms stay, and with them the plan
+            if native.compiled() is None:  # comparisons in Python are slow; the later terms stay, and so does the plan
                 terms[0] = self.key(query.order_by[0])
             text += " ORDER BY " + ", ".join(terms)
         if query.limit is not None:
@@ -418,7 +425,7 @@ class Emitter:
         return f"{text} AS {output.alias}"
 
     def _member(self, query: BoundQuery) -> str:
-        """One side of a UNION ALL."""
+        """Write one side of a UNION ALL."""
         plain = query.limit is None and not query.order_by and not query.ctes
         if isinstance(query, BoundSelect):
             plain = plain and not query.rollup and not query.distinct
@@ -453,7 +460,7 @@ class Emitter:
         return f"{seed} {operator} {self.query(query.right)}"
 
     def _seed(self, query: BoundSetOperation, operator: str) -> str:
-        """SQLite itself tells the rows of a recursion apart, by the collations of the seed's columns."""
+        """Write the seed of a recursion. SQLite removes duplicates itself, by the collations of the seed's columns."""
         text = self.query(query.left)
         if operator == "UNION" and any(o.expr.type.kind in CHARS for o in query.outputs):
             return f"SELECT {', '.join(f'{self._collated(o.expr)} AS {o.alias}' for o in query.outputs)} FROM ({text})"
@@ -471,7 +478,7 @@ class Emitter:
         return " UNION ALL ".join(texts) + self._tail(query)
 
     def _rollup(self, select: BoundSelect) -> str:
-        """GROUP BY … WITH ROLLUP: one SELECT per level, groups before their totals."""
+        """Write GROUP BY … WITH ROLLUP as one SELECT per level, with groups before their totals."""
         levels = []
         keys = [k.expr for k in select.group_by if k.expr is not None]
         count = len(keys)
@@ -508,7 +515,7 @@ class Emitter:
 
 
 def has_extreme(node: Typed) -> bool:
-    """Whether MIN or MAX is in `node`."""
+    """Return whether `node` contains MIN or MAX."""
     if isinstance(node, AggregateOp):
         return node.name in ("MIN", "MAX")
     return isinstance(node, Op) and any(has_extreme(a) for a in node.args)

@@ -1,4 +1,4 @@
-"""Statements about rows that are known by their numbers or by the value of a key."""
+"""SQLite text for statements on rows that are identified by rowid or by a key value."""
 
 from __future__ import annotations
 
@@ -137,8 +137,11 @@ _LONG_BYTES = 1 << 20
 
 
 def if_long(table: Table, alias: str) -> str:
-    """A condition, always true, that calls the engine's `fauna_long()` for a row that it is long work to write; "" for a table
-    that cannot have such rows.  It looks at no value, only at how long they are."""
+    """Return an always-true condition that calls `fauna_long()` for a row that is slow to write, or "" if the table has
+    none.
+
+    The condition reads only the lengths of values.
+    """
     long = [column for column in table.columns if _may_be_long(column)]
     sizes = " + ".join([f"ifnull(octet_length({alias}.{column.physical}), 0)" for column in long])
     return f" AND ({sizes} < {_LONG_BYTES} OR fauna_long())" if sizes else ""

@@ -1,4 +1,4 @@
-"""What expressions make of ENCRYPTED columns; `catalog.sqlite.encrypted_columns` has what is written and read."""
+"""SQLite text for expressions on ENCRYPTED columns. Reading and writing them is in `catalog.sqlite.encrypted_columns`."""
 
 from __future__ import annotations
 
@@ -18,13 +18,12 @@ _EQUALITIES: Final = ("=", "<=>", "<>")
 
 
 def known(table: Table, column: Column, source: str) -> str:
-    """The same for a row policy, which is asked of whoever reads."""
+    """Write the decrypted value for a row policy, which is evaluated for every reader."""
     return decrypted(table, column, source) + collate_clause(column.sql_type)
 
 
 def searched(operation: Operation, args: Sequence[Typed]) -> ColumnRef | None:
-    """The DETERMINISTIC column, if the operation looks for values of one, by the column's own collation, and does not need to
-    know them."""
+    """Return the DETERMINISTIC column that the operation searches by its own collation without needing its plaintext, if any."""
     if isinstance(operation, Comparison):
         collation, candidates = operation.collation, args if operation.operator in _EQUALITIES else ()
     elif isinstance(operation, Among) and len(operation.collations) == 1:
@@ -39,15 +38,16 @@ def searched(operation: Operation, args: Sequence[Typed]) -> ColumnRef | None:
 
 
 def by_column(operation: Operation) -> Operation:
-    """The same operation, where what is compared has the collation of ciphertext."""
+    """Return the operation with the collation of ciphertext."""
     if isinstance(operation, Comparison):
         return replace(operation, collation="")
     return replace(operation, collations=("",)) if isinstance(operation, Among) else operation
 
 
 def referring(operation: Operation, args: Sequence[Typed]) -> str | None:
-    """A comparison of two DETERMINISTIC columns, which needs neither's value.  That they are equal is said both ways, so that the
-    index of either serves."""
+    """Write a comparison of two DETERMINISTIC columns without decrypting. Equality is stated both ways, so either index can
+    serve.
+    """
     if not isinstance(operation, Comparison) or operation.operator not in _EQUALITIES or operation.collation:
         return None
     left, right = args
@@ -65,7 +65,7 @@ def referring(operation: Operation, args: Sequence[Typed]) -> str | None:
 
 
 def _place(column: ColumnRef) -> tuple[Table, Column] | None:
-    """Of a DETERMINISTIC column."""
+    """Return the table and definition of a DETERMINISTIC column, or None for any other."""
     if column.table is None or column.column is None or not column.column.is_deterministic:
         return None
     return column.table, column.column

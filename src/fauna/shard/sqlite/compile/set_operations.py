@@ -1,7 +1,7 @@
 """UNION, INTERSECT and EXCEPT as SQLite text.
 
-MariaDB shows each row where it appeared first, in the words of the row that came first; SQLite's own set operations sort.
-`names` are the columns of the rows' texts, `keys` what tells rows apart: a collation's sort key for text.
+MariaDB returns each row at the position and in the spelling of its first occurrence; SQLite's own set operations sort.
+`names` are the result columns, and `keys` identify duplicates: for text, the collation's sort key.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ COMPOUND_MAX: Final = 200  # members of one compound SELECT; SQLite takes 500
 
 
 def without_doubles(rows: str, names: Sequence[str], keys: Sequence[str]) -> str:
-    """Each row once."""
+    """Write a query that returns each row once."""
     if names == keys:
         return f"SELECT DISTINCT * FROM ({rows})"
     # Columns beside min() are those of the row that has it.
@@ -23,7 +23,7 @@ def without_doubles(rows: str, names: Sequence[str], keys: Sequence[str]) -> str
 
 
 def compared(operator: str, left: str, right: str, names: Sequence[str], keys: Sequence[str]) -> str:
-    """INTERSECT, EXCEPT, and both with ALL."""
+    """Write INTERSECT or EXCEPT, with or without ALL."""
     shown, equals = ", ".join(names), ", ".join(keys)
     both = f"{_numbered(left, 'SELECT *, 0 AS s')} UNION ALL SELECT *, 1, NULL FROM ({right})"
     if not operator.endswith(" ALL"):
@@ -44,7 +44,7 @@ def _numbered(rows: str, select: str) -> str:
 
 
 def in_turn(members: list[str]) -> str:
-    """The rows of one after another."""
+    """Concatenate the members with UNION ALL."""
     if len(members) <= COMPOUND_MAX:
         return " UNION ALL ".join(members)
     groups = [" UNION ALL ".join(members[i : i + COMPOUND_MAX]) for i in range(0, len(members), COMPOUND_MAX)]
@@ -52,7 +52,7 @@ def in_turn(members: list[str]) -> str:
 
 
 def united(query: BoundSetOperation, operators: tuple[str, ...]) -> list[BoundQuery]:
-    """The members of a chain of these, whose rows come one after another."""
+    """Flatten a chain of these operators into its members, in order."""
     members = [query.right]
     left = query.left
     while isinstance(left, BoundSetOperation) and left.op in operators and _is_bare(left):

@@ -1,4 +1,4 @@
-"""Whole statements: a line for each kind, with what writes it."""
+"""The dispatch table from each kind of statement to the function that writes it."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ ROW_STATEMENTS: Final[dict[type[r.RowStatement], Callable[[Any], str]]] = {
 
 
 class SqliteDialect:
-    """Implements `ir.dialect.Dialect`."""
+    """The SQLite implementation of `ir.dialect.Dialect`."""
 
     def statement(self, statement: s.Statement) -> tuple[str, Sequence[ParamSource]]:
         emitter = Emitter(statement)

@@ -1,4 +1,4 @@
-"""The table of operations: a line for each kind, with what writes it."""
+"""The dispatch table from each kind of operation to the function that writes it."""
 
 from __future__ import annotations
 
@@ -69,12 +69,12 @@ SUBQUERIES: Final[dict[type[o.Operation], Callable[[Any, Sequence[str], str], st
 
 
 def expression(operation: o.Operation, operands: Sequence[str]) -> str:
-    """The text of an operation over these operands."""
+    """Write an operation over these operands."""
     return EXPRESSIONS[type(operation)](operation, operands)
 
 
 def over_rows(operation: o.Operation, operands: Sequence[str], over: str, order: str) -> str:
-    """The same, of an aggregate or a window function."""
+    """Write an aggregate or a window function."""
     return OVER_ROWS[type(operation)](operation, operands, over, order)
 
 

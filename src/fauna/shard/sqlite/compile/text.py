@@ -1,4 +1,4 @@
-"""Pieces of SQLite's text."""
+"""Helpers for building SQLite text."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ def collated(operand: str, collation: str) -> str:
     return f"{operand} COLLATE {collation}" if collation else operand
 
 
-# SQLite takes 1,000 levels, and 1,000 arguments of a function.  Short texts are as anybody would write them.
+# SQLite allows 1,000 levels of nesting and 1,000 function arguments. Short lists are written flat.
 
 
 def chained(operator: str, operands: Sequence[str]) -> str:
-    """`a OR b OR …`, for an operator that may be applied in any grouping; long chains are trees of parentheses."""
+    """Write `a OR b OR …` for an associative operator. Long chains become balanced trees of parentheses."""
     if len(operands) <= FLAT_MAX:
         return operator.join(operands)
     middle = len(operands) // 2
@@ -28,7 +28,7 @@ def chained(operator: str, operands: Sequence[str]) -> str:
 
 
 def called(function: str, arguments: Sequence[str]) -> str:
-    """`f(a, b, …)`, for a function of which f(a, b, c) is f(a, f(b, c)) and f(a) is a."""
+    """Write `f(a, b, …)` for a function where f(a, b, c) equals f(a, f(b, c)) and f(a) equals a."""
     if len(arguments) <= FLAT_MAX:
         return f"{function}({', '.join(arguments)})" if len(arguments) > 1 else arguments[0]
     parts = [called(function, arguments[i : i + FLAT_MAX]) for i in range(0, len(arguments), FLAT_MAX)]
@@ -36,7 +36,7 @@ def called(function: str, arguments: Sequence[str]) -> str:
 
 
 def sql_literal(value: Stored) -> str | None:
-    """A constant as SQLite text, or None when it is better bound."""
+    """Return a constant as SQLite text, or None if it should be bound instead."""
     if value is None:
         return "NULL"
     if isinstance(value, int):

@@ -1,4 +1,4 @@
-"""INSERT, UPDATE and DELETE, and statements that look for the rows that these are for."""
+"""SQLite text for INSERT, UPDATE and DELETE, and for the queries that find their target rows."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def changed_row(emitter: Emitter, statement: s.ChangedRow) -> str:
 
 
 def _changes(emitter: Emitter, table: Table, alias: str, sets: s.Sets) -> str:
-    """True when an assignment would change the row."""
+    """Write a condition that is true if an assignment would change the row."""
     tests = []
     for _, column, value in deciding(sets):
         collate = " COLLATE BINARY" if column.sql_type.kind in CHARS else ""
@@ -80,12 +80,12 @@ def _changes(emitter: Emitter, table: Table, alias: str, sets: s.Sets) -> str:
 
 
 def _matched(emitter: Emitter, table: Table, alias: str, sets: s.Sets) -> str:
-    """Counts a row that an assignment is for, and is true when it changes, else locks it as it is."""
+    """Write a condition that counts a matched row and is true if the row changes; an unchanged row is locked instead."""
     return f"(um({_changes(emitter, table, alias, sets)}) OR fauna_leave('{table.physical}', {alias}._rowid_))"
 
 
 def _converts(node: Typed) -> bool:
-    """Whether computing a value may have something to say of it, which is right only for rows that the statement is about."""
+    """Return whether computing a value may warn or fail, which is correct only for rows that the statement matches."""
     return isinstance(node, Op) and (node.operation.converts or any(_converts(arg) for arg in node.args))
 
 
@@ -147,6 +147,6 @@ def read_returned(statement: ReadReturned) -> str:
 def _returned(values: Sequence[Typed]) -> str:
     emitter = Emitter()
     texts = [emitter.value(value) for value in values]
-    if emitter.params:  # those of the statement are the row's
+    if emitter.params:  # the statement's parameters are the row's values
         raise unsupported("an expression with parameters in RETURNING")
     return ", ".join(texts)

@@ -1,4 +1,4 @@
-"""What the catalog was, from the versions of its rows: implements `fauna.shard.row_versions.CatalogVersions`."""
+"""The catalog's history, from its row versions: implements `fauna.shard.row_versions.CatalogVersions`."""
 
 from __future__ import annotations
 

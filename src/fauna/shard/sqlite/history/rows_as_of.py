@@ -1,4 +1,4 @@
-"""The rows that a table had after a block, found backwards: those that there are now, with all later changes undone."""
+"""Reconstruction of a table's rows as of a block, by undoing all later changes to the current rows."""
 
 from __future__ import annotations
 
@@ -13,15 +13,17 @@ from fauna.shard.sqlite.history.version_tables import TABLE_DEFINITION, Layout
 from fauna.sqltypes import Stored
 
 _LATEST: Final = (1 << 63) - 1
-# What came first to each row after a time: the row that was there before, or NULL: there was none.
+# For each row changed after a given time: its value before the first change, or NULL if it did not exist.
 _TOUCHED: Final = "CREATE TEMP TABLE IF NOT EXISTS touched (key INTEGER PRIMARY KEY, row BLOB)"
 _TOUCH: Final = "INSERT OR IGNORE INTO temp.touched VALUES (?1, ?2)"
 _IS_TOUCHED: Final = "SELECT 1 FROM temp.touched WHERE key = ?1"
 
 
 def touch_rows(chain: BlockReader, scratch: apsw.Connection, layout: Layout, height: int) -> int:
-    """Note on `scratch` what was first done to each row of a table in the blocks after that one.  The time at which the table was
-    dropped; 0: it was not.  layout: that it had then; ALTER adds columns at the end."""
+    """Record in `scratch` the first change to each row of a table after block `height`. Return the table's drop time, or 0.
+
+    `layout` is the table's layout at that block; ALTER adds columns at the end.
+    """
     scratch.execute(_TOUCHED)
     scratch.execute("DELETE FROM temp.touched")
     altered = False
@@ -44,7 +46,7 @@ def touch_rows(chain: BlockReader, scratch: apsw.Connection, layout: Layout, hei
 
 
 def rows_then(shard: apsw.Connection, scratch: apsw.Connection, layout: Layout) -> Iterator[tuple[Stored, ...]]:
-    """The rows of the table before everything that `touch_rows` has noted.  shard: a connection on the shard's file."""
+    """Yield the table's rows before all changes that `touch_rows` recorded. `shard` is a connection to the shard's file."""
     columns = ", ".join(f'"{column}"' for column in layout.columns)
     for row in shard.cursor().execute(f'SELECT rowid, {columns} FROM "{layout.name}"'):
         if not scratch.cursor().execute(_IS_TOUCHED, (row[0],)).fetchall():

@@ -1,4 +1,4 @@
-"""What is known of the past of a shard's rows: row versions, which are made from its blocks when somebody asks."""
+"""A shard's history: row versions, which are built from its blocks on demand."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ class ShardPast:
     def __init__(
         self, writer: Writer, height: Callable[[], int], open_versions: Callable[[], Versions], *, is_there: bool
     ) -> None:
-        """height: of the latest block.  open_versions: fails when the shard is closed.  is_there: they have been made before."""
+        """Create the history. `height` returns the latest block; `open_versions` fails once the shard is closed.
+
+        `is_there` means that the row versions were built before.
+        """
         self._is_there = is_there
         self._writer = writer
         self._height = height
@@ -24,7 +27,7 @@ class ShardPast:
 
     @property
     def versions(self) -> Versions:
-        """What rows were; opened when it is first asked for."""
+        """Return the row versions, opening them on first use."""
         with self._lock:
             if self._versions is None:
                 self._versions = self._open()
@@ -32,32 +35,32 @@ class ShardPast:
 
     @property
     def catalogs(self) -> CatalogVersions:
-        """What the catalog was."""
+        """Return the catalog's history."""
         return CatalogVersions(self.versions)
 
     def is_known(self, time_us: int) -> bool:
-        """Whether `know` has nothing to do.  The clock has been shown that time."""
+        """Return whether `know` has nothing to do. The clock must already have observed `time_us`."""
         versions = self.versions
-        # In this order: a commit that ends between the two looks must not go unseen by both.
+        # In this order, so that a commit that ends between the two checks is seen by one of them.
         return time_us <= versions.time_us or (not self._writer.showing.locked() and versions.height == self._height())
 
     def know(self, time_us: int, stop: Callable[[], bool] = lambda: False) -> None:
-        """Have the versions of all rows up to `time_us`, which the clock has been shown, unless `stop` ends the work."""
+        """Build all row versions up to `time_us`, unless `stop` returns true. The clock must already have observed that time."""
         self.settle()
         if self.versions.height != self._height():
             self.versions.catch_up_to(time_us, stop)
 
     @property
     def is_asked(self) -> bool:
-        """Whether anybody has ever wanted to know: a database whose past nobody reads keeps no versions."""
+        """Return whether the history has ever been queried. Until then no row versions are built."""
         return self._is_there or self._versions is not None
 
     def know_at_rest(self, height: int, stop: Callable[[], bool]) -> None:
-        """Take in what there is up to that block, as long as no other is made and `stop` does not say so."""
+        """Index the blocks up to `height` while the shard is idle: stop at a new block, or when `stop` returns true."""
         self.versions.catch_up(height, stop=lambda: self._height() != height or stop())
 
     def settle(self) -> None:
-        """Return once whoever has its time already is visible."""
+        """Wait until every commit that already has its timestamp is visible."""
         with self._writer.showing:
             pass
 

@@ -1,4 +1,4 @@
-"""The tables that hold row versions, as the definitions so far have them: which there are, and how rows are written to them."""
+"""Version tables: the tables that hold row versions, their layouts, and the statements that write to them."""
 
 from __future__ import annotations
 
@@ -21,8 +21,10 @@ _INDEX_GOES: Final = re.compile(r"\s*DROP INDEX \"?(\w+)")
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """A table's columns during a time.  name: the engine's name of the table; columns: of its versions, in order; row_start,
-    row_end: the time, the latter `CURRENT` if it is not over."""
+    """A table's columns during the period from `row_start` to `row_end` (`CURRENT` if it has not ended).
+
+    `name` is the physical table name, and `columns` are the columns of its versions, in order.
+    """
 
     name: str
     columns: tuple[str, ...]
@@ -31,7 +33,7 @@ class Layout:
 
     @property
     def table(self) -> str:
-        """Where the versions are."""
+        """Return the name of the version table."""
         return versions_table(self.name, len(self.columns))
 
 
@@ -45,23 +47,25 @@ def _is_user_table(name: str) -> bool:
 
 @dataclass(slots=True)
 class Target:
-    """How to write the versions of one layout: statements, whose parameters are times and what names the row."""
+    """The statements that write the versions of one layout. Their parameters are times and the row's key."""
 
     insert: str
     close: str
-    forget: str  # of one that was made at the same time
+    forget: str  # deletes a version that began at the same time
     close_all: str
     forget_all: str
-    key_positions: tuple[int, ...]  # of what names a row among the columns; empty: the change's own key
+    key_positions: tuple[int, ...]  # positions of the key columns; empty: the change's own key
 
 
 class VersionTables:
-    """layouts   that tables have had, by the table's name, oldest first
-    current   how to write the versions of each table's latest layout, as far as `current_target` was asked
+    """The version tables of one shard.
+
+    layouts   each table's layouts, oldest first
+    current   the cached `current_target` of each table
     """
 
     def __init__(self, connection: apsw.Connection, configure: Configure) -> None:
-        """connection: on the file of the versions; configure: registers the functions and collations that definitions name."""
+        """Use `connection` to the row versions file. `configure` registers the functions and collations that definitions use."""
         self._connection = connection
         self._configure = configure
         self.layouts: dict[str, list[Layout]] = {}
@@ -70,7 +74,7 @@ class VersionTables:
         self._shadow = self._open_shadow()
 
     def _open_shadow(self) -> apsw.Connection:
-        """The tables as they are defined, without rows."""
+        """Open an in-memory database with the tables' definitions and no rows."""
         shadow = apsw.Connection(":memory:")
         self._configure(shadow)
         for (statement,) in self._connection.execute("SELECT statement FROM fauna_schema ORDER BY id"):
@@ -78,7 +82,7 @@ class VersionTables:
         return shadow
 
     def forget(self) -> None:
-        """The file has become another one.  `read_layouts` when there is something in it."""
+        """Discard the cached state after the file has changed. Call `read_layouts` next, unless the file is empty."""
         self._targets.clear()
         self.current.clear()
         self.layouts.clear()
@@ -96,10 +100,10 @@ class VersionTables:
     def close(self) -> None:
         self._shadow.close(True)
 
-    # -- definitions
+    # -- DDL
 
     def define(self, statement: str, time_us: int) -> None:
-        """A statement that was run at that time."""
+        """Apply a DDL statement that ran at this time."""
         table, index, goes = TABLE_DEFINITION.match(statement), _INDEX.match(statement), _INDEX_GOES.match(statement)
         self.current.clear()
         if table is not None and not table[2].endswith("_guard"):
@@ -116,10 +120,10 @@ class VersionTables:
             self._remember(statement)
             self._index(index[1], index[2])
         elif goes is not None and self._has_index(goes[1]):
-            self._remember(statement)  # another may have its name; that of the versions stays, for they are found by it
+            self._remember(statement)  # its name may be reused; the version table keeps its index for lookups
 
     def _has_index(self, name: str) -> bool:
-        """Whether it is one of those that are remembered: only unique ones are."""
+        """Return whether the index is recorded. Only unique indexes are."""
         return bool(self._shadow.execute("SELECT 1 FROM sqlite_schema WHERE type = 'index' AND name = ?", (name,)).fetchall())
 
     def _remember(self, statement: str) -> None:
@@ -155,12 +159,12 @@ class VersionTables:
                 self._index(str(row[1]), name)
 
     def _carry_over(self, old: Layout, new: Layout, time_us: int) -> None:
-        """Columns were added to a table: the versions of its rows end, and others begin that have them."""
+        """End the versions of a table's rows and begin new ones with the added columns."""
         known = {column.name: column for column in read_columns(self._shadow.execute, new.name).stored}
         added = [value_before(self._shadow.execute, known[name]) for name in new.columns[len(old.columns) :]]
         columns = ", ".join([f'"{name}"' for name in old.columns])
         marks = "".join([", ?"] * len(added))
-        # What the same transaction has written goes over; where it goes stands already, if the table is the same.
+        # Versions written by the same transaction are carried over too, unless they are already in the right table.
         earlier = "row_end = ? AND row_start < ?" if old.table == new.table else "row_end = ? AND row_start <= ?"
         self._connection.execute(
             f"INSERT INTO {new.table} SELECT {columns}{marks}, ?, ? FROM {old.table} WHERE {earlier}",
@@ -182,19 +186,19 @@ class VersionTables:
             self._make_index(layouts[-1].table, parts)
 
     def _make_index(self, table: str, parts: Sequence[str]) -> None:
-        """Named by its columns: an index of the table may get the name that one of other columns had."""
+        """Create an index named after its columns, because a table's index name may be reused for other columns."""
         name = "_".join([table, *(part.strip('"') for part in parts)])
         columns = ", ".join([*parts, "row_end", "row_start"])
         self._connection.execute(f'CREATE INDEX IF NOT EXISTS "{name}" ON {table} ({columns})')
 
     def _keys(self, layout: Layout) -> list[str]:
-        """The columns that name a row: the rowid's, or the primary key's; all, when it has neither."""
+        """Return the columns that identify a row: the rowid or primary key, or all columns if there is neither."""
         return [f'"{name}"' for name in read_columns(self._shadow.execute, layout.name).key or layout.columns]
 
     # -- writing
 
     def current_target(self, table: str) -> Target | None:
-        """For `current`, which has it from then on; None: nothing is known of the table."""
+        """Compute and cache a table's entry in `current`. Return None for an unknown table."""
         layouts = self.layouts.get(table)
         if not layouts:
             return None

@@ -1,21 +1,21 @@
-"""Row versions: what each row was, and when, for reads of the past.  Derived from the chain, in a file beside the shard's.
+"""Row versions for time-travel queries, derived from the chain and stored in a file beside the shard's.
 
-    h<id>_<k>   the versions of the rows of t<id> while it had k stored columns: those columns, row_start, row_end
-    h_<name>    the same of one of the engine's own tables
-    fauna_layouts(name, columns, names, row_start, row_end)   which of them there are, and when rows went there
+    h<id>_<k>   the row versions of t<id> while it had k stored columns: those columns, row_start, row_end
+    h_<name>    the same for one of the engine's own tables
+    fauna_layouts(name, columns, names, row_start, row_end)   the version tables and their periods
     fauna_schema(statement)                                   the DDL statements so far
-    fauna_indexed(height, hash, time_us)                      the block up to which this is so
-    fauna_subtrees(level, place, hash)                        of the Merkle tree over the blocks, those that were asked for
-    fauna_lost(name, until_us)                                tables whose past before a time could not be found again
+    fauna_indexed(height, hash, time_us)                      the last indexed block
+    fauna_subtrees(level, place, hash)                        cached subtrees of the Merkle tree over the blocks
+    fauna_lost(name, until_us)                                tables whose earlier history could not be rebuilt
 
-A version is valid from row_start, the time of the commit that made it, until before row_end: `CURRENT` if nothing has ended it.
-Nothing is lost with the file: it is made anew from the chain, also when it belongs to another one.  Where retention has taken
-changes of a table out of the chain (pruning.py), its versions begin with its state after the last of them, which is found
-backwards: the rows that there are now, with all later changes undone.  If the table has been dropped since, there are none to
-begin with: its past is lost up to then, and `lost_until` says so.
+A version is valid from row_start, the time of the commit that made it, until just before row_end, which is `CURRENT` if it
+has not ended.
 
-Blocks are taken in when somebody asks for a time that they may concern, and while nothing is committed; a commit does not wait
-for it.
+The file is rebuilt from the chain if it is lost or belongs to another chain. If a table's changes were pruned
+(chain/pruning.py), its versions begin with its state after the last pruned change, which is found by undoing all later
+changes to the current rows. If the table has been dropped since, its history up to then is lost, as `lost_until` reports.
+
+Blocks are indexed when a query needs them and while the shard is idle. Commits never wait for that.
 """
 
 from __future__ import annotations
@@ -61,11 +61,13 @@ _LAST_PRUNED: Final = "SELECT height FROM fauna_pruned WHERE name = ?1"
 
 
 class Versions:
-    """Any thread may call; one at a time works."""
+    """The row versions of one shard. Thread-safe; one thread works at a time."""
 
     def __init__(self, shard_file: Path, open_blocks: Callable[[], apsw.Connection], configure: Configure) -> None:
-        """open_blocks: a connection on the shard's file, which is this one's from then on; not called before it is needed.
-        configure: registers the functions and collations that definitions name."""
+        """Open the row versions. `configure` registers the functions and collations that definitions use.
+
+        `open_blocks` is called on first need, and returns a connection to the shard's file that this object then owns.
+        """
         self.path = versions_file(shard_file)
         self._open_blocks = open_blocks
         self._lock = threading.Lock()
@@ -77,24 +79,26 @@ class Versions:
         self._tables = VersionTables(self._connection, configure)
         self.height, self.time_us = 0, 0
         self.catalogs = 0
-        """Goes up with each block that has another version of the catalog."""
+        """A counter that increases with each block that changes the catalog."""
         self._read_place()
 
-    # -- asking
+    # -- queries
 
     def layouts(self, name: str) -> Sequence[Layout]:
-        """The layouts that a table has had, as far as blocks are taken in, oldest first."""
+        """Return a table's layouts up to the last indexed block, oldest first."""
         with self._lock:
             return tuple(self._tables.layouts.get(name, ()))
 
     def definitions(self, table: str) -> list[str]:
-        """What makes a table that versions are in."""
+        """Return the statements that create a version table."""
         found = self.rows("SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ?", (table,))
         return [str(statement) for (statement,) in found]
 
     def have_tables(self, layouts: Sequence[Layout], definitions: Callable[[str], Iterable[str]]) -> None:
-        """Have what those layouts' versions are in, empty where this shard came after them: they are named on all shards.
-        definitions: of another shard."""
+        """Ensure that the version tables of these layouts exist, because queries name them on all shards.
+
+        Those that predate this shard are created empty, from another shard's `definitions`.
+        """
         wanted = [layout.table for layout in layouts]
         with self._lock:
             missing = [table for table in wanted if not self._connection.table_exists("main", table)]
@@ -105,7 +109,7 @@ class Versions:
                     self._connection.execute(statement.replace("CREATE TABLE", "CREATE TABLE IF NOT EXISTS", 1))
 
     def of_row(self, layout: Layout, key: Mapping[str, Stored]) -> list[tuple[Any, ...]]:
-        """The versions of the row with these values that began in the layout's time: its columns, row_start, row_end."""
+        """Return the versions of the row with this key that began under the layout: columns, row_start and row_end."""
         columns = ", ".join([f'"{name}"' for name in layout.columns])
         conditions = " AND ".join([f'"{name}" = ?' for name in key])
         sql = f"SELECT {columns}, row_start, row_end FROM {layout.table} WHERE {conditions} AND row_start >= ?"
@@ -113,7 +117,7 @@ class Versions:
         return self.rows(sql, [*key.values(), layout.row_start, layout.row_end])
 
     def begun(self, name: str, time_us: int) -> Iterator[tuple[Layout, tuple[Any, ...]]]:
-        """The versions of a table's rows that began with a definition of that time, without their spans."""
+        """Yield the row versions that began with a DDL statement at this time, without their time spans."""
         for layout in self.layouts(name):
             sql = f"SELECT rowid, * FROM {layout.table} WHERE rowid > ? AND row_start = ? ORDER BY rowid LIMIT ?"
             found = self.rows(sql, (0, time_us, _READ_AT_ONCE)) if layout.row_start == time_us else []
@@ -123,7 +127,7 @@ class Versions:
                 found = self.rows(sql, (found[-1][0], time_us, _READ_AT_ONCE))
 
     def catch_up(self, height: int, *, stop: Callable[[], bool] = lambda: False) -> None:
-        """Take in the blocks up to `height`, unless `stop` says so between two of them."""
+        """Index the blocks up to `height`, polling `stop` between blocks."""
         while self.height < height and not stop():
             with self._lock:
                 if self.height < height:
@@ -133,25 +137,25 @@ class Versions:
                         raise translate(raised) from None
 
     def catch_up_to(self, time_us: int, stop: Callable[[], bool]) -> None:
-        """Take in the blocks that were made at `time_us` or before, and are visible."""
+        """Index the visible blocks committed at or before `time_us`."""
         if time_us > self.time_us:
             with self._lock:
                 height = self._chain().height_at(time_us)
             self.catch_up(height, stop=stop)
 
     def define(self, statements: Iterable[tuple[str, int]]) -> None:
-        """Take in DDL statements and the times at which they were run, without the blocks that they were in."""
+        """Apply (DDL statement, time) pairs without their blocks."""
         with self._lock, engine_transaction(self._connection):
             for statement, time_us in statements:
                 self._tables.define(statement, time_us)
 
     def rows(self, sql: str, params: Sequence[Stored] = ()) -> list[tuple[Any, ...]]:
-        """What a query on this file gives."""
+        """Run a query on this file."""
         with self._lock:
             return self._connection.execute(sql, tuple(params)).fetchall()
 
     def subtree(self, level: int, place: int) -> bytes | None:
-        """A subtree of the Merkle tree over the blocks, if it is kept."""
+        """Return a subtree of the Merkle tree over the blocks, if it is cached."""
         for (found,) in self.rows("SELECT hash FROM fauna_subtrees WHERE level = ? AND place = ?", (level, place)):
             return bytes(found)
         return None
@@ -160,12 +164,11 @@ class Versions:
         self.rows("INSERT OR REPLACE INTO fauna_subtrees VALUES (?, ?, ?)", (level, place, found))
 
     def lost_until(self, name: str) -> int:
-        """The time before which the table's past could not be found again; 0: none of it is lost."""
+        """Return the time before which the table's history could not be rebuilt, or 0 if none is lost."""
         return self._lost.get(name, 0)
 
     def forget(self, name: str, until_us: int, *, stop: Callable[[], bool] = lambda: False) -> None:
-        """Delete the versions of a table's rows that ended at that time or before, unless `stop` says so between two
-        transactions."""
+        """Delete a table's row versions that ended at or before `until_us`, polling `stop` between transactions."""
         for layout in self.layouts(name) if until_us else ():
             after, more = 0, True
             while more and not stop():
@@ -173,7 +176,7 @@ class Versions:
                     after, more = self._forget_some(layout.table, after, until_us)
 
     def _forget_some(self, table: str, after: int, until_us: int) -> tuple[int, bool]:
-        """The row to go on after, and whether to.  Rows are in the order of their row_start."""
+        """Delete one batch. Return the rowid to continue after, and whether to continue. Rows are in row_start order."""
         ends: list[Any] = self._connection.execute(
             f"SELECT rowid, row_start FROM {table} WHERE rowid > ? ORDER BY rowid LIMIT 1 OFFSET ?",
             (after, _FORGOTTEN_AT_ONCE - 1),
@@ -204,7 +207,7 @@ class Versions:
         self._tables.read_layouts()
 
     def _restart(self) -> None:
-        """What is here is of another chain.  Connections that have it attached keep the file, so it is emptied, not removed."""
+        """Empty a file that belongs to another chain. It is not removed, because other connections have it attached."""
         with engine_transaction(self._connection):
             for (name,) in self._connection.execute("SELECT name FROM sqlite_schema WHERE type = 'table'").fetchall():
                 self._connection.execute(f'DROP TABLE "{name}"')
@@ -220,24 +223,24 @@ class Versions:
             self._blocks = BlockReader(self._blocks_connection)
         return self._blocks
 
-    # -- taking blocks in
+    # -- indexing blocks
 
     def _take_in(self, height: int, stop: Callable[[], bool]) -> None:
-        """Some of the blocks that are next, in one transaction."""
+        """Index some of the next blocks in one transaction."""
         try:
             with engine_transaction(self._connection):
                 last, time_us = self._take_some(height, stop)
                 self._connection.execute(
                     "UPDATE fauna_indexed SET height = ?, hash = ?, time_us = ?", (last.height, last.hash, time_us)
                 )
-        except BaseException:  # what is known here may be ahead of the file now
+        except BaseException:  # the cached state may now be ahead of the file
             self._tables.forget()
             self._read_place()
             raise
         self.height, self.time_us = last.height, time_us
 
     def _take_some(self, height: int, stop: Callable[[], bool]) -> tuple[Block, int]:
-        """The last one that was taken in, and its time."""
+        """Index a batch, and return its last block and that block's time."""
         chain = self._chain()
         changes = time_us = 0
         last: Block | None = None
@@ -280,7 +283,7 @@ class Versions:
             self.catalogs += 1
         target = tables.current.get(change.table) or tables.current_target(change.table)
         if target is None:
-            return  # a table whose making retention has taken out of the chain
+            return  # the table's creation was pruned from the chain
         execute = self._execute
         if kind == UPDATE or kind == DELETE:
             keys: list[Stored] = [change.key]
@@ -298,14 +301,14 @@ class Versions:
             rest_after(change.after)
             execute(target.insert, (*after, time_us, CURRENT), can_cache=len(change.after) < LARGE_BYTES)
 
-    # -- where retention has taken changes out
+    # -- pruned changes
 
     def _begin_after_pruned(self, name: str, header: Header) -> None:
-        """Changes of the table are missing in this block: if it is the last such, its versions begin here, with all its rows."""
+        """Start the table's versions with all of its rows, if this is the last block in which its changes are pruned."""
         assert self._blocks_connection is not None
         found = self._blocks_connection.execute(_LAST_PRUNED, (name,)).fetchall()
         if not found:
-            raise Malformed(f"block {header.height} lacks changes of table {name}, of which nothing is known to be pruned")
+            raise Malformed(f"block {header.height} lacks changes of table {name}, but no pruning of that table is recorded")
         if int(found[0][0]) != header.height:  # type: ignore[arg-type]
             return
         layouts = self._tables.layouts.get(name, [])

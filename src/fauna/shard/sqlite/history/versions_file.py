@@ -1,4 +1,4 @@
-"""The file of row versions beside a shard's: where it is, and what there is in it at least."""
+"""The row versions file beside a shard's file: its location and its base schema."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _FORMAT: Final = 2
 _CACHE_KIB: Final = 16 * 1024
 _BUSY_TIMEOUT_MS: Final = 10_000
 _SAY_NOTHING_OF_IT: Final = (apsw.BusyError, apsw.LockedError, apsw.CantOpenError, apsw.NoMemError)
-"""Errors after which the file may be as good as it was."""
+"""Errors that do not indicate a damaged file."""
 CREATE: Final = (
     "CREATE TABLE IF NOT EXISTS fauna_layouts (name TEXT, columns INTEGER, names TEXT, row_start INTEGER, row_end INTEGER, "
     "PRIMARY KEY (name, row_start)) WITHOUT ROWID",
@@ -38,7 +38,7 @@ def versions_file(shard_file: Path) -> Path:
 
 
 def open_versions(path: Path, configure: Configure) -> apsw.Connection:
-    """The file, made if it is not there, and made anew if it is damaged or of another format."""
+    """Open the file, creating it if it is missing, damaged or of another format."""
     try:
         if not path.exists() or not _can_be_used(path):
             _make(path)
@@ -63,14 +63,16 @@ def _can_be_used(path: Path) -> bool:
 
 
 def _make(path: Path) -> None:
-    """It gets its name when it is whole: a verification in another process that reads it from then on keeps nobody from writing,
-    as it would as long as there is no log."""
+    """Create the file under a temporary name and rename it when complete.
+
+    Until the file is in WAL mode, a verification that reads it from another process would block writers.
+    """
     new = path.with_name(f"{path.name}.new")
     remove_database(new)
     with closing(connect(new)) as connection:
         _create(connection)
         connection.execute(f"PRAGMA user_version = {_FORMAT}")
-        connection.execute("PRAGMA journal_mode = WAL")  # last, so that nothing is in a log that would have another name
+        connection.execute("PRAGMA journal_mode = WAL")  # last, so that no data is in a log with the temporary name
     remove_database(path)
     new.rename(path)
 
