@@ -1,13 +1,13 @@
-"""What is done most often, in C: `library` gives the compiled module, or None.
+"""The native extension, which runs the hot paths in C. `library` returns the compiled module, or None.
 
-For: reading rows into packets, sort keys of texts, writing rows, syncing the log, serving for a busy event loop.
-Not for: deciding anything.
+It encodes rows as packets, computes sort keys, writes rows, syncs the log and serves clients for a busy event loop. It makes
+no decisions.
 
-`tools/compile.py --native` makes the module where there is a C compiler; one that is older than its sources is not used.  The
-setting `native` turns its use off.  Whoever asks for it has the same in Python, and the same tests pass both ways.
+`tools/compile.py --native` builds the module if there is a C compiler; a build older than its sources is not used. The
+setting `native` turns it off. Every caller has a Python fallback, and the same tests pass both ways.
 
-Invariants: C runs with Python's lock, except where it says otherwise, and never waits for a connection's mutex with it, for
-SQLite calls back into Python.  What it does not know it leaves to Python, before anything has been done.
+Invariants: C code holds the GIL unless it says otherwise, and never waits for a connection's mutex while holding it, because
+SQLite calls back into Python. It leaves unsupported cases to Python before it has done anything.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def _is_current(made: Path) -> bool:
-    """Whether it was made of the sources beside it, if there are any."""
+    """Return whether the build is at least as new as the sources beside it, if there are any."""
     sources = [*made.parent.glob("*.c"), *made.parent.glob("*.h")]
     return all(source.stat().st_mtime <= made.stat().st_mtime for source in sources)
 
@@ -42,7 +42,7 @@ _off: set[str] = set()
 
 
 def turn(on: bool) -> None:
-    """Whether connections that are opened from now on use it, in this process."""
+    """Enable or disable the module for connections that this process opens from now on."""
     if on:
         _off.clear()
     else:
@@ -50,12 +50,12 @@ def turn(on: bool) -> None:
 
 
 def compiled() -> ModuleType | None:
-    """The compiled module, for what needs no connection.  None: do it in Python."""
+    """Return the compiled module for work that needs no connection, or None to use Python."""
     return None if _off else _compiled
 
 
 def library(connection: apsw.Connection) -> ModuleType | None:
-    """The compiled module, for use with this connection.  None: do it in Python."""
+    """Return the compiled module for use with this connection, or None to use Python."""
     if _compiled is None or _off:
         return None
     if not _compiled.is_loaded():
@@ -68,16 +68,18 @@ def library(connection: apsw.Connection) -> ModuleType | None:
 
 
 def with_records(wrap: Callable[[], ssl.SSLObject]) -> tuple[ssl.SSLObject, Any]:
-    """What `wrap` makes over memory, and `TlsRecords`: by these a thread in C reads and writes in its place, while Python does
-    neither.  None for them where no thread can."""
+    """Return the in-memory SSLObject that `wrap` creates, and its `TlsRecords`, or None for them if they are unavailable.
+
+    A thread in C uses the records to read and write in the object's place, while Python does neither.
+    """
     return _compiled.with_records(wrap) if _compiled is not None and not _off else (wrap(), None)
 
 
 class Generation(Protocol):
-    """A number that rises when something changes: how a thread in C learns of that.  The change comes first."""
+    """A change counter by which threads in C detect invalidation. It is incremented after the change."""
 
     def unsettle(self) -> None:
-        """A change begins that may show before `rise` is called, which follows whatever becomes of it."""
+        """Mark the start of a change that may be visible before `rise`. Call `rise` afterwards, whatever the outcome."""
         ...
 
     def rise(self) -> None: ...
@@ -85,11 +87,11 @@ class Generation(Protocol):
 
 
 GenerationCheck = tuple[Generation, int]
-"""Something holds as long as the generation has this number."""
+"""A condition that holds while the generation has this number."""
 
 
 class _Unwatched:
-    """Without C no thread looks at it."""
+    """A no-op generation, used when there are no threads in C."""
 
     def unsettle(self) -> None: ...
     def rise(self) -> None: ...
@@ -99,5 +101,5 @@ class _Unwatched:
 
 
 def generation() -> Generation:
-    """A new one."""
+    """Create a generation."""
     return _compiled.Generation() if _compiled is not None else _Unwatched()

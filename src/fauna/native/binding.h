@@ -1,4 +1,4 @@
-/* Values of Python's as parameters of SQLite's. */
+/* Binding of Python values as SQLite parameters. */
 #ifndef FAUNA_BINDING_H
 #define FAUNA_BINDING_H
 
@@ -6,11 +6,11 @@
 
 enum { LARGE_BYTES = 1024 * 1024 };
 
-/* Whether it is a text or bytes of that length or more. */
+/* Return whether the value is a text or bytes of that length or more. */
 int is_large(PyObject *value);
 
-/* 0: SQLite cannot take it as it is; an exception may be set.  `pointers` becomes 1 when memory of the value's is bound: the value has
-   to stay until the statement's bindings are cleared. */
+/* Return 0 if SQLite cannot take the value as it is; an exception may be set. `pointers` is set to 1 if the value's memory
+   is bound: the value must then outlive the statement's bindings. */
 int bind_value(sqlite3_stmt *statement, int number, PyObject *value, int *pointers);
 
 #endif

@@ -1,10 +1,10 @@
-/* The block of a small transaction, as `fauna.chain.encoding` describes it; what is hashed, Python hashes. */
+/* Encoding of a small transaction's block, as `fauna.chain.encoding` describes it. Python computes the hashes. */
 #include "images.h"
 
 enum { IMAGES_MAX = 64, BYTES_MAX = 1024 * 1024, HASH_BYTES = 32 };
 enum { INSERT = 1, UPDATE = 2, DELETE = 3 };
 
-/* A row that has changed, once: borrowed from its images.  NULL: it was not there, or is not. */
+/* The net change of a row, with borrowed references to its images. A NULL image means that the row is absent. */
 typedef struct {
   PyObject *table, *before, *after;
   int64_t key;
@@ -21,7 +21,7 @@ static void put_all(Buffer *out, PyObject *bytes) {
   if (!is_empty(bytes)) buffer_put(out, PyBytes_AsString(bytes), (size_t)PyBytes_Size(bytes));
 }
 
-/* Net the images into `rows`; how many there are, or -1: Python nets them, or an exception is set. */
+/* Net the images into `rows` and return their count, or -1 if Python must net them or an exception is set. */
 static int net(PyObject *images, PyObject *readers, Row *rows) {
   int count = 0;
   for (Py_ssize_t i = 0; i < PyList_Size(images); i++) {
@@ -42,8 +42,8 @@ static int net(PyObject *images, PyObject *readers, Row *rows) {
   return count;
 }
 
-/* changes_of(images, readers, names): the payload, unpacked, and each change with the zero before it with which it is hashed.
-   None: Python nets them. */
+/* changes_of(images, readers, names): return the uncompressed payload, and each change with the zero prefix of a leaf hash.
+   Return None if Python must net them. */
 static PyObject *changes_of(PyObject *module, PyObject *const *given, Py_ssize_t number) {
   (void)module;
   if (number != 3 || !PyList_Check(given[0]) || !PyDict_Check(given[1]) || !PyDict_Check(given[2])) {
@@ -121,8 +121,8 @@ static PyObject *encoded_header(PyObject *module, PyObject *const *given, Py_ssi
 }
 
 static PyMethodDef functions[] = {
-    {"changes_of", (PyCFunction)(void (*)(void))changes_of, METH_FASTCALL, "The changes of a block, from its images."},
-    {"header", (PyCFunction)(void (*)(void))encoded_header, METH_FASTCALL, "The header of a block."},
+    {"changes_of", (PyCFunction)(void (*)(void))changes_of, METH_FASTCALL, "Return the changes of a block, given its images."},
+    {"header", (PyCFunction)(void (*)(void))encoded_header, METH_FASTCALL, "Encode the header of a block."},
     {NULL, NULL, 0, NULL},
 };
 

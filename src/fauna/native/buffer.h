@@ -1,4 +1,4 @@
-/* Bytes that grow.  A failed allocation is remembered, and told by whoever made the buffer. */
+/* A growable byte buffer. It remembers a failed allocation, which its owner reports. */
 #ifndef FAUNA_BUFFER_H
 #define FAUNA_BUFFER_H
 
@@ -13,7 +13,7 @@ typedef struct {
   int failed;
 } Buffer;
 
-/* Where the next `more` bytes go; NULL when there is no memory for them. */
+/* Return room for `more` bytes at the end, or NULL if memory runs out. */
 static inline unsigned char *buffer_room(Buffer *buffer, size_t more) {
   if (buffer->capacity - buffer->size < more) {
     size_t wanted = buffer->size + more;

@@ -27,7 +27,7 @@ static PyObject *from_sqlite(sqlite3_value *value) {
   }
 }
 
-/* 0: an exception is set. */
+/* Set a Python value as the function's result. Return 0 with an exception set on failure. */
 static int to_sqlite(sqlite3_context *context, PyObject *value) {
   Py_ssize_t size;
   char *bytes;

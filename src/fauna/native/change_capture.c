@@ -1,7 +1,7 @@
-/* SQLite's pre-update hook for a statement that changes many rows of one table: what the block says of them.
+/* Change capture for a statement that changes many rows of one table: a pre-update hook that encodes them for the block.
 
-   The hook's Python callable names each row, and this encodes it.  A row that it does not take goes to another callable, after
-   those before it have been handed on. */
+   apsw passes each row to the hook. A row that C cannot handle goes to a Python callable, after the earlier rows have been
+   flushed. */
 #include "images.h"
 
 enum { HANDED_ON_BYTES = 256 * 1024, HANDED_ON_ROWS = 4096 };
@@ -11,7 +11,7 @@ typedef struct {
   PyObject_HEAD
   PyObject *take, *otherwise; /* take(table, changes, payload, first, last, ordered) */
   PyObject *unchanged;        /* stands for a value that an UPDATE leaves */
-  PyObject *table, *changes;  /* NULL: no table is taken */
+  PyObject *table, *changes;  /* NULL: no table is being captured */
   PyObject *name_of_table, *name_of_op, *name_of_rowid, *name_of_rowid_new, *name_of_old, *name_of_new, *name_of_update;
   char *head;
   Py_ssize_t head_size;
@@ -26,7 +26,7 @@ static void clear(ChangeCapture *self) {
   self->out.failed = self->change.failed = 0;
 }
 
-/* Hand on what there is; -1 with an exception set. */
+/* Flush the captured rows to `take`. Return -1 with an exception set on failure. */
 static int hand_on(ChangeCapture *self) {
   if (self->table == NULL || PyList_Size(self->changes) == 0) return 0;
   PyObject *changes = self->changes;
@@ -81,13 +81,13 @@ static int put_change(ChangeCapture *self, PyObject *update, PyObject *op, int64
   if (!put) return 0;
   if (kind == UPDATE && change->size - middle == middle - begin &&
       memcmp(change->data + begin, change->data + middle, middle - begin) == 0)
-    return 1; /* the row is as it was */
+    return 1; /* the row is unchanged */
   put_varint(&self->out, change->size);
   buffer_put(&self->out, change->data, change->size);
   return !self->out.failed;
 }
 
-/* 1: taken; 0: it is Python's; -1: an exception is set. */
+/* Return 1 if the row is captured, 0 if Python must do it, or -1 with an exception set. */
 static int note_row(ChangeCapture *self, PyObject *update) {
   PyObject *table = PyObject_GetAttr(update, self->name_of_table);
   int mine = table != NULL && PyUnicode_Compare(table, self->table) == 0;
@@ -106,7 +106,7 @@ static int note_row(ChangeCapture *self, PyObject *update) {
   Py_XDECREF(change);
   if (!change_capture) {
     self->out.size = size;
-    PyErr_Clear(); /* Python meets the same */
+    PyErr_Clear(); /* the Python fallback reports the error */
     return 0;
   }
   if (PyList_Size(self->changes) == 1) self->first = rowid;
@@ -129,7 +129,7 @@ static PyObject *ChangeCapture_note(PyObject *object, PyObject *update) {
   return PyObject_CallFunctionObjArgs(self->otherwise, update, NULL);
 }
 
-/* begin(table, name): take the rows of this table, whose name is encoded, from now on. */
+/* begin(table, name): start capturing the rows of this table. `name` is its encoded name. */
 static PyObject *ChangeCapture_begin(PyObject *object, PyObject *arguments) {
   ChangeCapture *self = (ChangeCapture *)object;
   PyObject *table;
@@ -156,7 +156,7 @@ static PyObject *ChangeCapture_begin(PyObject *object, PyObject *arguments) {
   Py_RETURN_NONE;
 }
 
-/* end(kept): no table's from now on; what there is is handed on, or forgotten. */
+/* end(kept): stop capturing, and flush or discard the captured rows. */
 static PyObject *ChangeCapture_end(PyObject *object, PyObject *kept) {
   ChangeCapture *self = (ChangeCapture *)object;
   int failed = kept == Py_True && hand_on(self) < 0;
@@ -228,8 +228,8 @@ static void ChangeCapture_dealloc(PyObject *object) {
 
 static PyMethodDef ChangeCapture_methods[] = {
     {"note", ChangeCapture_note, METH_O, "The pre-update hook."},
-    {"begin", ChangeCapture_begin, METH_VARARGS, "Take the rows of a table."},
-    {"end", ChangeCapture_end, METH_O, "Hand on what there is, or forget it."},
+    {"begin", ChangeCapture_begin, METH_VARARGS, "Start capturing the rows of a table."},
+    {"end", ChangeCapture_end, METH_O, "Stop capturing, and flush or discard the captured rows."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot ChangeCapture_slots[] = {

@@ -1,5 +1,5 @@
-/* Rows that a transaction has changed, written by their rowids when it commits: each with what it was before and is after, in
-   the encoding of `fauna.chain.encoding`. */
+/* The row writer: applies a transaction's changes by rowid at commit, and records each row's old and new values in the
+   encoding of `fauna.chain.encoding`. */
 #include "binding.h"
 #include "callback.h"
 #include "row_writer.h"
@@ -18,14 +18,14 @@ static int RowWriter_init(PyObject *object, PyObject *arguments, PyObject *named
     return -1;
   }
   if (sqlite_api == NULL || self->connection != NULL) {
-    PyErr_SetString(PyExc_RuntimeError, "the library is not loaded, or the writer is made already");
+    PyErr_SetString(PyExc_RuntimeError, "the library is not loaded, or the writer is already initialized");
     return -1;
   }
   self->database = database_of(connection);
   self->places = self->database == NULL ? NULL : PyDict_New();
   if (self->places == NULL) return -1;
   self->connection = Py_NewRef(connection);
-  if (syncs != NULL && is_syncs(syncs)) self->syncs = Py_NewRef(syncs); /* Python's own have nothing to begin with */
+  if (syncs != NULL && is_syncs(syncs)) self->syncs = Py_NewRef(syncs); /* the Python fallback cannot start writeback */
   return 0;
 }
 
@@ -106,7 +106,7 @@ int put_row(sqlite3_stmt *reader, int64_t rowid, Buffer *out) {
   return found;
 }
 
-/* The row with that rowid as bytes; NULL: there is none, it cannot be read, or an exception is set. */
+/* Return the encoded row with this rowid, or NULL if it is missing or unreadable or an exception is set. */
 static PyObject *encoded_row(RowWriter *self, sqlite3_stmt *reader, int64_t rowid) {
   PyObject *bytes = NULL;
   self->row.size = 0;
@@ -121,7 +121,7 @@ static PyObject *encoded_row(RowWriter *self, sqlite3_stmt *reader, int64_t rowi
 
 /* --- a change ------------------------------------------------------------------------------------------------------- */
 
-/* SQLite's complaint as apsw's exception, unless one of ours is what stopped it. */
+/* Raise SQLite's error as an apsw exception, unless a Python exception stopped the statement. */
 static Outcome failed(RowWriter *self, int code) {
   if (PyErr_Occurred()) return FAILED;
   PyObject *said = PyUnicode_FromString(sqlite3_errmsg(self->database)), *all = said == NULL ? NULL : PyTuple_Pack(1, said);
@@ -137,14 +137,14 @@ static Outcome failed(RowWriter *self, int code) {
   return FAILED;
 }
 
-/* 1: all parameters are bound. */
+/* Return 1 if all parameters are bound. */
 static int bind_all(sqlite3_stmt *statement, PyObject *parameters, int *pointers) {
   int count = sqlite3_bind_parameter_count(statement);
   if (PySequence_Size(parameters) != count) return 0;
   for (int i = 0; i < count; i++) {
     PyObject *value = PySequence_GetItem(parameters, i);
     int bound = value != NULL && !is_large(value) && bind_value(statement, i + 1, value, pointers);
-    Py_XDECREF(value); /* `parameters` has it still */
+    Py_XDECREF(value); /* `parameters` still holds a reference */
     if (!bound) return 0;
   }
   return 1;
@@ -152,13 +152,13 @@ static int bind_all(sqlite3_stmt *statement, PyObject *parameters, int *pointers
 
 Outcome run_statement(RowWriter *self, sqlite3_stmt *statement, PyObject *parameters) {
   int pointers = 0, code = SQLITE_OK, bound = bind_all(statement, parameters, &pointers);
-  if (bound && sqlite3_bind_parameter_count(statement) == 0) { /* BEGIN or COMMIT, which wait for others and for files */
+  if (bound && sqlite3_bind_parameter_count(statement) == 0) { /* BEGIN or COMMIT, which may block on locks and I/O */
     Py_BEGIN_ALLOW_THREADS
     code = sqlite3_step(statement);
     Py_END_ALLOW_THREADS
   } else if (bound) code = sqlite3_step(statement);
   int raised = bound && PyErr_Occurred() != NULL;
-  if (!bound) PyErr_Clear(); /* Python meets the same, and tells it */
+  if (!bound) PyErr_Clear(); /* the Python fallback reports the error */
   if (!raised) sqlite3_reset(statement);
   else {
     PyObject *type, *problem, *trace;
@@ -169,7 +169,7 @@ Outcome run_statement(RowWriter *self, sqlite3_stmt *statement, PyObject *parame
   if (pointers) sqlite3_clear_bindings(statement);
   if (!bound) return LEFT;
   if (code == SQLITE_DONE && !raised) return DONE;
-  /* The whole transaction may have gone with it. */
+  /* The failure may have rolled back the whole transaction. */
   return raised || sqlite3_get_autocommit(self->database) ? failed(self, code) : LEFT;
 }
 
@@ -194,7 +194,7 @@ Outcome read_change(RowWriter *self, PyObject *given, PyObject *readers, Change 
   return DONE;
 }
 
-/* Do a change, and append its image, or None when nobody wants it. */
+/* Apply a change and append its image, or None if no image is needed. */
 static Outcome write_change(RowWriter *self, PyObject *given, PyObject *readers, PyObject *images) {
   Change change;
   make_place(self, 2);
@@ -224,7 +224,7 @@ static Outcome write_change(RowWriter *self, PyObject *given, PyObject *readers,
   return outcome;
 }
 
-/* run(sql, parameters): a statement that gives no rows.  False: nothing was done, and Python is to run it. */
+/* run(sql, parameters): run a statement that returns no rows. Return False, having done nothing, if Python must run it. */
 static PyObject *RowWriter_run(PyObject *object, PyObject *const *given, Py_ssize_t number) {
   RowWriter *self = (RowWriter *)object;
   if (number != 2 || !PyUnicode_Check(given[0])) {
@@ -235,7 +235,7 @@ static PyObject *RowWriter_run(PyObject *object, PyObject *const *given, Py_ssiz
   make_place(self, 1);
   self->busy = 1;
   sqlite3_stmt *statement = statement_of(self, given[0]);
-  if (statement == NULL) PyErr_Clear(); /* Python meets the same, and tells it */
+  if (statement == NULL) PyErr_Clear(); /* the Python fallback reports the error */
   Outcome outcome = statement == NULL ? LEFT : run_statement(self, statement, given[1]);
   self->busy = 0;
   return outcome == FAILED ? NULL : PyBool_FromLong(outcome == DONE);
@@ -271,7 +271,7 @@ static int append_row(PyObject *rows, sqlite3_stmt *statement) {
   return appended;
 }
 
-/* read(sql, parameters): the rows of a query that finds few.  None: nothing was done, and Python is to ask. */
+/* read(sql, parameters): return the rows of a small query, or None, having done nothing, if Python must run it. */
 static PyObject *RowWriter_read(PyObject *object, PyObject *const *given, Py_ssize_t number) {
   RowWriter *self = (RowWriter *)object;
   if (number != 2 || !PyUnicode_Check(given[0])) {
@@ -294,7 +294,7 @@ static PyObject *RowWriter_read(PyObject *object, PyObject *const *given, Py_ssi
       failed(self, code);
     }
   } else {
-    PyErr_Clear(); /* Python meets the same, and tells it */
+    PyErr_Clear(); /* the Python fallback reports the error */
     rows = Py_NewRef(Py_None);
   }
   PyObject *type, *problem, *trace;
@@ -306,7 +306,7 @@ static PyObject *RowWriter_read(PyObject *object, PyObject *const *given, Py_ssi
   return rows;
 }
 
-/* write(changes, readers): an image for each change that was done, from the first on; Python does the others. */
+/* write(changes, readers): apply a prefix of the changes and return an image for each. Python applies the rest. */
 static PyObject *RowWriter_write(PyObject *object, PyObject *const *given, Py_ssize_t number) {
   RowWriter *self = (RowWriter *)object;
   if (number != 2 || !PyList_Check(given[0]) || !PyDict_Check(given[1])) {
@@ -328,11 +328,11 @@ static PyObject *RowWriter_write(PyObject *object, PyObject *const *given, Py_ss
 }
 
 static PyMethodDef RowWriter_methods[] = {
-    {"write", (PyCFunction)(void (*)(void))RowWriter_write, METH_FASTCALL, "Do changes; the image of each that was done."},
-    {"commit", (PyCFunction)(void (*)(void))RowWriter_commit, METH_FASTCALL, "Do changes and commit them with their block."},
-    {"run", (PyCFunction)(void (*)(void))RowWriter_run, METH_FASTCALL, "Run a statement that gives no rows."},
-    {"read", (PyCFunction)(void (*)(void))RowWriter_read, METH_FASTCALL, "The rows of a query that finds few."},
-    {"close", RowWriter_close, METH_NOARGS, "Its connection can be closed."},
+    {"write", (PyCFunction)(void (*)(void))RowWriter_write, METH_FASTCALL, "Apply changes and return the image of each that was applied."},
+    {"commit", (PyCFunction)(void (*)(void))RowWriter_commit, METH_FASTCALL, "Apply changes and commit them with their block."},
+    {"run", (PyCFunction)(void (*)(void))RowWriter_run, METH_FASTCALL, "Run a statement that returns no rows."},
+    {"read", (PyCFunction)(void (*)(void))RowWriter_read, METH_FASTCALL, "Return the rows of a small query."},
+    {"close", RowWriter_close, METH_NOARGS, "Finalize the statements, so that the connection can be closed."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot RowWriter_slots[] = {

@@ -7,7 +7,7 @@ PyTypeObject *CollationType;
 /* --- Weights ------------------------------------------------------------------------------------------------------- */
 
 static Page *page_of(PyObject *texts) {
-  Py_ssize_t number = PyList_Check(texts) ? PyList_Size(texts) : 0, several = 1; /* place 0 is none */
+  Py_ssize_t number = PyList_Check(texts) ? PyList_Size(texts) : 0, several = 1; /* position 0 is unused */
   for (Py_ssize_t i = 0; i < number; i++) {
     Py_ssize_t length = PyUnicode_GetLength(PyList_GetItem(texts, i));
     if (length < 0) return NULL;
@@ -32,11 +32,11 @@ static Page *page_of(PyObject *texts) {
   return page;
 }
 
-/* Asks Python; NULL with an exception set, which whoever has SQLite run then meets. */
+/* Load a page of weights from Python. Return NULL on failure, with an exception set for the caller of SQLite. */
 static Page *load(const Collation *self, uint32_t number) {
   PyGILState_STATE state = PyGILState_Ensure();
   PyObject *type, *value, *trace;
-  PyErr_Fetch(&type, &value, &trace); /* an earlier one stays */
+  PyErr_Fetch(&type, &value, &trace); /* an earlier exception takes precedence */
   PyObject *texts = PyObject_CallFunction(self->weights_of_page, "I", number);
   Page *page = texts == NULL ? NULL : page_of(texts), *other = NULL;
   Py_XDECREF(texts);
@@ -111,7 +111,7 @@ uint32_t next_beyond_ascii(Reader *reader) {
 
 /* --- Comparisons and keys ------------------------------------------------------------------------------------------ */
 
-/* How many bytes both begin with; a character that differs is not cut. */
+/* Return the length of the common prefix, without splitting a character. */
 static size_t same_bytes(const unsigned char *a, const unsigned char *b, size_t size) {
   size_t same = 0;
   for (uint64_t one, other; same + 8 <= size; same += 8) {
@@ -155,7 +155,7 @@ int collation_compare(const Collation *self, const unsigned char *a, size_t a_si
   return weight == 0 ? 0 : weight < self->space ? -sign : sign;
 }
 
-/* As UTF-8, surrogates too: its bytes sort as the numbers do. */
+/* Write a weight as UTF-8, including surrogates, so that the bytes sort like the numbers. */
 static inline void put(Buffer *out, uint32_t weight) {
   uint32_t point = weight - 1;
   unsigned char *to = buffer_room(out, 4);
@@ -180,7 +180,7 @@ static void put_spaces(Buffer *out, const Collation *self, size_t number, unsign
 
 int collation_key(const Collation *self, const unsigned char *utf8, size_t size, Buffer *out) {
   Reader reader = {self, utf8, utf8 + size, NULL};
-  size_t spaces = 0; /* met, and not written: at the end they do not count */
+  size_t spaces = 0; /* pending spaces; trailing ones are dropped */
   uint32_t weight;
   while ((weight = next_weight(&reader)) != 0 && !out->failed) {
     if (self->pads) {
@@ -253,7 +253,7 @@ static int Collation_init(PyObject *object, PyObject *arguments, PyObject *named
     if (first == NULL) return -1;
     for (int i = 0; i < ASCII_POINTS; i++) {
       if (first->weights[i] & SEVERAL) {
-        PyErr_SetString(PyExc_ValueError, "a character of ASCII has one weight at most");
+        PyErr_SetString(PyExc_ValueError, "an ASCII character has at most one weight");
         return -1;
       }
       self->ascii[i] = first->weights[i];
@@ -295,7 +295,7 @@ static PyObject *Collation_compare(PyObject *object, PyObject *const *given, Py_
 }
 
 static PyMethodDef Collation_methods[] = {
-    {"key", Collation_key, METH_O, "Bytes that order as the texts do."},
+    {"key", Collation_key, METH_O, "Return the sort key of a text."},
     {"compare", (PyCFunction)(void (*)(void))Collation_compare, METH_FASTCALL, "-1, 0 or 1."},
     {NULL, NULL, 0, NULL},
 };
@@ -306,8 +306,8 @@ static PyType_Slot Collation_slots[] = {
 static PyType_Spec Collation_spec = {"fauna.native.library.Collation", sizeof(Collation), 0, Py_TPFLAGS_DEFAULT, Collation_slots};
 
 static PyMethodDef functions[] = {
-    {"register_collation", register_collation, METH_VARARGS, "SQLite compares by it what has this name."},
-    {"register_function", register_function, METH_VARARGS, "A function of texts."},
+    {"register_collation", register_collation, METH_VARARGS, "Register a collation with SQLite under this name."},
+    {"register_function", register_function, METH_VARARGS, "Register a text function with SQLite."},
     {NULL, NULL, 0, NULL},
 };
 

@@ -1,4 +1,4 @@
-/* Texts in the order of one collation, as `fauna.sql.runtime.collation` has it: to compare two, and to make keys that sort as they do. */
+/* Collations, matching `fauna.sql.runtime.collation`: comparison of two texts, and sort keys. */
 #ifndef FAUNA_COLLATION_H
 #define FAUNA_COLLATION_H
 
@@ -8,8 +8,8 @@
 
 enum { PAGE_POINTS = 256, PAGES = 0x110000 / PAGE_POINTS, ASCII_POINTS = 128 };
 
-/* The weights of 256 characters.  A weight is a code point and 1; 0: it is ignored; with SEVERAL the place of the first in `more`,
-   where a 0 stands behind the last. */
+/* The weights of 256 characters. A weight is a code point plus 1, or 0 for an ignored character. With SEVERAL set, it is the
+   position in `more` of a zero-terminated list of weights. */
 #define SEVERAL 0x80000000u
 typedef struct {
   uint32_t weights[PAGE_POINTS];
@@ -26,8 +26,8 @@ typedef struct {
 
 typedef struct {
   PyObject_HEAD
-  PyObject *weights_of_page; /* asked once for each page that is met; None: a character weighs itself */
-  int pads;                  /* the shorter of two texts goes on with spaces */
+  PyObject *weights_of_page; /* called once per page, on first use; None: a character is its own weight */
+  int pads;                  /* the shorter text is padded with spaces */
   uint32_t space;
   uint32_t ascii[ASCII_POINTS]; /* the first half of page 0 */
   _Atomic(Page *) *pages;
@@ -38,29 +38,29 @@ typedef struct {
 
 extern PyTypeObject *CollationType;
 
-/* -1, 0 or 1.  Both are UTF-8; a byte that is none there counts as a character of its own.  With or without Python's lock. */
+/* Compare two UTF-8 texts, returning -1, 0 or 1. An invalid byte counts as a character. The GIL is optional. */
 int collation_compare(const Collation *collation, const unsigned char *a, size_t a_size, const unsigned char *b, size_t b_size);
 
-/* Adds to `out` bytes that order as the texts do: those that Python's `sort_key` makes.  0: no memory. */
+/* Append the sort key to `out`, identical to that of Python's `sort_key`. Return 0 if memory runs out. */
 int collation_key(const Collation *collation, const unsigned char *utf8, size_t size, Buffer *out);
 
-/* A text's weights, one by one. */
+/* An iterator over the weights of a text. */
 typedef struct {
   const Collation *collation;
   const unsigned char *at, *end;
   const uint32_t *several;
 } Reader;
 
-/* The next character; a byte that begins none stands for itself.  There is one. */
+/* Read the next character, which must exist. An invalid byte stands for itself. */
 uint32_t next_point(Reader *reader);
 uint32_t next_beyond_ascii(Reader *reader);
 
-/* Whether a contraction may begin at the next byte, which is ASCII: its later characters never are. */
+/* Return whether a contraction may begin at the next byte, which is ASCII. Its later characters are never ASCII. */
 static inline int may_contract(const Reader *reader) {
   return reader->collation->contractions != NULL && reader->end - reader->at > 1 && reader->at[1] >= ASCII_POINTS;
 }
 
-/* 0: there is none any more. */
+/* Return the next weight, or 0 at the end. */
 static inline uint32_t next_weight(Reader *reader) {
   uint32_t weight;
   if (reader->several != NULL) {
@@ -75,22 +75,23 @@ static inline uint32_t next_weight(Reader *reader) {
   return 0;
 }
 
-/* What a function of SQLite's has.  Both are functions of modules, which stay as long as the process, as collations do. */
+/* The user data of an SQL function. Both members are module-level functions, which like collations are never freed. */
 typedef struct {
-  PyObject *python;       /* what answers for values that are no text */
+  PyObject *python;       /* the fallback for values that are not text */
   PyObject *collation_of; /* a collation's name -> a Collation */
 } TextFunction;
 
-/* The value's UTF-8; NULL when it is none. */
+/* Return the value's UTF-8, or NULL if it is not a text. */
 const unsigned char *text_of(sqlite3_value *value, size_t *size);
 
-/* NULL: Python is to answer, and tells why. */
+/* Return the named collation, or NULL if the Python fallback must run and report the error. */
 const Collation *collation_named(const TextFunction *function, sqlite3_value *name);
 
 void like(sqlite3_context *context, int count, sqlite3_value **arguments);
 
-/* register_collation(connection, name, collation): SQLite compares by it what has this name.
-   register_function(connection, name, python, collation_of): "sk" or "lk", see `fauna.sql.runtime.collation_callbacks`. */
+/* register_collation(connection, name, collation): register a collation with SQLite.
+   register_function(connection, name, python, collation_of): register "sk" or "lk"; see
+   `fauna.sql.runtime.collation_callbacks`. */
 PyObject *register_collation(PyObject *module, PyObject *arguments);
 PyObject *register_function(PyObject *module, PyObject *arguments);
 

@@ -1,4 +1,4 @@
-/* What SQLite calls back for texts: collations by MySQL's names, functions, and of these sk(collation, text), a sort key. */
+/* SQLite callbacks for text: collations under MySQL's names, and functions such as the sort key sk(collation, text). */
 #include "collation.h"
 
 static int compare(void *collation, int a_size, const void *a, int b_size, const void *b) {
@@ -28,11 +28,11 @@ const Collation *collation_named(const TextFunction *self, sqlite3_value *name) 
   PyGILState_STATE state = PyGILState_Ensure();
   if (text != NULL && !PyErr_Occurred()) {
     found = PyObject_CallFunction(self->collation_of, "s", text);
-    if (found == NULL) PyErr_Clear(); /* Python meets the same, and tells it */
+    if (found == NULL) PyErr_Clear(); /* the Python fallback reports the error */
     if (found != NULL && !PyObject_TypeCheck(found, CollationType)) Py_CLEAR(found);
   }
   PyGILState_Release(state);
-  return (Collation *)found; /* never let go */
+  return (Collation *)found; /* the reference is never released */
 }
 
 static void sort_key(sqlite3_context *context, int count, sqlite3_value **arguments) {

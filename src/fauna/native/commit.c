@@ -1,7 +1,7 @@
-/* The commit of a small transaction in one call: its rows are changed, its block is sealed as `fauna.chain.encoding` describes it,
-   and SQLite's COMMIT makes both visible.
+/* The commit of a small transaction in one call: it changes the rows, seals the block as `fauna.chain.encoding` describes,
+   and runs SQLite's COMMIT.
 
-   A row is read before its first change and after all of them, so a block says of each once what it was and is. */
+   A row is read before its first change and after its last, so the block has its old and new values once. */
 #include "binding.h"
 #include "digest.h"
 #include "row_writer.h"
@@ -9,12 +9,12 @@
 
 enum { CHANGES_MAX = 64, BYTES_MAX = 1024 * 1024, PACKED_FROM_BYTES = 4096 };
 
-/* Where it is in the images. */
+/* The position of an image in the image buffer. */
 typedef struct {
   size_t start, size;
 } Image;
 
-/* A row that has changed.  An image without bytes: it was not there, or is not. */
+/* A changed row. An empty image means that the row is absent. */
 typedef struct {
   PyObject *table;
   sqlite3_stmt *reader;
@@ -69,7 +69,7 @@ static int is_as_before(Work *work, Row *row) {
          (row->before.size == 0 || memcmp(images + row->before.start, images + row->after.start, row->after.size) == 0);
 }
 
-/* The change of a row, into the payload and as the next leaf. */
+/* Append a row's change to the payload, and hash it as the next leaf. */
 static int put_change(Work *work, Row *row, PyObject *names, int leaf) {
   Buffer *change = &work->change;
   PyObject *name = PyDict_GetItemWithError(names, row->table);
@@ -87,7 +87,7 @@ static int put_change(Work *work, Row *row, PyObject *names, int leaf) {
   return sha256(0, change->data, change->size, NULL, 0, work->leaves[leaf]) && !work->payload.failed && work->payload.size <= BYTES_MAX;
 }
 
-/* The root over the first `count` leaves, into the first: RFC 9162 §2.1.1. */
+/* Hash the first `count` leaves into their root, stored in the first leaf: RFC 9162 §2.1.1. */
 static int hash_leaves(unsigned char (*leaves)[DIGEST_BYTES], int count) {
   int left = 1;
   if (count == 1) return 1;
@@ -96,7 +96,7 @@ static int hash_leaves(unsigned char (*leaves)[DIGEST_BYTES], int count) {
          sha256(1, leaves[0], DIGEST_BYTES, leaves[left], DIGEST_BYTES, leaves[0]);
 }
 
-/* How many rows the block tells of; -1: Python is to seal it. */
+/* Encode the changes and return their count, or -1 if Python must seal the block. */
 static int put_changes(Work *work, PyObject *names) {
   int leaves = 0;
   for (Row *row = work->rows; row < work->rows + work->count; row++)
@@ -113,7 +113,7 @@ static int put_header(Work *work, PyObject *const *given, int leaves) {
   Py_ssize_t user_size;
   const char *user = PyUnicode_AsUTF8AndSize(given[USER], &user_size);
   if (user == NULL || PyBytes_Size(given[PREVIOUS]) != DIGEST_BYTES || !hash_leaves(work->leaves, leaves)) return 0;
-  PyObject *name = given[NAME] == Py_None ? NULL : PyTuple_GetItem(given[NAME], 0); /* without: "", and no shards */
+  PyObject *name = given[NAME] == Py_None ? NULL : PyTuple_GetItem(given[NAME], 0); /* no name: "" and no shards */
   BlockHeader header = {
       .shard = PyLong_AsUnsignedLongLong(given[SHARD]), .height = PyLong_AsUnsignedLongLong(given[HEIGHT]),
       .changes = (uint64_t)leaves, .time_us = PyLong_AsUnsignedLongLong(given[TIME_US]),
@@ -124,7 +124,7 @@ static int put_header(Work *work, PyObject *const *given, int leaves) {
   return !work->header.failed && !PyErr_Occurred();
 }
 
-/* The payload as it is stored: a new reference if it is packed. */
+/* Bind the payload in its stored form. `packed` receives a new reference if it is compressed. */
 static int bind_payload(Work *work, sqlite3_stmt *insert, PyObject *pack, PyObject **packed) {
   const void *bytes = work->payload.data;
   size_t size = work->payload.size;
@@ -151,7 +151,7 @@ static int insert_block(RowWriter *self, Work *work, PyObject *const *given, con
   return done;
 }
 
-/* The row by which a block is found whose transaction has a name. */
+/* Insert the index row of a named transaction's block. */
 static int insert_name(RowWriter *self, PyObject *name) {
   if (name == Py_None) return 1;
   sqlite3_stmt *insert = statement_of(self, PyTuple_GetItem(name, 1));
@@ -167,7 +167,7 @@ static Outcome run_text(RowWriter *self, const char *text, PyObject *nothing) {
   return statement == NULL ? LEFT : run_statement(self, statement, nothing);
 }
 
-/* The hash of the block, or nothing when there is none: the rows are as they were.  NULL: nothing is committed. */
+/* Return the block's hash, empty bytes if no row changed and there is no block, or NULL if nothing was committed. */
 static PyObject *commit(RowWriter *self, Work *work, PyObject *const *given, PyObject *nothing) {
   unsigned char hash[DIGEST_BYTES];
   if (sqlite3_get_autocommit(self->database) && run_text(self, "BEGIN IMMEDIATE", nothing) != DONE) return NULL;
@@ -178,15 +178,15 @@ static PyObject *commit(RowWriter *self, Work *work, PyObject *const *given, PyO
   if (leaves > 0) {
     if (!sha256(0, work->header.data, work->header.size, NULL, 0, hash) || !insert_block(self, work, given, hash)) return NULL;
     if (!insert_name(self, given[NAME])) return NULL;
-  } else if (given[NAME] != Py_None) return NULL; /* that has a block all the same */
+  } else if (given[NAME] != Py_None) return NULL; /* a named transaction still needs a block */
   PyObject *found = PyBytes_FromStringAndSize((char *)hash, leaves > 0 ? DIGEST_BYTES : 0);
   if (found != NULL && run_text(self, "COMMIT", nothing) != DONE) Py_CLEAR(found);
-  /* One that has a name is on disk by its record at the coordinator: nobody waits for this log. */
+  /* A named transaction is durable through its coordinator record, so no caller waits for this log. */
   if (found != NULL && self->syncs != NULL && given[NAME] == Py_None) begin_to_write(self->syncs);
   return found;
 }
 
-/* None, or (as a header has it, the statement that notes it, parameters of that). */
+/* A name is None or (header encoding, the statement that records it, that statement's parameters). */
 static int is_name(PyObject *name) {
   return name == Py_None || (PyTuple_Check(name) && PyTuple_Size(name) == 3 && PyBytes_Check(PyTuple_GetItem(name, 0)) &&
                              PyUnicode_Check(PyTuple_GetItem(name, 1)) && PyTuple_Check(PyTuple_GetItem(name, 2)));
@@ -212,8 +212,8 @@ PyObject *RowWriter_commit(PyObject *object, PyObject *const *given, Py_ssize_t 
   PyObject *found = commit(self, &work, given, nothing);
   if (found == NULL) {
     PyObject *type = NULL, *problem = NULL, *trace = NULL;
-    if (PyErr_Occurred() && !PyErr_ExceptionMatches(PyExc_Exception)) PyErr_Fetch(&type, &problem, &trace); /* all is to end */
-    PyErr_Clear(); /* Python meets the same, and tells it */
+    if (PyErr_Occurred() && !PyErr_ExceptionMatches(PyExc_Exception)) PyErr_Fetch(&type, &problem, &trace); /* keep exceptions that end the program */
+    PyErr_Clear(); /* the Python fallback reports the error */
     if (!sqlite3_get_autocommit(self->database)) run_text(self, "ROLLBACK", nothing);
     PyErr_Clear();
     PyErr_Restore(type, problem, trace);

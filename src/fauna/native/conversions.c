@@ -1,15 +1,16 @@
-/* cv(conversion, value): what a column stores of a value.  A whole number that it holds stays as it is; the rest Python converts.
-   The conversion is a text, see fauna.sql.convert.specs. */
+/* cv(conversion, value): convert a value for a column. An integer in range is returned as it is; Python converts the rest.
+   The conversion is a text; see fauna.sql.convert.specs. */
 #include "callback.h"
 
 enum { KINDS = 8 };
 
 typedef struct {
   PyObject *python;
-  int bits[KINDS]; /* of the whole numbers of each kind; 0: it has none */
+  int bits[KINDS]; /* the width of each integer kind; 0 for other kinds */
 } Conversions;
 
-/* `kind,length,scale,flags,collation,members` of a whole number; 0: it is something else.  `at` is moved to the next type. */
+/* Parse `kind,length,scale,flags,collation,members` and return the integer width, or 0 for another type. `at` moves to the
+   next type. */
 static int bits_of(const Conversions *self, const char **at, int *is_unsigned) {
   int kind = **at - '0', commas = 0;
   if (kind < 0 || kind >= KINDS || (*at)[1] != ',' || !self->bits[kind]) return 0;
@@ -23,7 +24,7 @@ static int bits_of(const Conversions *self, const char **at, int *is_unsigned) {
   return self->bits[kind];
 }
 
-/* Whether the column of this conversion holds the number. */
+/* Return whether the number fits the conversion's target column. */
 static int holds(const Conversions *self, const char *conversion, int64_t number) {
   int is_unsigned;
   if (conversion == NULL || conversion[0] != 's' || conversion[1] != ';') return 0;
@@ -44,7 +45,7 @@ static void convert(sqlite3_context *context, int count, sqlite3_value **argumen
   else answer_in_python(context, self->python, count, arguments);
 }
 
-/* register_conversions(connection, python, bits): bits: of the whole numbers of each kind, from 0 on. */
+/* register_conversions(connection, python, bits): `bits` has the integer width of each kind, from kind 0. */
 static PyObject *register_conversions(PyObject *module, PyObject *given) {
   (void)module;
   PyObject *connection, *python;
@@ -56,7 +57,7 @@ static PyObject *register_conversions(PyObject *module, PyObject *given) {
   if (database == NULL) return NULL;
   Conversions *self = calloc(1, sizeof *self);
   if (self == NULL) return PyErr_NoMemory();
-  self->python = Py_NewRef(python); /* never let go, as all that SQLite calls back */
+  self->python = Py_NewRef(python); /* never released, like all SQLite callbacks */
   for (Py_ssize_t i = 0; i < size; i++) self->bits[i] = (unsigned char)bits[i];
   int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC;
   if (sqlite3_create_function_v2(database, "cv", 2, flags, self, convert, NULL, NULL, free) == SQLITE_OK) Py_RETURN_NONE;

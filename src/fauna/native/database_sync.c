@@ -1,4 +1,4 @@
-/* A database's file is put on disk when its owner wants it.  SQLite does that only when a checkpoint has copied all of the log. */
+/* On-demand sync of a database file. SQLite itself syncs it only when a checkpoint has copied the whole log. */
 #include "callback.h"
 #include "sqlite_file.h"
 
@@ -16,7 +16,7 @@ static PyObject *sync_database(PyObject *module, PyObject *connection) {
 }
 
 static PyMethodDef methods[] = {
-    {"sync_database", sync_database, METH_O, "SQLite's code of why the connection's file could not be put on disk, or 0."},
+    {"sync_database", sync_database, METH_O, "Sync the connection's file. Return SQLite's error code, or 0."},
     {NULL, NULL, 0, NULL},
 };
 

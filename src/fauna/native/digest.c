@@ -49,7 +49,7 @@ static void look_in(void *library) {
   if (begin != NULL && update != NULL) *(void **)&finish = dlsym(library, "SHA256_Final");
 }
 
-/* calls_openssl(asked): whether it is called directly, if that is asked for. */
+/* calls_openssl(asked): enable or disable direct calls of OpenSSL, and return whether they are in use. */
 static PyObject *calls_openssl(PyObject *module, PyObject *asked) {
   (void)module;
   finish = NULL;
@@ -58,7 +58,7 @@ static PyObject *calls_openssl(PyObject *module, PyObject *asked) {
 }
 
 static PyMethodDef functions[] = {
-    {"calls_openssl", calls_openssl, METH_O, "Whether hashes are made without hashlib, if that is asked for."},
+    {"calls_openssl", calls_openssl, METH_O, "Enable or disable hashing without hashlib; return whether it is in use."},
     {NULL, NULL, 0, NULL},
 };
 

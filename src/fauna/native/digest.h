@@ -1,5 +1,5 @@
-/* SHA-256, by the OpenSSL that Python's hashlib has loaded, and else by hashlib, whose objects cost as much as hashing some hundred
-   bytes. */
+/* SHA-256 through the OpenSSL that Python's hashlib has loaded. The fallback is hashlib, whose objects cost as much as
+   hashing several hundred bytes. */
 #ifndef FAUNA_DIGEST_H
 #define FAUNA_DIGEST_H
 
@@ -7,7 +7,7 @@
 
 enum { DIGEST_BYTES = 32 };
 
-/* Of `first`, and what follows it in one or two pieces; the second may be empty.  0: an exception is set. */
+/* Hash the byte `first`, then `a`, then `b`, which may be empty. Return 0 with an exception set on failure. */
 int sha256(unsigned char first, const void *a, size_t a_size, const void *b, size_t b_size, unsigned char *digest);
 
 #endif

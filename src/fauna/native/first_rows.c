@@ -1,5 +1,5 @@
-/* is_new(0, value, …): 0 for a row that is known to have been there, so that DISTINCT sorts few rows.  Most doubles of a column with
-   few different values go; 1 says nothing.  Values are the same when their bytes are. */
+/* is_new(0, value, …): a pre-filter for DISTINCT, which returns 0 for a known duplicate and 1 otherwise. It removes most
+   duplicates of a column with few distinct values. Values are compared as bytes. */
 #include "callback.h"
 
 enum { PLACES = 4096, NEIGHBOURS = 4, ROW_BYTES_MAX = 512, TRIED_ROWS = 1 << 16 };
@@ -54,11 +54,11 @@ static uint64_t hash_of(const Buffer *row) {
     hash = (hash ^ eight) * 0x9e3779b97f4a7c15u;
     hash ^= hash >> 32;
   }
-  hash *= 0xbf58476d1ce4e5b9u; /* what differs in the last letters is to differ in the lowest bits */
+  hash *= 0xbf58476d1ce4e5b9u; /* mix differences in the last bytes into the lowest bits */
   return hash ^ hash >> 32;
 }
 
-/* Whether `row` is remembered; it is from now on, in the place of another when there is none. */
+/* Return whether `row` is in the cache. Add it if not, evicting another row if necessary. */
 static int was_there(Rows *self) {
   uint64_t hash = hash_of(&self->row);
   Row **first = &self->places[hash % (PLACES / NEIGHBOURS) * NEIGHBOURS], **place = first + (hash >> 48) % NEIGHBOURS;
@@ -82,7 +82,7 @@ static int was_there(Rows *self) {
 }
 
 static void is_new(sqlite3_context *context, int count, sqlite3_value **arguments) {
-  Rows *self = sqlite3_get_auxdata(context, 0), *made = NULL; /* as long as the statement runs */
+  Rows *self = sqlite3_get_auxdata(context, 0), *made = NULL; /* lives as long as the statement runs */
   int is_double = 0;
   if (self == NULL) self = made = calloc(1, sizeof *self);
   if (self != NULL && (self->rows < TRIED_ROWS || self->doubles > self->rows / 8)) {
@@ -107,7 +107,7 @@ static PyObject *register_is_new(PyObject *module, PyObject *connection) {
 }
 
 static PyMethodDef functions[] = {
-    {"register_is_new", register_is_new, METH_O, "The function is_new(0, value, …)."},
+    {"register_is_new", register_is_new, METH_O, "Register the function is_new(0, value, …)."},
     {NULL, NULL, 0, NULL},
 };
 

@@ -2,7 +2,7 @@
 
 PyTypeObject *GenerationType;
 
-/* Python's lock keeps those who write it apart. */
+/* The GIL serializes writers. */
 static PyObject *Generation_unsettle(PyObject *object, PyObject *nothing) {
   (void)nothing;
   ((Generation *)object)->number |= 1;
@@ -22,9 +22,9 @@ static PyObject *Generation_number(PyObject *object, PyObject *nothing) {
 }
 
 static PyMethodDef methods[] = {
-    {"unsettle", Generation_unsettle, METH_NOARGS, "A change begins; `rise` follows, whatever becomes of it."},
-    {"rise", Generation_rise, METH_NOARGS, "Something has changed."},
-    {"number", Generation_number, METH_NOARGS, "Another one after each change."},
+    {"unsettle", Generation_unsettle, METH_NOARGS, "Mark the start of a change. Call `rise` afterwards, whatever the outcome."},
+    {"rise", Generation_rise, METH_NOARGS, "Record a change."},
+    {"number", Generation_number, METH_NOARGS, "Return the counter, which differs after each change."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot slots[] = {{Py_tp_new, PyType_GenericNew}, {Py_tp_methods, methods}, {0, NULL}};

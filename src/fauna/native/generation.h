@@ -1,4 +1,4 @@
-/* A number that rises when something changes: how a thread without Python's lock learns of that. */
+/* A change counter by which a thread without the GIL detects invalidation. */
 #ifndef FAUNA_GENERATION_H
 #define FAUNA_GENERATION_H
 
@@ -6,7 +6,7 @@
 
 #include <stdatomic.h>
 
-/* Odd while the change is under way. */
+/* The number is odd while a change is in progress. */
 typedef struct {
   PyObject_HEAD
   _Atomic unsigned long long number;

@@ -1,4 +1,4 @@
-/* Rows as blocks have them: see fauna.chain.encoding. */
+/* The row encoding of blocks; see fauna.chain.encoding. */
 #ifndef FAUNA_IMAGES_H
 #define FAUNA_IMAGES_H
 
@@ -45,7 +45,7 @@ static inline void put_bytes(Buffer *out, const void *bytes, size_t size) {
   buffer_put(out, bytes, size);
 }
 
-/* A block's header, whose hashes have 32 bytes.  name: of the transaction and the shards that it is on, encoded. */
+/* A block header, with 32-byte hashes. `name` is the encoded gtrid and shards. */
 typedef struct {
   uint64_t shard, height, changes, time_us, schema;
   const void *previous, *root, *name, *user;
@@ -54,7 +54,7 @@ typedef struct {
 
 void put_block_header(Buffer *out, const BlockHeader *header);
 
-/* A stored value; 0: it is none, and an exception may be set. */
+/* Encode a stored value. Return 0 for any other object; an exception may be set. */
 int put_value(Buffer *out, PyObject *value);
 
 #endif

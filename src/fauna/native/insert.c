@@ -1,4 +1,4 @@
-/* Rows written by one prepared INSERT, and what the block says of them. */
+/* Bulk INSERT through one prepared statement, which also encodes the rows for the block. */
 #include "binding.h"
 #include "callback.h"
 #include "images.h"
@@ -7,19 +7,19 @@
 
 enum { VALUES_MAX = 32767, OF_ROWID = -1 };
 
-/* What a column of a STRICT table takes as it is. */
+/* The storage class that a column of a STRICT table accepts without conversion. */
 enum { TAKES_ANY = 0, TAKES_INTEGER, TAKES_REAL, TAKES_TEXT, TAKES_BLOB };
 
 typedef struct {
   PyObject_HEAD
-  PyObject *connection; /* whose statement it is: kept open by us */
+  PyObject *connection; /* the statement's connection, kept open by this reference */
   PyObject *table, *inserted;
   sqlite3 *database;
   sqlite3_stmt *statement;
   int parameters, columns, busy;
-  int *places; /* of each stored column: which parameter it is, or OF_ROWID */
+  int *places; /* per stored column: its parameter, or OF_ROWID */
   unsigned char *classes;
-  char *head; /* of each change: its kind, and the table's name */
+  char *head; /* the prefix of each change: its kind and the table's name */
   Py_ssize_t head_size;
   Buffer row, out;
 } Insert;
@@ -106,9 +106,9 @@ static PyObject *Insert_close(PyObject *object, PyObject *nothing) {
   Py_RETURN_NONE;
 }
 
-/* Bind a value; 0: it is Python's to write. */
+/* Bind a value. Return 0 if Python must write it. */
 static int bind(sqlite3_stmt *statement, int number, PyObject *value) {
-  int pointers; /* the row keeps them */
+  int pointers; /* the row keeps the values alive */
   int is_stored = PyUnicode_CheckExact(value) || PyLong_CheckExact(value) || value == Py_None || PyFloat_CheckExact(value) ||
                   PyBytes_CheckExact(value);
   return is_stored && !is_large(value) && bind_value(statement, number, value, &pointers);
@@ -130,11 +130,11 @@ static int put_change(Insert *self, PyObject *values, int64_t rowid) {
   return !row->failed && !self->out.failed;
 }
 
-/* Whether a column keeps a value as it is: SQLite would make something else of it, or refuse it. */
+/* Return whether a column stores the value unchanged, as opposed to converting or refusing it. */
 static int keeps(PyObject *value, int takes) {
   if (value == Py_None) return 1;
   double number = PyFloat_CheckExact(value) ? PyFloat_AsDouble(value) : 1.0;
-  if (isnan(number)) return 0; /* NULL there */
+  if (isnan(number)) return 0; /* SQLite stores NULL */
   switch (takes) {
     case TAKES_INTEGER: return PyLong_CheckExact(value);
     case TAKES_REAL: return PyFloat_CheckExact(value) && !(number == 0.0 && signbit(number)); /* the integer 0 in the file */
@@ -153,7 +153,7 @@ static int note(PyObject *changes, Insert *self, int64_t rowid) {
   return noted;
 }
 
-/* Write one row.  1: done; 0: it is Python's, and nothing was done; -1: an exception is set. */
+/* Write one row. Return 1 on success, 0 if nothing was done and Python must write it, or -1 with an exception set. */
 static int write_row_of(Insert *self, PyObject *values, PyObject *changes) {
   if (PyTuple_Size(values) != self->parameters) return 0;
   for (int i = 0; i < self->parameters; i++) {
@@ -167,7 +167,7 @@ static int write_row_of(Insert *self, PyObject *values, PyObject *changes) {
   int code = sqlite3_step(self->statement);
   sqlite3_reset(self->statement);
   if (code != SQLITE_DONE) {
-    PyErr_Clear(); /* Python meets the same, and tells it */
+    PyErr_Clear(); /* the Python fallback reports the error */
     return 0;
   }
   int64_t rowid = sqlite3_last_insert_rowid(self->database);
@@ -178,9 +178,9 @@ static int write_row_of(Insert *self, PyObject *values, PyObject *changes) {
   return changes == Py_None ? 1 : note(changes, self, rowid) < 0 ? -1 : 1;
 }
 
-/* write(rows, changes, rows_max): of an iterator, until it ends, so many are written, or one is Python's to write.  How many were
-   written, their changes as a payload has them, and what ended it: None, the row that is Python's, or True when there are more.
-   changes: a list to which each is added as the pre-update hook notes it, or None. */
+/* write(rows, changes, rows_max): write rows from an iterator until it ends, the limit is reached, or a row needs Python.
+   Return the count, the changes in payload format, and the reason for stopping: None, that row, or True if there are more.
+   `changes` is None, or a list that receives each change in the form of the pre-update hook. */
 static PyObject *Insert_write(PyObject *object, PyObject *const *given, Py_ssize_t number) {
   Insert *self = (Insert *)object;
   if (number != 3 || !PyIter_Check(given[0]) || (given[1] != Py_None && !PyList_Check(given[1]))) {
@@ -209,7 +209,7 @@ static PyObject *Insert_write(PyObject *object, PyObject *const *given, Py_ssize
     }
     PyObject *values = PyTuple_CheckExact(row) ? Py_NewRef(row) : PySequence_Tuple(row);
     int written = values == NULL ? -1 : write_row_of(self, values, given[1]);
-    Py_XDECREF(values); /* `row` has them while SQLite does */
+    Py_XDECREF(values); /* `row` keeps them alive while SQLite uses them */
     if (written > 0) done++;
     if (written == 0) ended = Py_NewRef(row);
     Py_DECREF(row);
@@ -223,7 +223,7 @@ static PyObject *Insert_write(PyObject *object, PyObject *const *given, Py_ssize
 
 static PyMethodDef Insert_methods[] = {
     {"write", (PyCFunction)(void (*)(void))Insert_write, METH_FASTCALL, "Write rows."},
-    {"close", Insert_close, METH_NOARGS, "Its connection can be closed."},
+    {"close", Insert_close, METH_NOARGS, "Finalize the statement, so that the connection can be closed."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot Insert_slots[] = {

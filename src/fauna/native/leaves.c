@@ -20,7 +20,7 @@ static int add_leaf(PyObject *peaks, uint64_t size, unsigned char *leaf) {
   return added;
 }
 
-/* add_leaves(changes, peaks, size): the changes as a payload has them; `peaks` are those with them. */
+/* add_leaves(changes, peaks, size): add the changes to `peaks`, and return them in payload format. */
 static PyObject *add_leaves(PyObject *module, PyObject *const *given, Py_ssize_t number) {
   (void)module;
   if (number != 3 || !PyList_Check(given[0]) || !PyList_Check(given[1])) {
@@ -52,7 +52,7 @@ static PyObject *add_leaves(PyObject *module, PyObject *const *given, Py_ssize_t
 }
 
 static PyMethodDef methods[] = {
-    {"add_leaves", (PyCFunction)(void (*)(void))add_leaves, METH_FASTCALL, "Changes as leaves of a tree."},
+    {"add_leaves", (PyCFunction)(void (*)(void))add_leaves, METH_FASTCALL, "Add changes as leaves of a Merkle tree."},
     {NULL, NULL, 0, NULL},
 };
 

@@ -1,4 +1,4 @@
-"""The compiled module."""
+"""Type stubs of the native extension module."""
 
 import ssl
 from collections.abc import Callable, Iterator, Sequence
@@ -9,9 +9,12 @@ import apsw
 def is_loaded() -> bool: ...
 
 class Collation:
-    """weights_of_page: the weights of 256 characters, by the number of their page; None: each weighs itself.  pads: PAD SPACE.
+    """A collation in C.
 
-    contractions: (sequence, weights) in ascending order; see `fauna.sql.runtime.contractions`."""
+    weights_of_page  returns the weights of 256 characters by page number; None if each character is its own weight
+    pads             PAD SPACE
+    contractions     (sequence, weights) in ascending order; see `fauna.sql.runtime.contractions`
+    """
 
     def __init__(
         self, weights_of_page: Callable[[int], list[str]] | None, pads: bool, contractions: list[tuple[str, str]] = ...
@@ -36,7 +39,7 @@ def calls_openssl(asked: bool, /) -> bool: ...
 def past_rows(data: bytes, position: int, /) -> int: ...
 
 class RowWriter:
-    """syncs: of its log, on which the disk begins as soon as something is committed."""
+    """The row writer of one connection. `syncs` belongs to its log, whose writeback starts right after each commit."""
 
     def __init__(self, connection: apsw.Connection, syncs: Any = None, /) -> None: ...
     def commit(
@@ -89,14 +92,14 @@ class Query:
     def close(self) -> None: ...
 
 class Generation:
-    """See `fauna.native.Generation`."""
+    """A change counter; see `fauna.native.Generation`."""
 
     def unsettle(self) -> None: ...
     def rise(self) -> None: ...
     def number(self) -> int: ...
 
 class ReadOffload:
-    """See `fauna.result.offload`."""
+    """A socket offloaded to a reader thread; see `fauna.result.offload`."""
 
     def is_over(self) -> bool: ...
     def take_count(self) -> tuple[int, int, int]: ...
@@ -104,7 +107,7 @@ class ReadOffload:
     def take_back(self) -> tuple[bytes, bytes]: ...
 
 class ReaderThread:
-    """steps: of SQLite's machine, of which a statement gets up to twice as many."""
+    """A worker thread that serves SELECTs. A statement gets up to twice `steps` steps of SQLite's virtual machine."""
 
     def __init__(self, connection: apsw.Connection, commits: Any, steps: int, /) -> None: ...
     def offload_socket(
@@ -123,12 +126,12 @@ class ReaderThread:
     def close(self) -> None: ...
 
 class TlsRecords:
-    """The TLS of an `ssl.SSLObject`, for a thread without Python's lock."""
+    """The TLS state of an `ssl.SSLObject`, for a thread without the GIL."""
 
 def with_records(wrap: Callable[[], ssl.SSLObject], /) -> tuple[ssl.SSLObject, TlsRecords | None]: ...
 
 class RelayOffload:
-    """See `fauna.router.relay_threads`."""
+    """A socket pair offloaded to a relay thread; see `fauna.router.relay_threads`."""
 
     def is_over(self) -> bool: ...
     def take_counts(self) -> list[int]: ...
@@ -157,7 +160,7 @@ class Stores:
     def take(self, values: Sequence[Any], constants: tuple[Any, ...], /) -> tuple[Any, ...] | None: ...
 
 class StoredArguments:
-    """The arguments in a COM_STMT_EXECUTE as columns store them.  types: two bytes of each; codes: a letter of each."""
+    """A decoder of COM_STMT_EXECUTE arguments into stored values. Each has two bytes in `types` and a letter in `codes`."""
 
     def __init__(self, stores: Stores, types: bytes, codes: bytes) -> None: ...
     def read(self, packet: bytes, /) -> tuple[Any, ...] | None: ...
@@ -197,7 +200,7 @@ class ReadTransaction:
     def close(self) -> None: ...
 
 class Sort:
-    """keys: of each the column, its collation, and whether it is descending."""
+    """A sort order. Each key is (column, collation, descending)."""
 
     def __init__(self, keys: tuple[tuple[int, Collation, bool], ...], distinct: bool) -> None: ...
 
@@ -207,20 +210,20 @@ def gather_log_writes(connection: apsw.Connection, /) -> bool: ...
 def add_leaves(changes: list[bytes], peaks: list[bytes], size: int, /) -> bytes: ...
 
 class Notifier:
-    """Rung from a thread without Python's lock; an event loop watches its descriptor."""
+    """A notifier that a thread without the GIL signals, and whose descriptor an event loop watches."""
 
     def fileno(self) -> int: ...
     def acknowledge(self) -> bool: ...
 
 class SocketWriter:
-    """See `fauna.serving.writer`."""
+    """A socket writer; see `fauna.serving.writer`."""
 
     def write(self, data: bytes, /) -> None: ...
     def flush(self) -> None: ...
     def release(self) -> None: ...
 
 class Sender:
-    """Sends for an event loop, which calls `rung` when the descriptor can be read."""
+    """A sender thread for an event loop, which calls `rung` when the descriptor is readable."""
 
     def __init__(self, call_soon: Callable[[Callable[[], None]], object], /) -> None: ...
     def socket_writer(self, transport: Any, descriptor: int, /) -> SocketWriter: ...
@@ -230,7 +233,7 @@ class Sender:
     def close(self) -> None: ...
 
 class Syncs:
-    """See `fauna.shard.sqlite.wal.syncs_in_python`."""
+    """The WAL sync state; see `fauna.shard.sqlite.wal.syncs_in_python`."""
 
     synced: int
     times: int

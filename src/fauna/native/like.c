@@ -4,7 +4,7 @@
 enum { ANY_CHARACTER = 0xfffffffe, ANY_TEXT = 0xffffffff }; /* beyond all weights */
 enum { PATTERN_BYTES_MAX = 1 << 20 };
 
-/* escape: a code point and 1; 0: there is none */
+/* A compiled pattern. `escape` is a code point plus 1, or 0 for none. */
 typedef struct {
   const Collation *folding;
   uint32_t escape;
@@ -14,7 +14,7 @@ typedef struct {
 
 static uint32_t next_folded(const Collation *folding, const unsigned char **at, const unsigned char *end) {
   Reader reader = {folding, *at, end, NULL};
-  uint32_t weight = next_weight(&reader); /* each character has one here */
+  uint32_t weight = next_weight(&reader); /* each character has exactly one weight here */
   *at = reader.at;
   return weight;
 }
@@ -39,8 +39,8 @@ static Pattern *compiled(const Collation *folding, const unsigned char *at, size
   return pattern;
 }
 
-/* The leftmost place for what follows a % is as good as any: only the last % is gone back to.
- * -1: it takes many times as many steps as the text has bytes, and is left to Python, which can be stopped. */
+/* The leftmost match of what follows a % is as good as any, so only the last % needs backtracking. Return -1 if matching
+   takes many times more steps than the text has bytes: Python, which can be stopped, then takes over. */
 static int matches(const Pattern *pattern, const unsigned char *at, size_t size) {
   const unsigned char *end = at + size, *from = NULL;
   const uint32_t *item = pattern->items, *last = item + pattern->size, *behind = NULL;
@@ -66,7 +66,7 @@ static int matches(const Pattern *pattern, const unsigned char *at, size_t size)
   return item == last;
 }
 
-/* A code point and 1, 0 for none; -1: it is something else. */
+/* Return the escape's code point plus 1, 0 for none, or -1 for any other value. */
 static int64_t escape_of(sqlite3_value *value) {
   size_t size;
   const unsigned char *text = text_of(value, &size);

@@ -1,4 +1,4 @@
-/* The lines of a file for LOAD DATA, as the columns' values: those that are plain.  See fauna.sql.infile.records. */
+/* The LOAD DATA fast path: parses plain lines of a file into stored values. See fauna.sql.infile.records. */
 #include "stores.h"
 
 typedef struct {
@@ -18,7 +18,7 @@ static int stands_at(const Separator *separator, const char *at, const char *end
   return separator->size && end - at >= separator->size && memcmp(at, separator->data, (size_t)separator->size) == 0;
 }
 
-/* Which separator stands here; `at` goes on behind it. */
+/* Return the separator at `at`, and move `at` past it. */
 static End end_at(const Lines *lines, const char **at) {
   if (stands_at(&lines->line_end, *at, lines->end)) {
     *at += lines->line_end.size;
@@ -31,14 +31,14 @@ static End end_at(const Lines *lines, const char **at) {
   return NO_END;
 }
 
-/* What stands behind an escape; 0: that is Python's. */
+/* Append the character after an escape. Return 0 if Python must handle it. */
 static int put_escaped(Buffer *text, char next) {
   char as = next == '0' ? 0 : next == 'n' ? '\n' : next == 't' ? '\t' : next == 'r' ? '\r' : next == 'b' ? '\b' : next == 'Z' ? 26 : next;
   buffer_put(text, &as, 1);
   return next != 'N' && !(next & 0x80);
 }
 
-/* One field; NO_END: the text ends before it does, or it is not plain.  `null`: it is \N. */
+/* Read one field. Return NO_END if it is incomplete or not plain. `null` is set for \N. */
 static End read_field(Lines *lines, const char **start, size_t *size, int *null) {
   const char *at = lines->at, *end = lines->end;
   char escape = lines->escape.size ? *lines->escape.data : 0, quote = lines->quote.size ? *lines->quote.data : 0;
@@ -88,7 +88,7 @@ static End read_field(Lines *lines, const char **start, size_t *size, int *null)
   return lines->text.failed ? NO_END : found;
 }
 
-/* The values of one line, a new reference; NULL: it is not plain, or not there to its end. */
+/* Return the values of one line as a new reference, or NULL if it is incomplete or not plain. */
 static PyObject *read_line(Lines *lines, const Stores *stores, PyObject **fields, PyObject *constants) {
   int count = 0;
   End found = FIELD_END;
@@ -109,8 +109,8 @@ static PyObject *read_line(Lines *lines, const Stores *stores, PyObject **fields
   return row;
 }
 
-/* read_lines(stores, constants, text, position, (field_end, line_end, quote, escape), rows_max): rows, and where the first line
-   begins that was not read: it is not plain, or not there to its end, or there were so many. */
+/* read_lines(stores, constants, text, position, (field_end, line_end, quote, escape), rows_max): return the rows and the
+   position of the first unread line, which is incomplete, not plain, or beyond the limit. */
 static PyObject *read_lines(PyObject *module, PyObject *const *given, Py_ssize_t number) {
   (void)module;
   if (number != 6 || !PyObject_TypeCheck(given[0], StoresType) || !PyTuple_Check(given[1]) || !PyTuple_Check(given[4])) {
@@ -131,7 +131,7 @@ static PyObject *read_lines(PyObject *module, PyObject *const *given, Py_ssize_t
   if (PyErr_Occurred()) return NULL;
   if (position < 0 || position > size || !lines.field_end.size || !lines.line_end.size ||
       PyTuple_Size(given[1]) != stores->width) {
-    PyErr_SetString(PyExc_ValueError, "there is no such place, or a separator or a constant is missing");
+    PyErr_SetString(PyExc_ValueError, "the position is out of range, or a separator or a constant is missing");
     return NULL;
   }
   lines.end = data + size;
@@ -156,7 +156,7 @@ static PyObject *read_lines(PyObject *module, PyObject *const *given, Py_ssize_t
 }
 
 static PyMethodDef methods[] = {
-    {"read_lines", (PyCFunction)(void (*)(void))read_lines, METH_FASTCALL, "Lines of a file as values."},
+    {"read_lines", (PyCFunction)(void (*)(void))read_lines, METH_FASTCALL, "Parse lines of a file into stored values."},
     {NULL, NULL, 0, NULL},
 };
 

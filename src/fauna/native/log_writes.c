@@ -1,12 +1,12 @@
-/* The pages of a commit go to the write-ahead log in one write.
+/* Write coalescing: the pages of a commit go to the write-ahead log in one write.
 
-   SQLite writes 24 bytes about a page and then the page, for one page after the other.  Here the functions by which a connection
-   reaches its log are replaced by ones that gather this while it commits.  With the last page of the commit all goes to the file,
-   before SQLite hears that this page is written, and only then does SQLite show the commit to anybody.  So what anyone reads is in
-   the file; and if the file does not take it, the commit fails as it does without this, and is undone.
+   SQLite writes a 24-byte header and then the page, for each page. This file replaces the log's I/O methods with ones that
+   buffer those writes during a commit. The buffer is flushed before the write of the last page returns, and SQLite publishes
+   the commit only after that. Readers therefore see only data that is in the file, and a failed write fails and undoes the
+   commit as usual.
 
-   Only what follows the last write is gathered, and only when no transaction is open that could go on without it: pages that go to
-   the log before a COMMIT, to make room in memory, and checksums that change because of that, are written as they come. */
+   Only sequential writes are buffered, and only when no open transaction could continue without them. Pages that spill to
+   the log before COMMIT, and the checksums that change because of that, are written at once. */
 #include "callback.h"
 #include "sqlite_file.h"
 
@@ -16,11 +16,11 @@ enum {
 };
 
 typedef struct {
-  Methods methods; /* first: it is what the file points to */
+  Methods methods; /* must be first: the file points to it */
   const Methods *own;
   sqlite3 *database;
-  int64_t start, end; /* of what is gathered; of what was written last */
-  int size, ends;     /* of what is gathered; whether the next write is the last page of a commit */
+  int64_t start, end; /* offset of the buffer; end of the last write */
+  int size, ends;     /* buffered bytes; whether the next write is the last page of a commit */
   unsigned char gathered[GATHERED_MAX];
 } Log;
 
@@ -71,7 +71,7 @@ static int log_sync(File *file, int flags) {
   return failed ? failed : log_of(file)->own->sync(file, flags);
 }
 
-/* What is gathered now belongs to no commit. */
+/* Anything still buffered belongs to no commit. */
 static int log_close(File *file) {
   Log *log = log_of(file);
   sqlite3_rollback_hook(log->database, NULL, NULL);
@@ -106,7 +106,7 @@ static PyObject *gather_log_writes(PyObject *module, PyObject *connection) {
 }
 
 static PyMethodDef methods[] = {
-    {"gather_log_writes", gather_log_writes, METH_O, "Have a connection in WAL mode write each commit at once; False: it is in none."},
+    {"gather_log_writes", gather_log_writes, METH_O, "Make a connection write each commit to its log in one write. Return False if it is not in WAL mode."},
     {NULL, NULL, 0, NULL},
 };
 

@@ -1,4 +1,4 @@
-/* The module `fauna.native.library`, which is an extension of SQLite's too: loading it as one hands it SQLite's functions. */
+/* The module `fauna.native.library`. It is also a SQLite extension: loading it as one gives it SQLite's function table. */
 #include "module.h"
 
 #include <dlfcn.h>
@@ -20,7 +20,7 @@ static PyObject *is_loaded(PyObject *module, PyObject *nothing) {
 }
 
 static PyMethodDef methods[] = {
-    {"is_loaded", is_loaded, METH_NOARGS, "Whether it has SQLite's functions; nothing else may be called before."},
+    {"is_loaded", is_loaded, METH_NOARGS, "Return whether SQLite's function table is loaded. Nothing else may be called before that."},
     {NULL, NULL, 0, NULL},
 };
 
@@ -38,7 +38,7 @@ void *library_of(const char *module_name) {
   PyObject *path = module == NULL ? NULL : PyObject_GetAttrString(module, "__file__");
   const char *text = path == NULL ? NULL : PyUnicode_AsUTF8AndSize(path, NULL);
   void *library = text == NULL ? NULL : dlopen(text, RTLD_LAZY | RTLD_NOLOAD);
-  PyErr_Clear(); /* there is no such module, or it is a part of Python itself */
+  PyErr_Clear(); /* there is no such module, or it is built into Python */
   Py_XDECREF(path);
   Py_XDECREF(module);
   return library;

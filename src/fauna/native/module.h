@@ -1,4 +1,4 @@
-/* What the parts of the module have in common.  Python's stable interface alone: one build serves every Python from 3.11 on. */
+/* Declarations shared by the whole module. It uses only Python's stable ABI, so one build serves every Python from 3.11. */
 #ifndef FAUNA_MODULE_H
 #define FAUNA_MODULE_H
 
@@ -29,13 +29,13 @@ PyAPI_FUNC(PyObject *) _PyObject_CallMethod_SizeT(PyObject *, const char *, cons
 #include "buffer.h"
 #include "sqlite_api.h"
 
-/* A type that is asked for by its name alone; -1 with an exception set. */
+/* Add a type that is looked up only by name. Return -1 with an exception set on failure. */
 int add_type(PyObject *module, const char *name, PyType_Spec *spec);
 
-/* For dlsym: one of Python's own compiled modules, with the libraries that it has loaded.  NULL: there is no such file. */
+/* Return a dlsym handle for one of Python's extension modules and its libraries, or NULL if there is no such file. */
 void *library_of(const char *module_name);
 
-/* Each part adds to the module what it has; -1 with an exception set when it cannot. */
+/* Each part registers its members with the module, and returns -1 with an exception set on failure. */
 int add_blocks(PyObject *module);
 int add_changes(PyObject *module);
 int add_collations(PyObject *module);

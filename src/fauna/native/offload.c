@@ -13,18 +13,18 @@ int is_wrong(const char *what) {
 }
 
 static int read_generation_check(GenerationCheck *self, PyObject *given) {
-  if (!PyTuple_Check(given)) return is_wrong("a ground is a tuple");
+  if (!PyTuple_Check(given)) return is_wrong("a generation check must be a tuple");
   return PyArg_ParseTuple(given, "O!K", GenerationType, &self->generation, &self->number);
 }
 
 static int read_terms(Offload *self, PyObject *socket, PyObject *generations) {
   PyObject *notifier, *tls;
   Py_ssize_t payload_bytes_max;
-  if (!PyTuple_Check(socket) || !PyTuple_Check(generations)) return is_wrong("the socket and the grounds are tuples");
+  if (!PyTuple_Check(socket) || !PyTuple_Check(generations)) return is_wrong("the socket and the generation checks must be tuples");
   if (!PyArg_ParseTuple(socket, "iOOn", &self->client.socket, &tls, &notifier, &payload_bytes_max) || !read_tls(&self->client.tls, tls))
     return 0;
-  if ((self->notifier = PyObject_AsFileDescriptor(notifier)) < 0) return 0; /* it is open as long as `terms` has the bell */
-  if (PyTuple_Size(generations) > GENERATIONS_MAX) return is_wrong("too many grounds");
+  if ((self->notifier = PyObject_AsFileDescriptor(notifier)) < 0) return 0; /* open as long as `terms` holds the notifier */
+  if (PyTuple_Size(generations) > GENERATIONS_MAX) return is_wrong("too many generation checks");
   self->payload_bytes_max = (size_t)payload_bytes_max;
   for (; self->generation_check_count < PyTuple_Size(generations); self->generation_check_count++)
     if (!read_generation_check(&self->generations[self->generation_check_count], PyTuple_GetItem(generations, self->generation_check_count))) return 0;
@@ -60,7 +60,7 @@ Received receive(Line *self, Room *room, size_t bytes_max, Buffer *plain) {
   return IS_THE_LOOPS;
 }
 
-/* Bytes that there is no memory for are lost, and the line with them. */
+/* Keep bytes for the event loop. If memory runs out they are lost, so the connection is shut down. */
 static void keep_for_loop(const Line *line, Buffer *kept, const unsigned char *bytes, size_t size) {
   if (size) buffer_put(kept, bytes, size);
   if (kept->failed) shutdown(line->socket, SHUT_RDWR);
@@ -83,7 +83,7 @@ int is_sent(Line *self, Room *room, const unsigned char *bytes, size_t size) {
 
 static int is_free_command(const Offload *self, const unsigned char *bytes, size_t size) {
   if (size <= HEADER_BYTES || size - HEADER_BYTES > self->payload_bytes_max) return 0;
-  if (four_bytes(bytes) != size - HEADER_BYTES) return 0; /* with the length goes the packet's id, which is 0 */
+  if (four_bytes(bytes) != size - HEADER_BYTES) return 0; /* this also checks that the sequence id is 0 */
   for (Py_ssize_t i = 0; i < self->generation_check_count; i++)
     if (self->generations[i].generation->number != self->generations[i].number) return 0;
   return 1;

@@ -4,14 +4,14 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-enum { EVENTS_MAX = 32, KNOCK = 2 * OFFLOADS_MAX }; /* what is polled is known by twice its slot, and one more for a server's socket */
+enum { EVENTS_MAX = 32, KNOCK = 2 * OFFLOADS_MAX }; /* an event's id is twice its slot, plus one for a server socket */
 
 static int is_polled(OffloadWorker *self, int descriptor, int known_by) {
   struct epoll_event event = {EPOLLIN, {.u32 = (uint32_t)known_by}};
   return epoll_ctl(self->poll, EPOLL_CTL_ADD, descriptor, &event) == 0;
 }
 
-/* With the lock. */
+/* Requires the lock. */
 static void end_offload(OffloadWorker *self, Offload *offload) {
   if (offload->is_over) return;
   epoll_ctl(self->poll, EPOLL_CTL_DEL, offload->client.socket, NULL);
@@ -19,14 +19,15 @@ static void end_offload(OffloadWorker *self, Offload *offload) {
   offload->is_over = 1;
 }
 
-/* With the lock, which is free meanwhile.  The slot may have become another loan's since it was polled: that one has nothing to read. */
+/* Requires the lock, and releases it while serving. The slot may have been reused since the poll; the new offload then just
+   has nothing to read. */
 static void serve_polled(OffloadWorker *self, uint32_t known_by) {
   Offload *offload = known_by < KNOCK ? self->offloads[known_by / 2] : NULL;
   if (offload == NULL || offload->is_over) return;
   self->serving = offload;
   pthread_mutex_unlock(&self->lock);
   int goes_on = self->serve(self, offload, known_by % 2 ? &offload->server : &offload->client);
-  if (!goes_on) self->leave(offload); /* here, or the loop would wait for it */
+  if (!goes_on) self->leave(offload); /* done here so that the event loop need not wait for it */
   pthread_mutex_lock(&self->lock);
   self->serving = NULL;
   if (self->watchers) pthread_cond_broadcast(&self->served);
@@ -79,7 +80,7 @@ PyObject *accept_socket(OffloadWorker *self, Offload *offload) {
 
 int take_back(Offload *offload) {
   OffloadWorker *self = (OffloadWorker *)offload->worker;
-  if (self == NULL) return PyErr_Format(PyExc_RuntimeError, "it is taken back already") != NULL;
+  if (self == NULL) return PyErr_Format(PyExc_RuntimeError, "the socket was already taken back") != NULL;
   offload->worker = NULL;
   Py_BEGIN_ALLOW_THREADS
   pthread_mutex_lock(&self->lock);
@@ -98,7 +99,7 @@ int take_back(Offload *offload) {
   return 1;
 }
 
-/* Without Python's lock. */
+/* Called without the GIL. */
 static void stop(OffloadWorker *self) {
   pthread_mutex_lock(&self->lock);
   eventfd_write(self->knock, 1);
@@ -106,7 +107,7 @@ static void stop(OffloadWorker *self) {
   pthread_mutex_lock(&self->lock);
   for (int slot = 0; slot < OFFLOADS_MAX; slot++) {
     Offload *offload = self->offloads[slot];
-    if (offload == NULL || offload->is_over) continue; /* who has ended it leaves it */
+    if (offload == NULL || offload->is_over) continue; /* `leave` was called when it ended */
     self->leave(offload);
     end_offload(self, offload);
     eventfd_write(offload->notifier, 1);

@@ -1,7 +1,7 @@
-/* A thread that serves the sockets which are lent to it, without Python's lock: what every kind of these begins with.
+/* The base of every worker thread that serves offloaded sockets without the GIL.
 
-   Whatever it does not deal with ends that loan: the bytes are left for the event loop, whose bell is rung.  So no error is ever
-   told from here. */
+   Anything that the thread cannot handle ends the offload: it leaves the bytes to the event loop and signals the loop's
+   notifier. The thread therefore never reports an error itself. */
 #ifndef FAUNA_WORKER_H
 #define FAUNA_WORKER_H
 
@@ -12,45 +12,45 @@ enum { OFFLOADS_MAX = 256 };
 
 typedef struct OffloadWorker OffloadWorker;
 
-/* In the thread, when that line of the loan's may have something to read.  0: the loan is over. */
+/* Called in the thread when this connection of the offload may be readable. Returns 0 to end the offload. */
 typedef int (*Serve)(OffloadWorker *self, Offload *offload, Line *line);
 
-/* Once or more, when the loan is over; in any thread, without Python's lock. */
+/* Called at least once when the offload is over, in any thread and without the GIL. */
 typedef void (*Leave)(Offload *offload);
 
 struct OffloadWorker {
   PyObject_HEAD
   Serve serve;
   Leave leave;
-  int poll, knock; /* knock: among what is polled, to end the thread */
+  int poll, knock; /* knock: a polled descriptor that stops the thread */
   pid_t process;
-  /* With the lock, which is never held while a client is served: */
+  /* Guarded by the lock, which is never held while a client is served: */
   pthread_mutex_t lock;
   pthread_cond_t served;
   Thread thread;
-  int closed, watchers;   /* watchers: so many wait for `served` */
-  Offload *offloads[OFFLOADS_MAX]; /* referred to, until they are taken back; written with Python's lock too */
+  int closed, watchers;   /* watchers: the number of waiters for `served` */
+  Offload *offloads[OFFLOADS_MAX]; /* owned references until taken back; writes also hold the GIL */
   int offload_count;
   const Offload *serving;
-  Room room; /* the thread's */
+  Room room; /* used only by the thread */
 };
 
-/* 0 with an exception set; `free_worker` has to follow all the same. */
+/* Initialize a worker. Return 0 with an exception set on failure; `free_worker` must be called either way. */
 int begin_worker(OffloadWorker *self, Serve serve, Leave leave);
 
-/* The loan, whose reference is taken; None: the thread takes no more. */
+/* Steal the reference to the offload and return it, or None if the thread accepts no more. */
 PyObject *accept_socket(OffloadWorker *self, Offload *offload);
 
-/* The thread does not touch it any more; this waits for it.  0 with an exception set. */
+/* Wait until the thread no longer uses the offload. Return 0 with an exception set on failure. */
 int take_back(Offload *offload);
 
-/* The thread ends, and loans that are left are over.  0: that is done already, or this is a fork, which has no thread. */
+/* Stop the thread and end its offloads. Return 0 if it is already closed, or in a forked child, which has no thread. */
 int close_worker(OffloadWorker *self);
 
-/* The end of a type's own dealloc, which has closed it. */
+/* The last step of a subtype's dealloc, after it has closed the worker. */
 void free_worker(OffloadWorker *self);
 
-/* A method of every type of borrower. */
+/* A method of every worker type. */
 PyObject *Worker_offloads(PyObject *object, PyObject *nothing);
 
 #endif

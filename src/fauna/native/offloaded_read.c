@@ -18,7 +18,7 @@ int read_offloaded_read(OffloadedRead *self, PyObject *given, long long rows_max
     return 0;
   if ((!self->template_size && types_size != 2 * self->parameters) || self->end_size <= SEQUENCE_AT || self->sql_size > INT32_MAX)
     return is_wrong("two bytes of type for each code, and a packet for the end");
-  if (sort != Py_None && !PyObject_TypeCheck(sort, SortType)) return is_wrong("a Sort is wanted, or None");
+  if (sort != Py_None && !PyObject_TypeCheck(sort, SortType)) return is_wrong("expected a Sort or None");
   self->format = *(Format *)format;
   self->format.encoders = NULL;
   self->wanted = (Wanted){&self->format, sequence, rows_max, (size_t)bytes_max, sort == Py_None ? NULL : (const Sort *)sort};
@@ -30,7 +30,7 @@ int is_asked_for(const OffloadedRead *read, const unsigned char *payload, size_t
   return payload[0] == COM_QUERY && text_fits(read->template, (size_t)read->template_size, (const char *)payload + 1, size - 1);
 }
 
-/* The literals of a text that fits the template. */
+/* Bind the literals of a text that fits the template. */
 static int are_bound(const OffloadedRead *read, const char *payload, size_t size) {
   TextArguments arguments = {read->template, read->template + read->template_size, payload + 1, payload + size};
   Argument argument;
@@ -45,7 +45,7 @@ static int is_bound(OffloadedRead *read, const char *payload, size_t size) {
   return bind_packet(read->statement, payload, size, read->codes, read->types, (size_t)read->parameters);
 }
 
-/* One that calls a function of Python's cannot be: this connection has none. */
+/* Preparing fails for a query that calls a Python function, because this connection has none. */
 static int is_prepared(OffloadedRead *read, sqlite3 *database) {
   if (read->statement == NULL) sqlite3_prepare_v3(database, read->sql, (int)read->sql_size, 0, &read->statement, NULL);
   if (read->statement == NULL) return 0;

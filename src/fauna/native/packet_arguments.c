@@ -24,8 +24,8 @@ static int64_t integer_at(const unsigned char *bytes, size_t width, int is_signe
   return is_signed ? (int64_t)(value << unused) >> unused : (int64_t)value;
 }
 
-/* The length before a string, whose first byte `at` is moved to; SIZE_MAX when the packet ends before, or it is longer than a text
-   that is read here may be. */
+/* Read a string's length prefix and move `at` to its first byte. Return SIZE_MAX if the packet is truncated or the string
+   exceeds the limit of this path. */
 static size_t length_at(Arguments *self) {
   const unsigned char *packet = self->packet;
   size_t at = self->at, width = at >= self->size ? 0 : packet[at] < 251 ? 0 : packet[at] == 0xfc ? 2 : 9;

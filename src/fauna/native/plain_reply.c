@@ -14,7 +14,7 @@ static uint64_t number_at(const unsigned char *at, size_t size) {
   return number;
 }
 
-/* 0: it is cut off. */
+/* Read a length-encoded integer. Return 0 if it is truncated. */
 static int read_lenenc(const unsigned char **at, const unsigned char *end, uint64_t *number) {
   if (*at == end) return 0;
   unsigned char first = *(*at)++;
@@ -73,7 +73,7 @@ ReplyOutcome follow_reply(PlainReply *self, const unsigned char *bytes, size_t s
   return outcome == IS_WHOLE && self->position < size ? IS_NOT_PLAIN : outcome;
 }
 
-/* past_rows(data, position): where the packets end that are plainly rows, from `position` on; the last may go on beyond `data`. */
+/* past_rows(data, position): return the end of the plain row packets from `position` on. The last may extend past `data`. */
 static PyObject *past_rows(PyObject *module, PyObject *const *given, Py_ssize_t number) {
   (void)module;
   char *bytes;
@@ -81,7 +81,7 @@ static PyObject *past_rows(PyObject *module, PyObject *const *given, Py_ssize_t 
   if (number != 2) return PyErr_Format(PyExc_TypeError, "past_rows(data, position)");
   if (PyBytes_AsStringAndSize(given[0], &bytes, &end) < 0) return NULL;
   Py_ssize_t position = PyLong_AsSsize_t(given[1]);
-  if (position < 0) return PyErr_Occurred() ? NULL : PyErr_Format(PyExc_ValueError, "no position in the data");
+  if (position < 0) return PyErr_Occurred() ? NULL : PyErr_Format(PyExc_ValueError, "the position is out of range");
   while (position < end - HEADER_BYTES) {
     const unsigned char *packet = (const unsigned char *)bytes + position;
     if (payload_size(packet) == PACKET_BYTES_MAX || packet[HEADER_BYTES] >= END) break;
@@ -91,7 +91,7 @@ static PyObject *past_rows(PyObject *module, PyObject *const *given, Py_ssize_t 
 }
 
 static PyMethodDef methods[] = {
-    {"past_rows", (PyCFunction)(void (*)(void))past_rows, METH_FASTCALL, "Where the packets end that are plainly rows."},
+    {"past_rows", (PyCFunction)(void (*)(void))past_rows, METH_FASTCALL, "Return the end of the packets that are plainly rows."},
     {NULL, NULL, 0, NULL},
 };
 

@@ -11,7 +11,7 @@
 
 enum { TICK_STEPS = 64, LOOK_MS = 20 };
 
-/* look: borrowed; the connection keeps it as its own progress handler */
+/* `look` is a borrowed reference; the connection keeps it as its progress handler. */
 typedef struct {
   PyObject *look;
   sqlite3 *database;
@@ -25,8 +25,8 @@ static int is_writing(sqlite3 *database) {
   return 0;
 }
 
-/* SQLite answers an interrupt of a write by rolling the transaction back, but a lack of memory by rolling back the statement
-   alone, if that has a journal.  So the running write is told that memory is short.  0: none runs; it may have just ended. */
+/* An interrupt makes SQLite roll back the transaction, but an out-of-memory error undoes only a statement that has a
+   journal. The running write is therefore failed with that error. Return 0 if no write is running; it may have just ended. */
 static int fail_write(Progress *self) {
   sqlite3_stmt *failure = NULL;
   if (!is_writing(self->database)) return 0;

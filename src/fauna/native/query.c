@@ -1,4 +1,4 @@
-/* A query that stays prepared on one connection, and gives its rows as packets. */
+/* A query that stays prepared on one connection, and returns its rows as packets. */
 #include "binding.h"
 #include "callback.h"
 #include "short_result.h"
@@ -8,15 +8,15 @@
 
 typedef struct {
   PyObject_HEAD
-  PyObject *connection; /* whose statement it is: kept open by us */
+  PyObject *connection; /* the statement's connection, kept open by this reference */
   sqlite3_stmt *statement;
   sqlite3_mutex *mutex; /* the connection's, while it runs */
   int busy, parameters, columns;
-  int pointers; /* memory of Python's is bound */
+  int pointers; /* Python memory is bound */
   char started;        /* rows are left for `fetch` */
-  int problem;         /* SQLite's extended code, when `fetch` gave None */
+  int problem;         /* SQLite's extended code, when `fetch` returned None */
   unsigned sequence;
-  PyObject *arguments; /* that are bound while it is started */
+  PyObject *arguments; /* the bound values, while the query is started */
   long long count;
   ShortResult result;
 } Query;
@@ -77,7 +77,7 @@ static int Query_init(PyObject *object, PyObject *arguments, PyObject *named) {
     return -1;
   }
   if (sqlite_api == NULL || self->connection != NULL) {
-    PyErr_SetString(PyExc_RuntimeError, "the library is not loaded, or the query is made already");
+    PyErr_SetString(PyExc_RuntimeError, "the library is not loaded, or the query is already initialized");
     return -1;
   }
   sqlite3 *database = database_of(connection);
@@ -130,7 +130,7 @@ static int bind_all(Query *self, PyObject *arguments) {
   for (int i = 0; i < self->parameters; i++) {
     PyObject *value = PySequence_GetItem(arguments, i);
     int bound = value != NULL && bind_value(self->statement, i + 1, value, &self->pointers);
-    Py_XDECREF(value); /* `arguments` has it still */
+    Py_XDECREF(value); /* `arguments` still holds a reference */
     if (!bound) {
       PyErr_Clear();
       return 0;
@@ -142,11 +142,11 @@ static int bind_all(Query *self, PyObject *arguments) {
 /* The last five arguments of `rows` and `answer`. */
 static int read_wanted(PyObject *const *given, Wanted *wanted) {
   if (!PyObject_TypeCheck(given[0], FormatType)) {
-    PyErr_SetString(PyExc_TypeError, "a Format is wanted");
+    PyErr_SetString(PyExc_TypeError, "expected a Format");
     return 0;
   }
   if (given[4] != Py_None && !PyObject_TypeCheck(given[4], SortType)) {
-    PyErr_SetString(PyExc_TypeError, "a Sort is wanted, or None");
+    PyErr_SetString(PyExc_TypeError, "expected a Sort or None");
     return 0;
   }
   long long bytes_max = PyLong_AsLongLong(given[3]);
@@ -155,7 +155,7 @@ static int read_wanted(PyObject *const *given, Wanted *wanted) {
   return !PyErr_Occurred();
 }
 
-/* Whether it can run now: it is open, nobody runs it, and its connection is not in use by another thread. */
+/* Return whether the query can run now: it is open and idle, and no other thread uses its connection. */
 static int begin_run(Query *self, const Wanted *wanted) {
   if (self->busy || self->started || self->statement == NULL) return 0;
   self->mutex = sqlite3_db_mutex(sqlite3_db_handle(self->statement));
@@ -165,8 +165,8 @@ static int begin_run(Query *self, const Wanted *wanted) {
   return self->busy;
 }
 
-/* Read the rows if all is `bound`, and leave the statement as it was.  None: not by this way, and nothing was done; an exception is
-   one that a function of ours raised within SQLite, so as to stop it. */
+/* Read the rows if everything is `bound`, and reset the statement. Return None, having done nothing, if the fast path does
+   not apply. An exception comes from a callback that raised it to stop the statement. */
 static PyObject *finish_run(Query *self, const Wanted *wanted, int bound) {
   /* An aggregate's step can raise without failing the statement, whose rows are then wrong. */
   int done = bound && read_result(&self->result, self->statement, wanted) && !PyErr_Occurred();
@@ -219,7 +219,7 @@ static PyObject *Query_answer(PyObject *object, PyObject *const *given, Py_ssize
 
 /* --- Rows in pieces ------------------------------------------------------------------------------------------------- */
 
-/* start(arguments): `fetch` gives the rows.  False: not by this way. */
+/* start(arguments): start the query for `fetch`. Return False if the fast path does not apply. */
 static PyObject *Query_start(PyObject *object, PyObject *arguments) {
   Query *self = (Query *)object;
   if (self->busy || self->statement == NULL || self->started) Py_RETURN_FALSE;
@@ -241,8 +241,8 @@ static void stop(Query *self) {
   Py_CLEAR(self->arguments);
 }
 
-/* fetch(format, sequence, bytes_max): packets of about so many bytes; `sequence` is the next one's id then, and `started` False
-   after the last.  An exception is what a function of ours raised; None with `problem` set: what SQLite says. */
+/* fetch(format, sequence, bytes_max): return about that many bytes of packets. Afterwards `sequence` is the next packet's
+   id, and `started` is False after the last. An exception comes from a callback; None means a SQLite error in `problem`. */
 static PyObject *Query_fetch(PyObject *object, PyObject *const *given, Py_ssize_t number) {
   Query *self = (Query *)object;
   if (number != 3 || !PyObject_TypeCheck(given[0], FormatType) || !self->started || self->busy) {
@@ -253,7 +253,7 @@ static PyObject *Query_fetch(PyObject *object, PyObject *const *given, Py_ssize_
   unsigned sequence = (unsigned)PyLong_AsLong(given[1]);
   long long bytes_max = PyLong_AsLongLong(given[2]), count = 0;
   if (PyErr_Occurred()) return NULL;
-  if (format->columns != self->columns) return PyErr_Format(PyExc_ValueError, "a format for other columns");
+  if (format->columns != self->columns) return PyErr_Format(PyExc_ValueError, "the format does not match the query's columns");
   sqlite3_stmt *statement = self->statement;
   sqlite3_mutex *mutex = sqlite3_db_mutex(sqlite3_db_handle(statement));
   Buffer out = {0};
@@ -298,17 +298,17 @@ static PyObject *Query_stop(PyObject *object, PyObject *nothing) {
 }
 
 static PyMethodDef Query_methods[] = {
-    {"rows", (PyCFunction)(void (*)(void))Query_rows, METH_FASTCALL, "All rows as packets, or None: not by this way."},
-    {"answer", (PyCFunction)(void (*)(void))Query_answer, METH_FASTCALL, "The same for the arguments in a COM_STMT_EXECUTE."},
-    {"start", Query_start, METH_O, "Its rows are given by `fetch`; False: not by this way."},
-    {"fetch", (PyCFunction)(void (*)(void))Query_fetch, METH_FASTCALL, "The next packets; None: SQLite has a `problem`."},
-    {"stop", Query_stop, METH_NOARGS, "The rows that are left are not wanted."},
-    {"close", Query_close, METH_NOARGS, "Its connection can be closed."},
+    {"rows", (PyCFunction)(void (*)(void))Query_rows, METH_FASTCALL, "Return all rows as packets, or None if the fast path does not apply."},
+    {"answer", (PyCFunction)(void (*)(void))Query_answer, METH_FASTCALL, "Do `rows` for the arguments in a COM_STMT_EXECUTE."},
+    {"start", Query_start, METH_O, "Start the query for `fetch`. Return False if the fast path does not apply."},
+    {"fetch", (PyCFunction)(void (*)(void))Query_fetch, METH_FASTCALL, "Return the next packets, or None after the SQLite error in `problem`."},
+    {"stop", Query_stop, METH_NOARGS, "Discard the remaining rows."},
+    {"close", Query_close, METH_NOARGS, "Finalize the statement, so that the connection can be closed."},
     {NULL, NULL, 0, NULL},
 };
 static PyMemberDef Query_members[] = {
-    {"count", T_LONGLONG, offsetof(Query, count), READONLY, "How many rows there were the last time."},
-    {"started", T_BOOL, offsetof(Query, started), READONLY, "Whether `fetch` has more to give."},
+    {"count", T_LONGLONG, offsetof(Query, count), READONLY, "The number of rows of the last run."},
+    {"started", T_BOOL, offsetof(Query, started), READONLY, "True while `fetch` has more rows."},
     {"problem", T_INT, offsetof(Query, problem), READONLY, "SQLite's extended code of an error."},
     {"sequence", T_UINT, offsetof(Query, sequence), READONLY, "The id of the next packet, after `fetch`."},
     {NULL, 0, 0, 0, NULL},

@@ -1,4 +1,4 @@
-/* A read transaction that stays open from one statement to the next: to begin one takes longer than to read a row. */
+/* A read transaction that stays open between statements, because beginning one takes longer than reading a row. */
 #include "callback.h"
 
 typedef struct {
@@ -16,7 +16,7 @@ static int ReadTransaction_init(PyObject *object, PyObject *arguments, PyObject 
     return -1;
   }
   if (self->connection != NULL || sqlite_api == NULL) {
-    PyErr_SetString(PyExc_RuntimeError, "the library is not loaded, or this is made already");
+    PyErr_SetString(PyExc_RuntimeError, "the library is not loaded, or the transaction is already initialized");
     return -1;
   }
   self->database = database_of(connection);
@@ -52,11 +52,11 @@ static PyObject *ReadTransaction_close(PyObject *object, PyObject *nothing) {
 static int run(sqlite3_stmt *statement) {
   int done = sqlite3_step(statement) == SQLITE_DONE;
   sqlite3_reset(statement);
-  if (PyErr_Occurred()) PyErr_Clear(); /* a progress handler's: no statement of a client's is meant */
+  if (PyErr_Occurred()) PyErr_Clear(); /* raised by the progress handler, but meant for a client's statement */
   return done;
 }
 
-/* End what is open, and with `again` begin another.  False while another thread has the connection. */
+/* End the open transaction and, with `again`, begin another. Return False while another thread uses the connection. */
 static PyObject *end(ReadTransaction *self, int again) {
   if (self->connection == NULL) Py_RETURN_FALSE;
   sqlite3_mutex *mutex = sqlite3_db_mutex(self->database);
@@ -78,9 +78,9 @@ static PyObject *ReadTransaction_end(PyObject *object, PyObject *nothing) {
 }
 
 static PyMethodDef methods[] = {
-    {"begin", ReadTransaction_begin, METH_NOARGS, "What is read from here on is of one moment; False: it could not."},
-    {"end", ReadTransaction_end, METH_NOARGS, "The same in any thread: it is over, or False while the connection is in use."},
-    {"close", ReadTransaction_close, METH_NOARGS, "Its connection can be closed."},
+    {"begin", ReadTransaction_begin, METH_NOARGS, "Begin a read transaction. Return False if that fails."},
+    {"end", ReadTransaction_end, METH_NOARGS, "End the transaction, from any thread. Return False while the connection is in use."},
+    {"close", ReadTransaction_close, METH_NOARGS, "Finalize the statements, so that the connection can be closed."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot slots[] = {

@@ -1,34 +1,34 @@
-/* A thread that answers SELECTs on the sockets that are lent to it, by a connection of its own.
+/* A worker thread that serves SELECTs on offloaded sockets, through its own connection.
 
-   What it cannot answer in a moment is left to the event loop: nothing is done twice but a read.
-   SQLite may ask Python for a collation while the thread has the connection: who waits for the thread gives up Python's lock. */
+   It leaves slow statements to the event loop; only a read is ever done twice. SQLite may call Python for a collation while
+   the thread holds the connection, so code that waits for the thread must release the GIL. */
 #include "offload_worker.h"
 #include "callback.h"
 #include "offloaded_read.h"
 
 enum {
-  LOOKS = 2,  /* that stop a statement, as on the event loop */
-  NOWHERE = 1 /* a generation that is never one to stay at */
+  LOOKS = 2,  /* progress checks that stop a statement, as on the event loop */
+  NOWHERE = 1 /* an odd generation, which is never current */
 };
 
 typedef struct {
   Offload offload;
   OffloadedRead *reads;
   Py_ssize_t read_count;
-  _Atomic long long queried, executed, found_rows; /* how many texts and prepared statements; the rows of the last one */
+  _Atomic long long queried, executed, found_rows; /* counts of text and prepared statements; the rows of the last one */
 } ReadOffload;
 
 typedef struct {
   OffloadWorker worker;
   PyObject *connection;
-  const Generation *commits; /* referred to */
-  /* With the connection's mutex: */
+  const Generation *commits; /* an owned reference */
+  /* Guarded by the connection's mutex: */
   sqlite3 *database;
   sqlite3_stmt *begin, *commit;
-  unsigned long long reads_at; /* the generation of commits that the open transaction has */
+  unsigned long long reads_at; /* the commit generation that the open transaction sees */
   int looks_left;
-  _Atomic int may_last; /* the transaction, from one statement to the next */
-  /* The thread's: */
+  _Atomic int may_last; /* the transaction may stay open between statements */
+  /* Written only by the thread: */
   _Atomic long long queried, executed;
   ShortResult result;
   Buffer reply;
@@ -52,7 +52,7 @@ static int end_reading(ReaderThread *self) {
   return sqlite3_get_autocommit(self->database) || run_one(self, self->commit);
 }
 
-/* What is read next has every commit that anybody can have seen. */
+/* Ensure that the next read sees every commit that any client can have seen. */
 static int see_latest(ReaderThread *self) {
   unsigned long long latest = self->commits->number;
   if (latest == self->reads_at && latest % 2 == 0) return 1;
@@ -80,7 +80,7 @@ static OffloadedRead *read_asked_for(ReadOffload *self, const Buffer *command) {
   return NULL;
 }
 
-/* One command. */
+/* Serve one command. */
 static int serve(OffloadWorker *worker, Offload *offload, Line *client) {
   ReaderThread *self = (ReaderThread *)worker;
   ReadOffload *offloaded = (ReadOffload *)offload;
@@ -90,12 +90,12 @@ static int serve(OffloadWorker *worker, Offload *offload, Line *client) {
   OffloadedRead *read = read_asked_for(offloaded, &room->command);
   if (read == NULL || !answer(self, read, &room->command)) return leave_command(offload, room);
   offloaded->found_rows = self->result.count;
-  ++*(read->template_size ? &offloaded->queried : &offloaded->executed); /* before the client can ask anybody how many there were */
+  ++*(read->template_size ? &offloaded->queried : &offloaded->executed); /* counted before the client can query the counters */
   ++*(read->template_size ? &self->queried : &self->executed);
   return is_sent(client, room, self->reply.data, self->reply.size);
 }
 
-/* Nothing of it stays prepared.  It waits for the connection's mutex. */
+/* Finalize the offload's statements. This waits for the connection's mutex. */
 static void leave(Offload *offload) {
   ReadOffload *self = (ReadOffload *)offload;
   for (Py_ssize_t i = 0; i < self->read_count; i++) {
@@ -148,10 +148,10 @@ static void ReadOffload_dealloc(PyObject *object) {
 }
 
 static PyMethodDef ReadOffload_methods[] = {
-    {"is_over", Offload_is_over, METH_NOARGS, "Whether the thread has left the socket to the loop."},
-    {"take_count", ReadOffload_take_count, METH_NOARGS, "Since the last call: statements, prepared ones of them, and the last one's rows."},
-    {"take_all_stats", ReadOffload_take_all_stats, METH_NOARGS, "Since the last call, of each read: answers that took an effort, and its sum."},
-    {"take_back", ReadOffload_take_back, METH_NOARGS, "The socket is the loop's again: what is yet to be sent, and to be answered."},
+    {"is_over", Offload_is_over, METH_NOARGS, "Return whether the thread has left the socket to the event loop."},
+    {"take_count", ReadOffload_take_count, METH_NOARGS, "Return statements and prepared statements since the last call, and the last row count."},
+    {"take_all_stats", ReadOffload_take_all_stats, METH_NOARGS, "Return and reset, per read, the runs with statistics and their totals."},
+    {"take_back", ReadOffload_take_back, METH_NOARGS, "Give the socket back to the event loop. Return the unsent and unprocessed bytes."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot ReadOffload_slots[] = {{Py_tp_dealloc, ReadOffload_dealloc}, {Py_tp_methods, ReadOffload_methods}, {0, NULL}};
@@ -241,12 +241,12 @@ static void ReaderThread_dealloc(PyObject *object) {
 }
 
 static PyMethodDef ReaderThread_methods[] = {
-    {"offload_socket", ReaderThread_offload_socket, METH_VARARGS, "A ReadOffload; None: it takes no more."},
-    {"offloads", Worker_offloads, METH_NOARGS, "How many are not taken back."},
-    {"answered", ReaderThread_answered, METH_NOARGS, "Of all loans ever: statements, and prepared ones of them."},
-    {"end_reading", ReaderThread_end_reading, METH_NOARGS, "End the transaction that is open; it waits for a statement that runs."},
-    {"let_last", ReaderThread_let_last, METH_O, "Whether a transaction may stay open after a statement."},
-    {"close", ReaderThread_close, METH_NOARGS, "The thread ends, and its connection can be closed."},
+    {"offload_socket", ReaderThread_offload_socket, METH_VARARGS, "Return a ReadOffload, or None if the thread is full."},
+    {"offloads", Worker_offloads, METH_NOARGS, "Return the number of offloads that are not taken back."},
+    {"answered", ReaderThread_answered, METH_NOARGS, "Return the total number of statements, and how many were prepared."},
+    {"end_reading", ReaderThread_end_reading, METH_NOARGS, "End the open transaction, waiting for a running statement."},
+    {"let_last", ReaderThread_let_last, METH_O, "Set whether a transaction may stay open after a statement."},
+    {"close", ReaderThread_close, METH_NOARGS, "Stop the thread, so that its connection can be closed."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot ReaderThread_slots[] = {

@@ -1,7 +1,7 @@
-/* A query node's thread that hands commands on to the server and their replies back, between two sockets that are lent to it.
+/* A query node's worker thread, which relays commands and replies between an offloaded client socket and server socket.
 
-   The client gets nothing of a reply until it is whole and plain.  So whenever a loan ends, the event loop can go on as if it had
-   sent the command itself, and read what has come of the reply only now. */
+   The client gets nothing of a reply until it is complete and plain. Whenever an offload ends, the event loop can thus
+   continue as if it had sent the command itself and only now read the start of the reply. */
 #include "offload_worker.h"
 #include "plain_reply.h"
 #include "text_arguments.h"
@@ -10,12 +10,12 @@
 
 enum { REPLY_BYTES_MAX = 256 * 1024, KEPT_BYTES_MAX = 32 * 1024, PARAMETERS_MAX = 0xFFFF };
 
-/* A prepared statement, which the server knows as `there`, or the texts that fit a template. */
+/* A prepared statement, whose id on the server is `there`, or the texts that fit a template. */
 typedef struct {
   uint32_t id, there;
-  const char *template; /* in the loan's `terms` */
+  const char *template; /* points into the offload's `terms` */
   Py_ssize_t template_size;
-  Buffer types; /* of its parameters, as the client has told them last */
+  Buffer types; /* the parameter types that the client sent last */
   int is_read;
   _Atomic long long answered;
 } Relayed;
@@ -25,12 +25,12 @@ typedef struct {
   Relayed *statements;
   Py_ssize_t count;
   int deprecate_eof;
-  /* A command that is sent and not answered: */
+  /* The command that awaits its reply: */
   Relayed *under_way;
-  Buffer payload; /* as the client had it */
+  Buffer payload; /* as the client sent it */
   Buffer reply;
   PlainReply following;
-  /* Of the replies that the client has: */
+  /* From the replies already sent to the client: */
   unsigned status, warnings;
   uint64_t insert_id;
 } RelayOffload;
@@ -45,7 +45,7 @@ static PyTypeObject *RelayOffloadType;
 
 /* --- the thread ---------------------------------------------------------------------------------------------------------- */
 
-/* Where the byte is that says whether the types follow. */
+/* Return the offset of the byte that says whether parameter types follow. */
 static size_t types_told_at(const Relayed *statement) { return EXECUTE_HEAD_BYTES + (statement->types.size / 2 + 7) / 8; }
 
 static int is_relayed(const Relayed *statement, const unsigned char *payload, size_t size) {
@@ -94,7 +94,7 @@ static int hand_back(RelayThread *thread, RelayOffload *self) {
   self->status = self->following.status;
   self->warnings = self->following.warnings;
   if (self->following.insert_id) self->insert_id = self->following.insert_id;
-  if (!self->under_way->is_read) thread->written++; /* before the client can ask a replica for it */
+  if (!self->under_way->is_read) thread->written++; /* counted before the client can try to read it from a replica */
   self->under_way->answered++;
   self->under_way = NULL;
   int goes_on = is_sent(&self->offload.client, &thread->worker.room, self->reply.data, self->reply.size);
@@ -110,7 +110,7 @@ static int follow(RelayThread *thread, RelayOffload *self) {
   return outcome == IS_WHOLE ? hand_back(thread, self) : outcome == GOES_ON && self->reply.size < REPLY_BYTES_MAX;
 }
 
-/* Who speaks out of turn is the loop's: a client that does not wait for its reply, a server that closes. */
+/* The event loop handles input out of turn: a client that does not wait for its reply, or a server that closes. */
 static int serve(OffloadWorker *worker, Offload *offload, Line *line) {
   RelayOffload *self = (RelayOffload *)offload;
   if (self->under_way == NULL) return line == &offload->client && hand_on((RelayThread *)worker, self);
@@ -187,9 +187,9 @@ static void RelayOffload_dealloc(PyObject *object) {
 }
 
 static PyMethodDef RelayOffload_methods[] = {
-    {"is_over", Offload_is_over, METH_NOARGS, "Whether the thread has left the sockets to the loop."},
-    {"take_counts", RelayOffload_take_counts, METH_NOARGS, "How often each statement was answered since the last call."},
-    {"take_back", RelayOffload_take_back, METH_NOARGS, "The sockets are the loop's again: how things stand."},
+    {"is_over", Offload_is_over, METH_NOARGS, "Return whether the thread has left the sockets to the event loop."},
+    {"take_counts", RelayOffload_take_counts, METH_NOARGS, "Return how often each statement was served since the last call."},
+    {"take_back", RelayOffload_take_back, METH_NOARGS, "Give the sockets back to the event loop, and return their state."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot RelayOffload_slots[] = {{Py_tp_dealloc, RelayOffload_dealloc}, {Py_tp_methods, RelayOffload_methods}, {0, NULL}};
@@ -236,11 +236,11 @@ static void RelayThread_dealloc(PyObject *object) {
 }
 
 static PyMethodDef RelayThread_methods[] = {
-    {"offload_socket", RelayThread_offload_socket, METH_VARARGS, "A RelayOffload; None: it takes no more."},
-    {"offloads", Worker_offloads, METH_NOARGS, "How many are not taken back."},
-    {"written", RelayThread_written, METH_NOARGS, "Of all loans ever: statements that were answered and are no mere reads."},
-    {"allow_until", RelayThread_allow_until, METH_O, "No command begins later than this, by time.monotonic()."},
-    {"close", RelayThread_close, METH_NOARGS, "The thread ends."},
+    {"offload_socket", RelayThread_offload_socket, METH_VARARGS, "Return a RelayOffload, or None if the thread is full."},
+    {"offloads", Worker_offloads, METH_NOARGS, "Return the number of offloads that are not taken back."},
+    {"written", RelayThread_written, METH_NOARGS, "Return the total number of served statements that were not reads."},
+    {"allow_until", RelayThread_allow_until, METH_O, "Set the time.monotonic() deadline after which no command begins."},
+    {"close", RelayThread_close, METH_NOARGS, "Stop the thread."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot RelayThread_slots[] = {

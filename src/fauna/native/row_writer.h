@@ -1,4 +1,4 @@
-/* The connection that writes, with the statements that it runs again and again. */
+/* The write connection with its cache of prepared statements. */
 #ifndef FAUNA_ROW_WRITER_H
 #define FAUNA_ROW_WRITER_H
 
@@ -9,19 +9,19 @@ enum { INSERT = 1, UPDATE = 2, DELETE = 3 }; /* as blocks number them */
 
 typedef struct {
   PyObject_HEAD
-  PyObject *connection; /* kept open by us */
-  PyObject *syncs;      /* of its log, or NULL */
+  PyObject *connection; /* kept open by this reference */
+  PyObject *syncs;      /* the sync state of its log, or NULL */
   sqlite3 *database;
-  PyObject *places; /* of each statement's text: where it is in `statements` */
+  PyObject *places; /* statement text -> index in `statements` */
   sqlite3_stmt *statements[STATEMENTS_MAX];
   int count, busy;
   Buffer row;
 } RowWriter;
 
-/* What came of a change.  LEFT: nothing was done, and Python is to do it; FAILED: an exception is set. */
+/* The outcome of a change. LEFT: nothing was done, and Python must do it. FAILED: an exception is set. */
 typedef enum { DONE, LEFT, FAILED } Outcome;
 
-/* A frozen change, borrowed from its tuple.  reader: finds its row; NULL: its block has none of the table's rows. */
+/* A frozen change, with references borrowed from its tuple. `reader` selects its row; it is NULL for an unsealed table. */
 typedef struct {
   PyObject *table, *parameters;
   sqlite3_stmt *reader, *statement;
@@ -29,22 +29,22 @@ typedef struct {
   int kind;
 } Change;
 
-/* See that so many more statements can be prepared: those of before may be gone. */
+/* Make room for `more` prepared statements. This may finalize the cached ones. */
 void make_place(RowWriter *self, int more);
 
-/* The statement, prepared now or before; NULL: SQLite refuses it, or an exception is set. */
+/* Return the cached or newly prepared statement, or NULL if SQLite refuses it or an exception is set. */
 sqlite3_stmt *statement_of(RowWriter *self, PyObject *sql);
 
 Outcome read_change(RowWriter *self, PyObject *given, PyObject *readers, Change *change);
 
-/* Run a statement that gives no rows.  Unless an exception is set LEFT means that it has undone itself, and says the same again to
-   Python. */
+/* Run a statement that returns no rows. Unless an exception is set, LEFT means that the statement undid itself and will fail
+   the same way in Python. */
 Outcome run_statement(RowWriter *self, sqlite3_stmt *statement, PyObject *parameters);
 
-/* Append the row with that rowid, encoded; 0: there is none, or it cannot be read. */
+/* Append the encoded row with this rowid. Return 0 if it is missing or unreadable. */
 int put_row(sqlite3_stmt *reader, int64_t rowid, Buffer *out);
 
-/* commit(changes, readers, names, ...): a method of it. */
+/* commit(changes, readers, names, ...): a method of RowWriter. */
 PyObject *RowWriter_commit(PyObject *object, PyObject *const *given, Py_ssize_t number);
 
 #endif

@@ -68,7 +68,7 @@ int is_ascii(const unsigned char *text, size_t size) {
   return (all & 0x8080808080808080u) == 0;
 }
 
-/* So many decimal digits, or -1. */
+/* Parse `count` decimal digits, or return -1. */
 static int number_at(const unsigned char *text, int count) {
   int number = 0;
   for (; count; count--, text++) {
@@ -78,7 +78,7 @@ static int number_at(const unsigned char *text, int count) {
   return number;
 }
 
-/* DATE and DATETIME of the binary protocol from "YYYY-MM-DD[ HH:MM:SS[.ffffff]]"; 0: it has another form. */
+/* Write "YYYY-MM-DD[ HH:MM:SS[.ffffff]]" as a DATE or DATETIME of the binary protocol. Return 0 for another format. */
 static int put_moment(Buffer *out, const unsigned char *text, size_t size) {
   int has_time = size >= 19, micros = 0, time[3] = {0, 0, 0};
   if (size != 10 && (size < 19 || size > 26 || size == 20)) return 0;
@@ -127,7 +127,7 @@ static Outcome encode(Buffer *out, const Format *format, int column, sqlite3_val
   return WRITTEN;
 }
 
-/* A value that C has no form for: its column's encoder writes it.  Called with or without Python's lock. */
+/* Write a value that C cannot encode, through its column's Python encoder. The GIL is optional. */
 static Outcome put_encoded(Buffer *out, const Format *format, int column, sqlite3_value *value, int type) {
   if (format->encoders == NULL) return UNKNOWN;
   PyGILState_STATE state = PyGILState_Ensure();
@@ -136,7 +136,7 @@ static Outcome put_encoded(Buffer *out, const Format *format, int column, sqlite
   return outcome;
 }
 
-/* Whether C has a form for this value, which is written then. */
+/* Write a value if C can encode it, and return whether it could. */
 static int put_known(Buffer *out, const Format *format, int column, sqlite3_value *value, int type) {
   int argument = format->kinds[2 * column + 1];
   const unsigned char *text;
@@ -157,7 +157,7 @@ static int put_known(Buffer *out, const Format *format, int column, sqlite3_valu
       buffer_put(out, &number, 8);
       return 1;
     case 't': /* text, for a client that reads UTF-8 */
-    case 'a': /* for one that reads ASCII the same */
+    case 'a': /* text, for a client whose character set is ASCII-compatible */
       if (type != SQLITE_TEXT) return 0;
       text = sqlite3_value_text(value);
       size = (size_t)sqlite3_value_bytes(value);

@@ -1,11 +1,11 @@
-/* Sending for a busy event loop, on another processor and without Python's lock.
+/* A sender thread for a busy event loop, which runs on another processor without the GIL.
 
-   To hand a reply to the system, which delivers it and wakes who waits for it, takes as long as to answer a short query.  So while
-   several sockets are written to in quick turns, their bytes are noted here, and a thread sends them while the loop goes on with the
-   next client.  What the thread is late with the loop sends itself: it never sleeps while there are bytes that nobody is sending.
+   The system call that delivers a reply takes as long as a short query. While several sockets are written in quick
+   succession, their bytes are therefore queued here, and a thread sends them while the loop serves the next client. If the
+   thread is late the loop sends the bytes itself: it never sleeps while queued bytes are not being sent.
 
-   A socket's bytes keep their order: its transport is written to only when nothing of it is here, and nothing is noted here while the
-   transport has some.  What a socket does not take at once goes to its transport, which knows how to wait. */
+   A socket's bytes stay in order: its transport is written only when its queue is empty, and nothing is queued while the
+   transport has buffered bytes. Bytes that a socket does not accept at once go to its transport, which can wait. */
 #include "threads.h"
 
 #include <errno.h>
@@ -18,13 +18,13 @@
 
 enum {
   SOCKET_WRITERS_MAX = 32,
-  NOTED_BYTES_MAX = 32 * 1024, /* of one */
-  CROWD = 4,                   /* so many sockets in a row, each another, */
-  CROWD_GAP_US = 500,          /* with no longer pause between two of them: for fewer the loop has time itself */
+  NOTED_BYTES_MAX = 32 * 1024, /* per socket */
+  CROWD = 4,                   /* this many different sockets in a row count as busy, */
+  CROWD_GAP_US = 500,          /* with at most this gap; with fewer, the loop has time to send */
   CROWD_LASTS_US = 3000,
-  LATE_US = 200,               /* bytes that the thread has not taken by then, the loop sends */
-  IDLE_TURN_US = 8,            /* a shorter turn of the loop has found nothing to do: it may as well send */
-  LINGER_US = 50               /* the thread looks out for more before it sleeps: to wake it costs the loop half of a send */
+  LATE_US = 200,               /* after this delay the loop sends queued bytes itself */
+  IDLE_TURN_US = 8,            /* a shorter loop iteration was idle, so the loop may as well send */
+  LINGER_US = 50               /* the thread spins this long before it sleeps: a wake-up costs the loop half a send */
 };
 
 typedef struct SocketWriter SocketWriter;
@@ -32,16 +32,16 @@ typedef struct SocketWriter SocketWriter;
 typedef struct {
   PyObject_HEAD
   PyObject *call_soon; /* the loop's */
-  int notifier;            /* rung when a socket is full */
+  int notifier;            /* signalled when a socket is full */
   pid_t process;
   pthread_mutex_t lock; /* never held while something is sent */
   pthread_cond_t sent;
   Thread thread;
   int closed, watched;          /* watched: the loop waits for `sent` */
-  SocketWriter *socket_writers[SOCKET_WRITERS_MAX]; /* those that have had bytes noted lately, the earliest first; referred to */
+  SocketWriter *socket_writers[SOCKET_WRITERS_MAX]; /* owned references to writers with recently queued bytes, oldest first */
   int count;
-  _Atomic unsigned notes; /* how often bytes were noted */
-  /* The loop's alone: */
+  _Atomic unsigned notes; /* how often bytes were queued */
+  /* Used only by the event loop: */
   int has_turn;
   const SocketWriter *latest[CROWD - 1];
   int64_t latest_us, crowded_us, turn_us;
@@ -53,10 +53,10 @@ struct SocketWriter {
   PyObject *write, *buffered; /* the transport's `write` and `get_write_buffer_size` */
   int descriptor;             /* -1: all goes to the transport */
   Buffer noted;
-  int64_t noted_us; /* the first of them */
+  int64_t noted_us; /* when the first of them was queued */
   _Atomic int is_sending;
   int is_full;
-  int is_listed, may_buffer; /* the loop's alone: among `socket_writers`; its transport may have bytes */
+  int is_listed, may_buffer; /* event loop only: it is in `socket_writers`; its transport may have bytes */
 };
 
 static PyTypeObject *SocketWriterType;
@@ -78,7 +78,7 @@ static SocketWriter *next_due(Sender *self) {
   return NULL;
 }
 
-/* The lock is free meanwhile.  Bytes may be added then, where there is room for them already. */
+/* Send queued bytes, releasing the lock meanwhile. More may be appended then, within the existing capacity. */
 static void send_noted(Sender *self, SocketWriter *socket_writer) {
   Buffer *noted = &socket_writer->noted;
   size_t size = noted->size;
@@ -88,12 +88,12 @@ static void send_noted(Sender *self, SocketWriter *socket_writer) {
   pthread_mutex_lock(&self->lock);
   if (sent > 0) memmove(noted->data, noted->data + sent, noted->size -= (size_t)sent);
   socket_writer->is_sending = 0;
-  socket_writer->is_full = sent != (ssize_t)size; /* or broken, which the transport meets too */
+  socket_writer->is_full = sent != (ssize_t)size; /* or broken, which the transport will also see */
   if (socket_writer->is_full) eventfd_write(self->notifier, 1);
   if (self->watched) pthread_cond_broadcast(&self->sent);
 }
 
-/* Whether bytes are noted soon.  The lock is free meanwhile, and so is the processor for whoever wants it. */
+/* Return whether more bytes are queued soon. This releases the lock and yields the processor while it waits. */
 static int more_comes(Sender *self) {
   unsigned notes = self->notes;
   pthread_mutex_unlock(&self->lock);
@@ -123,7 +123,7 @@ static int to_transport(SocketWriter *self, PyObject *data) {
   return done == NULL ? -1 : 0;
 }
 
-/* Nothing of it is here any more. */
+/* Empty the writer's queue. */
 static int settle(SocketWriter *self) {
   if (!self->is_listed) return 0;
   Sender *sender = self->sender;
@@ -140,7 +140,7 @@ static int settle(SocketWriter *self) {
   return done;
 }
 
-/* Strike those from the list that have nothing to send, and give the transports what their sockets have not taken. */
+/* Remove idle writers from the list, and pass the bytes that full sockets refused to their transports. */
 static int tidy(Sender *self) {
   SocketWriter *full[SOCKET_WRITERS_MAX], *done[SOCKET_WRITERS_MAX];
   int kept = 0, fulls = 0, dones = 0, failed = 0;
@@ -173,7 +173,7 @@ static int ask_for_turn(Sender *self) {
   return self->has_turn ? 0 : -1;
 }
 
-/* Between two looks of the loop at its sockets. */
+/* Called between two polls of the event loop. */
 static PyObject *Sender_turn(PyObject *object, PyObject *nothing) {
   (void)nothing;
   Sender *self = (Sender *)object;
@@ -195,9 +195,9 @@ static PyObject *Sender_rung(PyObject *object, PyObject *nothing) {
   return tidy((Sender *)object) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
-/* --- Outlet -------------------------------------------------------------------------------------------------------- */
+/* --- SocketWriter -------------------------------------------------------------------------------------------------- */
 
-/* The outlet is written to: whether many have been in turns, just now. */
+/* Record a write to this socket, and return whether many sockets have just been written in turn. */
 static int is_crowded(Sender *self, const SocketWriter *socket_writer) {
   int64_t now = now_us();
   if (now - self->latest_us > CROWD_GAP_US) memset(self->latest, 0, sizeof self->latest);
@@ -215,12 +215,12 @@ static int transport_is_empty(SocketWriter *self) {
   PyObject *size = PyObject_CallNoArgs(self->buffered);
   int buffers = size == NULL ? -1 : PyObject_IsTrue(size);
   Py_XDECREF(size);
-  if (buffers < 0) PyErr_Clear(); /* its `write` says the same */
+  if (buffers < 0) PyErr_Clear(); /* its `write` raises the same error */
   self->may_buffer = buffers != 0;
   return !self->may_buffer;
 }
 
-/* 0: they have no place here. */
+/* Queue bytes. Return 0 if they cannot be queued. */
 static int note(SocketWriter *self, const char *bytes, size_t size) {
   Sender *sender = self->sender;
   if (size == 0 || (!self->is_listed && sender->count == SOCKET_WRITERS_MAX) || !transport_is_empty(self)) return 0;
@@ -274,9 +274,9 @@ static void SocketWriter_dealloc(PyObject *object) {
 }
 
 static PyMethodDef SocketWriter_methods[] = {
-    {"write", SocketWriter_write, METH_O, "As its transport's."},
-    {"flush", SocketWriter_flush, METH_NOARGS, "What has been written is sent, or with the transport."},
-    {"release", SocketWriter_release, METH_NOARGS, "All goes to the transport, now and from here on: its socket may be closed."},
+    {"write", SocketWriter_write, METH_O, "Write bytes, like the transport's method."},
+    {"flush", SocketWriter_flush, METH_NOARGS, "Send the queued bytes, or pass them to the transport."},
+    {"release", SocketWriter_release, METH_NOARGS, "Pass all current and future bytes to the transport, so that the socket can be closed."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot SocketWriter_slots[] = {{Py_tp_dealloc, SocketWriter_dealloc}, {Py_tp_methods, SocketWriter_methods}, {0, NULL}};
@@ -320,7 +320,7 @@ static PyObject *Sender_new(PyTypeObject *type, PyObject *arguments, PyObject *n
   return (PyObject *)self;
 }
 
-/* The thread needs nothing of Python's to end. */
+/* The thread does not need the GIL to end. */
 static void end(Sender *self) {
   pthread_mutex_lock(&self->lock);
   self->closed = 1;
@@ -356,11 +356,11 @@ static PyObject *Sender_fileno(PyObject *object, PyObject *nothing) {
 }
 
 static PyMethodDef Sender_methods[] = {
-    {"socket_writer", Sender_socket_writer, METH_VARARGS, "socket_writer(transport, descriptor): what is written to in the transport's place."},
-    {"turn", Sender_turn, METH_NOARGS, "The loop calls it."},
-    {"fileno", Sender_fileno, METH_NOARGS, "The descriptor that can be read when `rung` is to be called."},
-    {"rung", Sender_rung, METH_NOARGS, "A socket has not taken all."},
-    {"close", Sender_close, METH_NOARGS, "Its thread ends: all goes to the transports."},
+    {"socket_writer", Sender_socket_writer, METH_VARARGS, "socket_writer(transport, descriptor): return a writer to use instead of the transport."},
+    {"turn", Sender_turn, METH_NOARGS, "Run between two polls of the event loop."},
+    {"fileno", Sender_fileno, METH_NOARGS, "Return the descriptor that becomes readable when `rung` must be called."},
+    {"rung", Sender_rung, METH_NOARGS, "Handle the sockets that did not accept all bytes."},
+    {"close", Sender_close, METH_NOARGS, "Stop the thread and pass all bytes to the transports."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot Sender_slots[] = {{Py_tp_new, Sender_new}, {Py_tp_dealloc, Sender_dealloc}, {Py_tp_methods, Sender_methods}, {0, NULL}};

@@ -9,7 +9,7 @@ int has_columns(sqlite3_stmt *statement, const Wanted *wanted) {
   return wanted->format->kinds != NULL && wanted->format->columns == columns;
 }
 
-/* As strictly as Python reads it: no surrogates, and no character in more bytes than it needs. */
+/* Validate UTF-8 as strictly as Python: no surrogates and no overlong forms. */
 static int is_utf8(const unsigned char *text, size_t size) {
   static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000}; /* by the number of bytes */
   Reader reader = {NULL, text, text + size, NULL};
@@ -25,7 +25,7 @@ static int is_utf8(const unsigned char *text, size_t size) {
 int bind_argument(sqlite3_stmt *statement, int number, char code, const Argument *argument) {
   const unsigned char *text = (const unsigned char *)argument->text;
   switch (argument->kind) {
-    case IS_NULL: /* the type of a text's NULL is another */
+    case IS_NULL: /* a NULL for a text parameter has a different type */
       return code != 't' && code != 'a' && sqlite3_bind_null(statement, number) == SQLITE_OK;
     case IS_INTEGER: return sqlite3_bind_int64(statement, number, argument->integer) == SQLITE_OK;
     case IS_REAL: return sqlite3_bind_double(statement, number, argument->real) == SQLITE_OK;
@@ -62,7 +62,7 @@ int read_result(ShortResult *self, sqlite3_stmt *statement, const Wanted *wanted
     size_t packet = self->out.size;
     Outcome outcome = self->count == wanted->rows_max ? UNKNOWN : write_row(&self->out, wanted->format, statement, &sequence);
     if (outcome == WRITTEN && wanted->sort != NULL) outcome = note_row(&self->rows, wanted->sort, statement, &self->out, packet);
-    if (outcome == FAILED) PyErr_Clear(); /* an encoder's: Python meets the same, and tells it */
+    if (outcome == FAILED) PyErr_Clear(); /* from an encoder; the Python fallback reports the error */
     if (outcome != WRITTEN || self->out.size > wanted->bytes_max) return 0;
     self->count++;
   }

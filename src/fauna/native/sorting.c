@@ -4,7 +4,7 @@ enum { KEY_HEAD_BYTES = 5 };
 
 PyTypeObject *SortType;
 
-/* --- Noting rows --------------------------------------------------------------------------------------------------- */
+/* --- Recording rows ------------------------------------------------------------------------------------------------ */
 
 static int note_key(SortedRows *rows, const struct SortKey *key, sqlite3_stmt *statement) {
   sqlite3_value *value = sqlite3_column_value(statement, key->column);
@@ -50,7 +50,7 @@ static int compare(const SortedRows *rows, const Sort *sort, const SortedRow *on
   return 0;
 }
 
-/* Merge ever longer runs: what is equal stays in the order in which it was read.  Returns where the sorted rows are. */
+/* A stable bottom-up merge sort. Returns the array that holds the sorted rows. */
 static SortedRow *merge_sort(const SortedRows *rows, const Sort *sort, SortedRow *from, SortedRow *to) {
   size_t count = rows->count;
   for (size_t run = 1; run < count; run *= 2) {

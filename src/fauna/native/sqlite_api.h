@@ -1,8 +1,8 @@
-/* The interface of the SQLite that apsw has inside.
+/* The interface of the SQLite that is built into apsw.
 
-   SQLite hands every extension a table of its functions, which only ever grows at its end: what stands at a place now stands
-   there in every later version.  https://sqlite.org/loadext.html
-   The places are counted from sqlite3ext.h; tests/native/test_sqlite_api.py counts them again where that file is installed. */
+   SQLite gives every extension a function table that only grows at its end, so positions are stable across versions:
+   https://sqlite.org/loadext.html
+   The positions are counted from sqlite3ext.h; tests/native/test_sqlite_api.py checks them where that file is installed. */
 #ifndef FAUNA_SQLITE_API_H
 #define FAUNA_SQLITE_API_H
 
@@ -41,7 +41,7 @@ enum { SQLITE_UTF8 = 1, SQLITE_DETERMINISTIC = 0x800, SQLITE_INNOCUOUS = 0x20000
 #define sqlite3_column_int64 AT(29, int64_t, sqlite3_stmt *, int)
 #define sqlite3_column_text AT(36, const unsigned char *, sqlite3_stmt *, int)
 #define sqlite3_column_type AT(38, int, sqlite3_stmt *, int)
-/* Of a row that the connection's only user reads: what is asked of it takes no lock, as each `sqlite3_column_` does. */
+/* For the connection's only user: reading the returned value takes no lock, unlike each `sqlite3_column_` call. */
 #define sqlite3_column_value AT(39, sqlite3_value *, sqlite3_stmt *, int)
 #define sqlite3_create_collation_v2 \
   AT(126, int, sqlite3 *, const char *, int, void *, int (*)(void *, int, const void *, int, const void *), sqlite_destructor)

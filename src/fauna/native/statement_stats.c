@@ -1,4 +1,4 @@
-/* Python is told of statements that have scanned, sorted or indexed, and never of the many that find their rows by keys. */
+/* Statement statistics. Python is called only for statements that scan, sort or build an index, never for key lookups. */
 #include "statement_stats.h"
 
 #include "callback.h"
@@ -11,14 +11,14 @@ StatementStats take_stats(sqlite3_stmt *statement) {
                   (uint32_t)sqlite3_stmt_status(statement, AUTOINDEX, 1)};
 }
 
-/* SQLite takes no exception from here: Ctrl-C is raised again where Python next looks for it. */
+/* SQLite accepts no exception from this hook, so Ctrl-C is raised again at Python's next signal check. */
 static int has_ended(unsigned event, void *told, void *statement, void *nanoseconds) {
   (void)event;
   (void)nanoseconds;
   StatementStats stats = take_stats(statement);
   if (!is_any(stats)) return 0;
   PyGILState_STATE state = PyGILState_Ensure();
-  if (!PyErr_Occurred()) { /* else that has stopped it */
+  if (!PyErr_Occurred()) { /* otherwise that exception stopped the statement */
     Py_XDECREF(PyObject_CallFunction(told, "LLL", stats.rows_scanned, stats.sorts, stats.rows_indexed));
     if (PyErr_Occurred() && PyErr_ExceptionMatches(PyExc_KeyboardInterrupt)) PyErr_SetInterrupt();
     PyErr_Clear();
@@ -32,14 +32,14 @@ static PyObject *report_all_stats(PyObject *module, PyObject *arguments) {
   PyObject *connection, *told;
   sqlite3 *database = PyArg_ParseTuple(arguments, "OO", &connection, &told) ? database_of(connection) : NULL;
   if (database == NULL) return NULL;
-  /* A function of the connection's keeps `told` for as long as SQLite may call it. */
+  /* Registering `told` as a function keeps it alive for as long as SQLite may call it. */
   PyObject *kept = PyObject_CallMethod(connection, "create_scalar_function", "sOi", "fauna_effort", told, 3);
   if (kept != NULL) sqlite3_trace_v2(database, TRACE_PROFILE, has_ended, told);
   return kept;
 }
 
 static PyMethodDef methods[] = {
-    {"report_all_stats", report_all_stats, METH_VARARGS, "Once, of a new connection: told(rows_scanned, sorts, rows_indexed) as statements end."},
+    {"report_all_stats", report_all_stats, METH_VARARGS, "Call told(rows_scanned, sorts, rows_indexed) as statements end. Use once per connection."},
     {NULL, NULL, 0, NULL},
 };
 

@@ -1,4 +1,4 @@
-/* What SQLite has counted of a statement's run: see `fauna.metrics.engine_counters`. */
+/* SQLite's counters for one run of a statement; see `fauna.metrics.engine_counters`. */
 #ifndef FAUNA_STATS_H
 #define FAUNA_STATS_H
 
@@ -8,7 +8,7 @@ typedef struct {
   long long rows_scanned, sorts, rows_indexed;
 } StatementStats;
 
-/* Since it was asked last.  The caller has the connection's mutex. */
+/* Return and reset the counters. Requires the connection's mutex. */
 StatementStats take_stats(sqlite3_stmt *statement);
 
 static inline int is_any(StatementStats stats) { return stats.rows_scanned || stats.sorts || stats.rows_indexed; }

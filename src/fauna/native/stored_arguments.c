@@ -1,4 +1,4 @@
-/* The arguments in a COM_STMT_EXECUTE as columns store them, where they are plain. */
+/* Conversion of plain COM_STMT_EXECUTE arguments into stored values. */
 #include "stores.h"
 
 enum { ARGUMENTS_MAX = 64 };
@@ -17,7 +17,7 @@ static int StoredArguments_init(PyObject *object, PyObject *arguments, PyObject 
   }
   Py_ssize_t count = PyBytes_Size(codes);
   if (self->stores != NULL || count > ARGUMENTS_MAX || count != stores_of(stores)->fields || PyBytes_Size(types) != 2 * count) {
-    PyErr_SetString(PyExc_ValueError, "a way to store, two bytes and a letter for each argument");
+    PyErr_SetString(PyExc_ValueError, "each argument needs a store, two type bytes and a code letter");
     return -1;
   }
   self->stores = Py_NewRef(stores);
@@ -36,13 +36,13 @@ static void StoredArguments_dealloc(PyObject *object) {
   Py_DECREF(type);
 }
 
-/* read(packet): a tuple, as `Stores` orders them.  None: one is not plain, or of another type. */
+/* read(packet): return a tuple in the order of `Stores`, or None if an argument is not plain or has another type. */
 static PyObject *StoredArguments_read(PyObject *object, PyObject *packet) {
   StoredArguments *self = (StoredArguments *)object;
   char *bytes;
   Py_ssize_t size;
   if (self->stores == NULL || PyBytes_AsStringAndSize(packet, &bytes, &size) < 0) {
-    if (!PyErr_Occurred()) PyErr_SetString(PyExc_RuntimeError, "it was not made");
+    if (!PyErr_Occurred()) PyErr_SetString(PyExc_RuntimeError, "StoredArguments is not initialized");
     return NULL;
   }
   const Stores *stores = stores_of(self->stores);
@@ -62,7 +62,7 @@ static PyObject *StoredArguments_read(PyObject *object, PyObject *packet) {
 }
 
 static PyMethodDef StoredArguments_methods[] = {
-    {"read", StoredArguments_read, METH_O, "Those in a packet; None: they are for Python to read."},
+    {"read", StoredArguments_read, METH_O, "Return a packet's arguments, or None if Python must read them."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot StoredArguments_slots[] = {

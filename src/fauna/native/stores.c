@@ -17,7 +17,7 @@ const Stores *stores_of(PyObject *object) {
 
 /* --- numbers ------------------------------------------------------------------------------------------------------- */
 
-/* `[-]digits[.digits]` as a whole number with so many digits after its point; 0: it is not that, or too long. */
+/* Parse `[-]digits[.digits]` into an integer and its scale. Return 0 for another format or too many digits. */
 static int exact(const char *text, size_t size, int64_t *number, int *scale) {
   const char *end = text + size;
   int negative = text < end && *text == '-', digits = 0, point = -1;
@@ -102,7 +102,7 @@ PyObject *store_number(const Store *store, const char *text, size_t size, int ma
 
 /* --- strings ------------------------------------------------------------------------------------------------------- */
 
-/* How many characters there are; -1: some are none, or beyond the column's reach. */
+/* Count the characters. Return -1 if one is invalid or outside the column's character set. */
 static int64_t characters(const char *text, size_t size, int reach) {
   const unsigned char *at = (const unsigned char *)text, *end = at + size;
   int64_t count = 0;
@@ -166,7 +166,7 @@ static PyObject *moment(const Store *store, const char *text, size_t size, int m
   if (!converts || value == NULL) return value;
   PyObject *found = PyObject_CallFunctionObjArgs(store->members, value, NULL);
   Py_DECREF(value);
-  if (found == NULL) PyErr_Clear(); /* Python meets the same */
+  if (found == NULL) PyErr_Clear(); /* the Python fallback reports the error */
   if (found == Py_None) Py_CLEAR(found);
   return found;
 }
@@ -235,7 +235,7 @@ static int read_store(Store *store, PyObject *given) {
   if (kind < STORES_INTEGER || kind > STORES_MEMBER || store->scale < 0 || store->scale > DIGITS_MAX ||
       ((kind == STORES_DATETIME || kind == STORES_TIMESTAMP) && store->scale > 6) ||
       (kind == STORES_MEMBER && !PyDict_Check(members))) {
-    PyErr_SetString(PyExc_ValueError, "there is no such way to store");
+    PyErr_SetString(PyExc_ValueError, "unknown kind of store");
     return -1;
   }
   store->kind = (StoreKind)kind;
@@ -254,7 +254,7 @@ static int Stores_init(PyObject *object, PyObject *arguments, PyObject *named) {
   }
   Py_ssize_t count = PyTuple_Size(fields), width = PyTuple_Size(places);
   if (self->stores != NULL || count < 1 || count > 10000 || width > 10000) {
-    PyErr_SetString(PyExc_ValueError, "it has no fields, or too many");
+    PyErr_SetString(PyExc_ValueError, "Stores has no fields, or too many");
     return -1;
   }
   self->stores = calloc((size_t)count, sizeof(Store));
@@ -279,7 +279,7 @@ static int Stores_init(PyObject *object, PyObject *arguments, PyObject *named) {
   return 0;
 }
 
-/* The stored value of a program's own, a new reference; NULL without an exception: it is not plain. */
+/* Return the stored form of a Python value as a new reference, or NULL without an exception if it is not plain. */
 static PyObject *store_object(const Store *store, PyObject *value) {
   Argument argument = {.kind = IS_NULL};
   if (PyUnicode_CheckExact(value)) {
@@ -308,12 +308,11 @@ static PyObject *store_object(const Store *store, PyObject *value) {
 
 enum { TAKEN_MAX = 64 };
 
-/* take(values, constants): a tuple as it is stored.  None: one of the tuple's or list's values is not plain, or it has more or
-   fewer. */
+/* take(values, constants): return the stored row, or None if a value is not plain or the number of values is wrong. */
 static PyObject *Stores_take(PyObject *object, PyObject *const *given, Py_ssize_t number) {
   const Stores *self = stores_of(object);
   if (number != 2 || !PyTuple_Check(given[1]) || PyTuple_Size(given[1]) != self->width) {
-    PyErr_SetString(PyExc_TypeError, "take(values, constants), these a tuple as wide as the row");
+    PyErr_SetString(PyExc_TypeError, "take(values, constants): constants must be a tuple as wide as the row");
     return NULL;
   }
   PyObject *values = given[0], *fields[TAKEN_MAX], *row = NULL;
@@ -329,7 +328,7 @@ static PyObject *Stores_take(PyObject *object, PyObject *const *given, Py_ssize_
   if (plain) row = stored_row(self, fields, given[1]);
   while (taken) Py_DECREF(fields[--taken]);
   if (plain) return row;
-  PyErr_Clear(); /* Python meets the same, and says it */
+  PyErr_Clear(); /* the Python fallback reports the error */
   Py_RETURN_NONE;
 }
 
@@ -344,7 +343,7 @@ static void Stores_dealloc(PyObject *object) {
 }
 
 static PyMethodDef Stores_methods[] = {
-    {"take", (PyCFunction)(void (*)(void))Stores_take, METH_FASTCALL, "What is stored of a program's values; None: they are for Python to convert."},
+    {"take", (PyCFunction)(void (*)(void))Stores_take, METH_FASTCALL, "Return the stored form of Python values, or None if Python must convert them."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot Stores_slots[] = {

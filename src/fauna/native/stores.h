@@ -1,5 +1,5 @@
-/* What a column stores of a value as it is written in a statement or a file, where that is plain: the value fits, and there is
-   nothing to say of it.  Everything else is Python's: see fauna.sql.convert.plain. */
+/* Conversion of plain literals, from a statement or a file, into stored values. A value is plain if it fits its column and
+   causes no warning. Python converts all others; see fauna.sql.convert.plain. */
 #ifndef FAUNA_STORES_H
 #define FAUNA_STORES_H
 
@@ -11,17 +11,17 @@ typedef enum {
   STORES_DECIMAL,     /* the number times ten to the scale, from low to high */
   STORES_DOUBLE,
   STORES_FLOAT,
-  STORES_CHARACTERS, /* high: so many at most */
-  STORES_CHAR,       /* the same, without spaces at its end */
-  STORES_TEXT,       /* high: so many bytes at most */
+  STORES_CHARACTERS, /* at most `high` characters */
+  STORES_CHAR,       /* the same, without trailing spaces */
+  STORES_TEXT,       /* at most `high` bytes */
   STORES_BYTES,      /* from low to high */
   STORES_DATE,
   STORES_DATETIME,  /* with `scale` digits of a second */
-  STORES_TIMESTAMP, /* the same, in UTC; or what `members`, a callable, makes of it, None: it is not plain */
-  STORES_MEMBER     /* of ENUM or SET: what `members` has for it */
+  STORES_TIMESTAMP, /* the same, in UTC; or the result of the callable `members`, where None means not plain */
+  STORES_MEMBER     /* ENUM or SET: the value's entry in `members` */
 } StoreKind;
 
-/* Which characters a text may have. */
+/* The characters that a text may contain. */
 enum { ASCII_ALONE = 0, THREE_BYTES = 1, ALL_CHARACTERS = 2 };
 
 typedef struct {
@@ -32,12 +32,13 @@ typedef struct {
 } Store;
 
 typedef struct {
-  Store *stores; /* of each field, in their order */
+  Store *stores; /* one per field, in order */
   int fields, width;
-  int *places; /* of each stored value: which field it is, or -1: a constant */
+  int *places; /* per stored value: its field, or -1 for a constant */
 } Stores;
 
-/* The stored value, a new reference; NULL without an exception: it is not plain.  `made` 0: only whether it is; gives None. */
+/* Return the stored value as a new reference, or NULL without an exception if it is not plain. With `made` 0, only check it
+   and return None. */
 PyObject *store_number(const Store *store, const char *text, size_t size, int made);
 PyObject *store_string(const Store *store, const char *text, size_t size, int made);
 PyObject *store_null(const Store *store);

@@ -1,7 +1,8 @@
-/* Syncs the write-ahead log for all commits that wait, in a thread that never has Python's lock.
+/* Group commit: syncs the write-ahead log for all waiting commits, in a thread that never holds the GIL.
 
-   Commits have numbers from 1 on.  Who names one has it in the log, with all before it: what is synced after that has them on disk.
-   Who waits syncs the log himself when nobody is at it.  An event loop watches a bell instead, which is rung when a sync has ended. */
+   Commits are numbered from 1. A caller passes a number only when that commit and all earlier ones are in the log, so any
+   later sync makes them durable. A waiting thread syncs the log itself unless a sync is running. An event loop instead
+   watches a notifier, which is signalled when a sync ends. */
 #define _GNU_SOURCE /* sync_file_range */
 #include "syncs.h"
 #include "threads.h"
@@ -17,7 +18,7 @@
 enum { NOTIFIERS_MAX = 4 };
 static const double LOOKED_AT_SIGNALS_S = 0.1;
 
-/* --- Bell ---------------------------------------------------------------------------------------------------------- */
+/* --- Notifier ------------------------------------------------------------------------------------------------------ */
 
 typedef struct {
   PyObject_HEAD
@@ -57,8 +58,8 @@ static PyObject *Notifier_acknowledge(PyObject *object, PyObject *nothing) {
 }
 
 static PyMethodDef Notifier_methods[] = {
-    {"fileno", Notifier_fileno, METH_NOARGS, "The descriptor that can be read once it has rung."},
-    {"acknowledge", Notifier_acknowledge, METH_NOARGS, "Whether it has rung since it was hushed."},
+    {"fileno", Notifier_fileno, METH_NOARGS, "Return the descriptor that becomes readable when it is signalled."},
+    {"acknowledge", Notifier_acknowledge, METH_NOARGS, "Reset the notifier, and return whether it was signalled."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot Notifier_slots[] = {
@@ -68,25 +69,25 @@ static PyType_Spec Notifier_spec = {"fauna.native.library.Notifier", sizeof(Noti
 /* --- Syncs --------------------------------------------------------------------------------------------------------- */
 
 typedef struct {
-  Notifier *notifier; /* kept until the end: nobody else may get its descriptor while it can be rung */
+  Notifier *notifier; /* kept to the end, so that its descriptor is not reused while it can be signalled */
   uint64_t asked, told;
 } Listener;
 
 typedef struct {
   PyObject_HEAD
-  int descriptor, made; /* made: the lock and what follows it are */
-  pthread_mutex_t lock; /* never held while the log is synced or a bell is rung */
-  pthread_cond_t ended; /* a sync has */
+  int descriptor, made; /* made: the lock and the members after it are initialized */
+  pthread_mutex_t lock; /* never held while the log is synced or a notifier is signalled */
+  pthread_cond_t ended; /* signalled when a sync ends */
   Thread thread;
-  int forks; /* when it was made: a fork has no thread, and who held the lock may be missing too */
+  int forks; /* `forks` at creation: a forked child has no thread, and may lack the lock's holder */
   int busy, waiting, closed;
-  uint64_t named, asked; /* the latest commit that anybody has named; that the thread is to sync */
+  uint64_t named, asked; /* the latest commit known to be in the log; the one that the thread must sync */
   _Atomic uint64_t synced, times;
-  _Atomic int problem; /* errno of the sync that failed: nobody knows what is on disk after it, and nothing is synced any more */
+  _Atomic int problem; /* errno of a failed sync, after which the state on disk is unknown and syncs stop */
   Listener listeners[NOTIFIERS_MAX];
 } Syncs;
 
-static int forks; /* that made this process */
+static int forks; /* the number of forks that led to this process */
 
 static void count_fork(void) {
   forks++;
@@ -97,10 +98,10 @@ static int is_over(Syncs *self, uint64_t number) {
 }
 
 static void ring(const int *descriptors, int count) {
-  for (int i = 0; i < count; i++) eventfd_write(descriptors[i], 1); /* it fails only when nobody has listened for 2^64 times */
+  for (int i = 0; i < count; i++) eventfd_write(descriptors[i], 1); /* fails only after 2^64 unread signals */
 }
 
-/* Those bells that are to be rung now; returns how many. */
+/* Collect the notifiers that must be signalled now, and return their count. */
 static int due(Syncs *self, int *descriptors) {
   int count = 0, failed = atomic_load(&self->problem) != 0;
   uint64_t synced = atomic_load(&self->synced);
@@ -122,7 +123,7 @@ void begin_to_write(PyObject *syncs) {
   if (!self->thread.running && !self->busy && !self->closed) sync_file_range(self->descriptor, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
-/* By the holder of the lock, which is free meanwhile, when nobody else is at it. */
+/* Sync the log. Requires the lock, which is released meanwhile, and that no other sync is running. */
 static void sync_log(Syncs *self) {
   uint64_t number = self->named;
   int descriptor = self->descriptor, problem, ringing[NOTIFIERS_MAX];
@@ -153,7 +154,7 @@ static void *run(void *given) {
       sync_log(self);
       continue;
     }
-    int ringing[NOTIFIERS_MAX], count = due(self, ringing); /* some are when a checkpoint has failed meanwhile */
+    int ringing[NOTIFIERS_MAX], count = due(self, ringing); /* some are due if a checkpoint has failed meanwhile */
     if (count == 0) {
       thread_sleep(&self->thread, &self->lock);
       continue;
@@ -175,7 +176,7 @@ static struct timespec after(double seconds) {
   return ends;
 }
 
-/* Whether it was over in that time.  Without Python's lock. */
+/* Wait for a commit, and return whether it was over in time. Called without the GIL. */
 static int wait_for(Syncs *self, uint64_t number, uint64_t latest, double seconds) {
   struct timespec ends;
   int expired = 0, timed = 0;
@@ -196,7 +197,7 @@ static int wait_for(Syncs *self, uint64_t number, uint64_t latest, double second
   return is_over(self, number);
 }
 
-/* Without Python's lock. */
+/* Called without the GIL. */
 static void end(Syncs *self) {
   pthread_mutex_lock(&self->lock);
   self->closed = 1;
@@ -217,7 +218,7 @@ static int Syncs_init(PyObject *object, PyObject *arguments, PyObject *named) {
   }
   pthread_condattr_t clock;
   if (self->made || pthread_condattr_init(&clock) != 0) {
-    PyErr_SetString(PyExc_RuntimeError, "it is made already, or there is no memory");
+    PyErr_SetString(PyExc_RuntimeError, "Syncs is already initialized, or memory ran out");
     return -1;
   }
   pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
@@ -235,7 +236,7 @@ static void Syncs_dealloc(PyObject *object) {
   Syncs *self = (Syncs *)object;
   PyTypeObject *type = Py_TYPE(object);
   if (self->made && self->forks == forks) {
-    if (!self->closed) end(self); /* the thread needs nothing of Python's to end */
+    if (!self->closed) end(self); /* the thread does not need the GIL to end */
     thread_destroy(&self->thread);
     pthread_cond_destroy(&self->ended);
     pthread_mutex_destroy(&self->lock);
@@ -256,13 +257,13 @@ static PyObject *Syncs_close(PyObject *object, PyObject *nothing) {
   Py_RETURN_NONE;
 }
 
-/* -1 with an exception set: it is no number of a commit. */
+/* Parse a commit number. Return -1 with an exception set if it is invalid. */
 static int read_number(PyObject *given, uint64_t *number) {
   *number = PyLong_AsUnsignedLongLong(given);
   return *number == (uint64_t)-1 && PyErr_Occurred() ? -1 : 0;
 }
 
-/* That of a commit, and of the latest: it is synced with all others up to that one. */
+/* Parse the numbers of a commit and of the latest commit, up to which the sync extends. */
 static int read_numbers(PyObject *const *given, uint64_t *number, uint64_t *latest) {
   if (read_number(given[0], number) < 0 || read_number(given[1], latest) < 0) return -1;
   if (*latest < *number) *latest = *number;
@@ -299,7 +300,7 @@ static PyObject *Syncs_wait(PyObject *object, PyObject *const *given, Py_ssize_t
   return PyBool_FromLong(is_done);
 }
 
-/* ask(number, latest, bell) */
+/* ask(number, latest, notifier) */
 static PyObject *Syncs_ask(PyObject *object, PyObject *const *given, Py_ssize_t count) {
   Syncs *self = (Syncs *)object;
   uint64_t number, latest;
@@ -323,7 +324,7 @@ static PyObject *Syncs_ask(PyObject *object, PyObject *const *given, Py_ssize_t 
     asked = 1;
   }
   if (asked && !self->busy) thread_wake(&self->thread, &self->lock);
-  else pthread_mutex_unlock(&self->lock); /* who is at it wakes the thread */
+  else pthread_mutex_unlock(&self->lock); /* the running sync wakes the thread */
   return PyBool_FromLong(asked);
 }
 
@@ -356,17 +357,17 @@ static PyObject *Syncs_problem(PyObject *object, void *nothing) {
 }
 
 static PyMethodDef Syncs_methods[] = {
-    {"wait", (PyCFunction)(void (*)(void))Syncs_wait, METH_FASTCALL, "Until a commit is on disk or known not to be; False: not in time."},
-    {"ask", (PyCFunction)(void (*)(void))Syncs_ask, METH_FASTCALL, "Have a bell rung then; False: it is over, or nobody can ring it."},
-    {"is_over", Syncs_is_over, METH_O, "Whether a commit is on disk, or known not to be."},
-    {"fail", Syncs_fail, METH_NOARGS, "Nobody knows any more what is on disk."},
-    {"close", Syncs_close, METH_NOARGS, "Nothing is synced any more, and the descriptor can be closed."},
+    {"wait", (PyCFunction)(void (*)(void))Syncs_wait, METH_FASTCALL, "Wait until a commit is durable or has failed. Return False on timeout."},
+    {"ask", (PyCFunction)(void (*)(void))Syncs_ask, METH_FASTCALL, "Signal a notifier when a commit is over. Return False if it already is, or on failure."},
+    {"is_over", Syncs_is_over, METH_O, "Return whether a commit is durable or its sync has failed."},
+    {"fail", Syncs_fail, METH_NOARGS, "Record that the state on disk is unknown."},
+    {"close", Syncs_close, METH_NOARGS, "Stop syncing, so that the descriptor can be closed."},
     {NULL, NULL, 0, NULL},
 };
 static PyGetSetDef Syncs_values[] = {
     {"synced", Syncs_synced, NULL, "The latest commit that is on disk.", NULL},
     {"times", Syncs_times, NULL, "How often the log was synced.", NULL},
-    {"problem", Syncs_problem, NULL, "The system's number for why a sync has failed, or 0.", NULL},
+    {"problem", Syncs_problem, NULL, "The errno of a failed sync, or 0.", NULL},
     {NULL, NULL, NULL, NULL, NULL},
 };
 static PyType_Slot Syncs_slots[] = {

@@ -1,4 +1,4 @@
-/* What puts the write-ahead log on disk. */
+/* Syncing of the write-ahead log. */
 #ifndef FAUNA_SYNCS_H
 #define FAUNA_SYNCS_H
 
@@ -6,8 +6,8 @@
 
 int is_syncs(PyObject *object);
 
-/* The disk begins with what is in the log, so that who waits for it later waits less: for a commit that one is going to wait for who
-   has something else to do before.  Where a thread syncs, that has begun already.  A failure is met by the sync. */
+/* Start writeback of the log, to shorten the wait of a committer that has other work to do first. If a thread is syncing,
+   writeback has already begun. A failure is reported by the sync. */
 void begin_to_write(PyObject *syncs);
 
 #endif

@@ -1,5 +1,5 @@
-/* A thread of our own, which never takes Python's lock: started when it is first needed, asleep while it has nothing to do.
-   Its owner has a lock, with which all of these are called that do not say otherwise, but `thread_init` and `thread_destroy`. */
+/* A helper thread that never takes the GIL. It starts on first use and sleeps while idle. Unless stated otherwise, all
+   functions but `thread_init` and `thread_destroy` require the owner's lock. */
 #ifndef FAUNA_THREADS_H
 #define FAUNA_THREADS_H
 
@@ -12,7 +12,7 @@
 
 typedef struct {
   pthread_t id;
-  sem_t wanted; /* it has something to do.  A condition would cost it one more call of the system. */
+  sem_t wanted; /* signals work; a condition variable would cost one more system call */
   int running, idle;
   int not_on; /* the processor on which its event loop was seen last; -1: not seen */
 } Thread;
@@ -24,7 +24,7 @@ static inline void thread_init(Thread *self) {
 
 static inline void thread_destroy(Thread *self) { sem_destroy(&self->wanted); }
 
-/* 0: it cannot be started. */
+/* Start the thread if necessary. Return 0 if it cannot be started. */
 static inline int thread_runs(Thread *self, void *(*run)(void *), void *given) {
   if (self->running) return 1;
   sigset_t all, before; /* signals are for Python's threads */
@@ -35,7 +35,7 @@ static inline int thread_runs(Thread *self, void *(*run)(void *), void *given) {
   return self->running;
 }
 
-/* By the thread itself; the lock is free meanwhile. */
+/* Called by the thread itself. The lock is released while it sleeps. */
 static inline void thread_sleep(Thread *self, pthread_mutex_t *lock) {
   self->idle = 1;
   pthread_mutex_unlock(lock);
@@ -43,16 +43,17 @@ static inline void thread_sleep(Thread *self, pthread_mutex_t *lock) {
   pthread_mutex_lock(lock);
 }
 
-/* Give the lock back and wake the thread if it sleeps: in this order, or it would have to wait for the lock. */
+/* Release the lock and then wake the thread. In the other order it would have to wait for the lock. */
 static inline void thread_wake(Thread *self, pthread_mutex_t *lock) {
   int idle = self->idle;
-  self->idle = 0; /* it is on its way: nobody need call it again */
+  self->idle = 0; /* it is waking up, so no second wake-up is needed */
   pthread_mutex_unlock(lock);
   if (idle) sem_post(&self->wanted);
 }
 
-/* By an event loop, which may have given the lock back if nobody else ends the thread: that may run wherever the loop may, but where
-   the loop is.  Linux tends to put a thread on the processor of who wakes it, where it takes the loop's time while another is idle. */
+/* Restrict the thread to the event loop's processors except the current one. Linux tends to run a thread on its waker's
+   processor, where it takes time from the loop while another processor is idle. The event loop calls this, and may have
+   released the lock if nothing else can end the thread. */
 static inline void thread_keep_apart(Thread *self) {
   int processor = sched_getcpu();
   cpu_set_t others;
@@ -60,10 +61,10 @@ static inline void thread_keep_apart(Thread *self) {
   self->not_on = processor;
   if (processor >= CPU_SETSIZE || sched_getaffinity(0, sizeof others, &others) != 0) return;
   CPU_CLR(processor, &others);
-  pthread_setaffinity_np(self->id, sizeof others, &others); /* refused when none is left: it stays as it is */
+  pthread_setaffinity_np(self->id, sizeof others, &others); /* fails harmlessly if no processor is left */
 }
 
-/* Give the lock back and wait for the thread, which has been told to end. */
+/* Release the lock and join the thread, which has been told to end. */
 static inline void thread_end(Thread *self, pthread_mutex_t *lock) {
   int running = self->running;
   self->running = 0;

@@ -52,10 +52,10 @@ int open_records(TlsRecords *self, const unsigned char *records, size_t size, Bu
 
 int read_tls(TlsRecords **self, PyObject *given) {
   *self = Py_TYPE(given) == TlsRecordsType ? (TlsRecords *)given : NULL;
-  return *self != NULL || given == Py_None || PyErr_Format(PyExc_ValueError, "TlsRecords are wanted, or None") != NULL;
+  return *self != NULL || given == Py_None || PyErr_Format(PyExc_ValueError, "expected TlsRecords or None") != NULL;
 }
 
-/* Python does not tell which SSL an object has, but OpenSSL tells of each that it makes: CRYPTO_get_ex_new_index(3). */
+/* Python does not expose an object's SSL, but OpenSSL reports each one that it creates: CRYPTO_get_ex_new_index(3). */
 static _Thread_local void *made_last;
 static _Thread_local unsigned made_count;
 
@@ -108,7 +108,7 @@ static void TlsRecords_dealloc(PyObject *object) {
 }
 
 static PyMethodDef functions[] = {
-    {"with_records", with_records, METH_O, "The SSLObject that a call makes, and its TlsRecords or None."},
+    {"with_records", with_records, METH_O, "Return the SSLObject that a call creates, and its TlsRecords or None."},
     {NULL, NULL, 0, NULL},
 };
 static PyType_Slot slots[] = {{Py_tp_dealloc, TlsRecords_dealloc}, {0, NULL}};

@@ -1,5 +1,5 @@
-/* The TLS of an `ssl.SSLObject`, for a thread without Python's lock: Python has set it up and shaken hands, and whoever has it at the
-   time reads and writes its records.  It calls the OpenSSL that Python's `ssl` has loaded. */
+/* The TLS state of an `ssl.SSLObject`, for a thread without the GIL. Python sets it up and does the handshake; the current
+   owner of the socket reads and writes its records, through the OpenSSL that Python's `ssl` has loaded. */
 #ifndef FAUNA_TLS_RECORDS_H
 #define FAUNA_TLS_RECORDS_H
 
@@ -11,13 +11,14 @@ typedef struct {
   void *ssl;
 } TlsRecords;
 
-/* NULL for None; 0 with an exception set. */
+/* Convert an argument, giving NULL for None. Return 0 with an exception set on failure. */
 int read_tls(TlsRecords **self, PyObject *given);
 
-/* The records with these bytes, in `records`; 0: the line is broken. */
+/* Encrypt the bytes into `records`. Return 0 if the connection is broken. */
 int seal_records(TlsRecords *self, const unsigned char *bytes, size_t size, Buffer *records);
 
-/* Add what has become whole by these bytes of records to `plain`; 0: the line is broken after that, or has ended. */
+/* Decrypt the records that these bytes complete, and append them to `plain`. Return 0 if the connection then is broken or
+   closed. */
 int open_records(TlsRecords *self, const unsigned char *records, size_t size, Buffer *plain);
 
 #endif

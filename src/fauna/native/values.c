@@ -1,4 +1,4 @@
-/* The rows of `VALUES (…), (…), …`, as they are stored. */
+/* The INSERT fast path: parses `VALUES (…), (…), …` into stored rows. */
 #include "stores.h"
 
 enum { NO_BACKSLASH_ESCAPES = 1, ANSI_QUOTES = 2 };
@@ -21,7 +21,7 @@ static int pass(Reader *reader, char wanted) {
   return 1;
 }
 
-/* Whether the literal that ends here is a whole value. */
+/* Return whether the literal that ends here is a whole value. */
 static int ends(Reader *reader) {
   pass_space(reader);
   return reader->at < reader->end && (*reader->at == ',' || *reader->at == ')');
@@ -88,7 +88,7 @@ static PyObject *read_value(Reader *reader, const Store *store) {
   return NULL;
 }
 
-/* One row, a new reference; NULL: it is not plain, or an exception is set. */
+/* Return one row as a new reference, or NULL if it is not plain or an exception is set. */
 static PyObject *read_row(Reader *reader, const Stores *stores, PyObject **fields) {
   int count = 0;
   PyObject *row = NULL;
@@ -103,7 +103,7 @@ static PyObject *read_row(Reader *reader, const Stores *stores, PyObject **field
   return row;
 }
 
-/* As many rows as there are, up to rows_max; 1: the text has ended. */
+/* Read up to rows_max rows. Return 1 if the text has ended. */
 static int read_rows(Reader *reader, const Stores *stores, PyObject **fields, PyObject *rows, long long rows_max, long long *count) {
   while (*count < rows_max) {
     PyObject *row = read_row(reader, stores, fields);
@@ -119,8 +119,8 @@ static int read_rows(Reader *reader, const Stores *stores, PyObject **fields, Py
   return 0;
 }
 
-/* read_values(stores, constants, text, position, flags, rows_max): rows, how many, where to go on (-1: that was all).  None: a row
-   is not plain.  Without constants there are no rows, only how many. */
+/* read_values(stores, constants, text, position, flags, rows_max): return the rows, their count and the next position (-1 at
+   the end), or None if a row is not plain. Without constants the rows are only counted. */
 static PyObject *read_values(PyObject *module, PyObject *const *given, Py_ssize_t number) {
   (void)module;
   if (number != 6 || !PyObject_TypeCheck(given[0], StoresType)) {
@@ -162,7 +162,7 @@ static PyObject *read_values(PyObject *module, PyObject *const *given, Py_ssize_
 }
 
 static PyMethodDef methods[] = {
-    {"read_values", (PyCFunction)(void (*)(void))read_values, METH_FASTCALL, "Rows of VALUES as they are stored."},
+    {"read_values", (PyCFunction)(void (*)(void))read_values, METH_FASTCALL, "Parse the rows of VALUES into stored rows."},
     {NULL, NULL, 0, NULL},
 };
 
