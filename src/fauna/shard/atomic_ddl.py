@@ -89,7 +89,7 @@ def _read_one(shard: Shard, sql: str) -> Any:
     """Return the query's single value. Raise StartError if it is missing."""
     for (value,) in shard.autocommit_query(sql, (), inline=False):
         return value
-    raise StartError("a shard's record of its DDL statements is missing", "restore all shards from one backup")
+    raise StartError("a shard's record of its DDL statements is gone", "restore all shards from one backup")
 
 
 def _plain(script: Sequence[ScriptLine]) -> list[Any]:
