@@ -253,7 +253,7 @@ static PyObject *Query_fetch(PyObject *object, PyObject *const *given, Py_ssize_
   unsigned sequence = (unsigned)PyLong_AsLong(given[1]);
   long long bytes_max = PyLong_AsLongLong(given[2]), count = 0;
   if (PyErr_Occurred()) return NULL;
-  if (format->columns != self->columns) return PyErr_Format(PyExc_ValueError, "the format is for other columns than the query has");
+  if (format->columns != self->columns) return PyErr_Format(PyExc_ValueError, "the format does not match the columns of the query");
   sqlite3_stmt *statement = self->statement;
   sqlite3_mutex *mutex = sqlite3_db_mutex(sqlite3_db_handle(statement));
   Buffer out = {0};

@@ -120,7 +120,7 @@ class Processes:
             try:
                 self._send(process, task)
                 answers.put((task, self._receive(process)))
-            except Exception as problem:  # noqa: BLE001 (it is raised by whoever waits for the answer)
+            except Exception as problem:  # noqa: BLE001 (re-raised in the thread that waits for the result)
                 answers.put((task, problem))
                 return
 
