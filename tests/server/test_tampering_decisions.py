@@ -98,13 +98,13 @@ def put(verdict: str, participants: str, name: str = "") -> Callable[[apsw.Conne
 
 
 EDITS = (
-    Edit("the decision is gone", run("DELETE FROM decisions"), "nothing says that it is to be committed", refused=False),
+    Edit("the decision is gone", run("DELETE FROM decisions"), "there is no decision to commit it", refused=False),
     Edit("the verdict", run("UPDATE decisions SET verdict = 'abort'"), "its digest does not fit"),
     Edit("the verdict, with a digest", put("abort", "0 1"), "this block has committed it", refused=False),
     Edit("the name", run("UPDATE decisions SET gtrid = gtrid || 'x'"), "its digest does not fit"),
     Edit("the shards", run("UPDATE decisions SET participants = '0'"), "its digest does not fit"),
     Edit("the shards, with a digest", put("commit", "0"), "it is on [0, 1]", refused=False),
-    Edit("a shard that there is not", put("commit", "0 1 2"), "on shard 2, which there is not", refused=False),
+    Edit("a shard that there is not", put("commit", "0 1 2"), "on shard 2, which does not exist", refused=False),
     Edit("no verdict, with a digest", put("perhaps", "0 1"), "cannot be read"),
     Edit("a decision", run("INSERT INTO decisions VALUES ('g', 'commit', '0 1', '')"), "its digest does not fit"),
     Edit("a decision, with a digest", put("commit", "0 1", "g"), "which was never prepared here", refused=False),
@@ -112,7 +112,7 @@ EDITS = (
     Edit("an epoch", run("UPDATE leases SET epoch = 1 - epoch"), "its digest does not fit"),
     Edit("a table is gone", run("DROP TABLE leases"), "leases is not as it was defined", refused=False),
     Edit("a trigger", run("CREATE TRIGGER t AFTER INSERT ON decisions BEGIN DELETE FROM decisions; END"), "t is not as it was defined", refused=False),
-    Edit("the format", run("UPDATE coordinator_meta SET value = 9"), "what it says of itself"),
+    Edit("the format", run("UPDATE coordinator_meta SET value = 9"), "the file's metadata is"),
 )  # fmt: skip
 
 

@@ -110,7 +110,7 @@ def test_what_is_not_right_is_told() -> None:
     height, header, hash_, payload = blocks[3]
     assert "not those" in folded(hashes, [*blocks[:3], (height, header, hash_, payload[:-1] + b"z")]).problems[0][2]
     assert (
-        "not the one that it was sealed with"
+        "does not match the hash that it was sealed with"
         in folded(hashes, [*blocks[:3], (height, header, b"?" * 32, payload)]).problems[0][2]
     )
     assert "cannot be read" in folded(hashes, [*blocks[:3], (height, header[:-1], hash_, payload)]).problems[0][2]
