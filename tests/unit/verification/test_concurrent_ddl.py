@@ -6,7 +6,7 @@ import pytest
 
 from fauna.execute.engine import configure
 from fauna.verification.verify import verify
-from fauna.verification.work import Bench
+from fauna.verification.work import Worker
 from fauna.verification.worker_pool import Processes
 from tests.unit.session.shards.test_shards import ask, connect, opened
 
@@ -48,7 +48,7 @@ def test_ddl_between_the_snapshots_of_two_workers_is_no_finding(tmp_path, monkey
                 ask(session, sql)
             if not early:
                 return open_workers(workers)
-            with closing(Bench(setups[0])) as late:
+            with closing(Worker(setups[0])) as late:
                 return [*early, late.open()]
 
         monkeypatch.setattr(Processes, "open", open_around_the_change)
