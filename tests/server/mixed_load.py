@@ -40,7 +40,7 @@ class Load:
         self.database = Database(embedded_link.open_link(self.directory, "shop", self.settings))
 
     @property
-    def node(self) -> Instance:
+    def instance(self) -> Instance:
         link = self.database._link
         assert isinstance(link, embedded_link.EmbeddedLink)
         node: Instance = link._session.instance
