@@ -277,7 +277,12 @@ def write_script(directory: Path) -> None:
             "3 cross-shard DDL statements",
             "definition_count",
         ),
-        Edit("uncounted", sql("shard-0.db", "DELETE FROM definition_count"), "count of DDL statements is missing", "definition_count"),
+        Edit(
+            "uncounted",
+            sql("shard-0.db", "DELETE FROM definition_count"),
+            "count of DDL statements is missing",
+            "definition_count",
+        ),
         Edit("unscripted", sql("shard-0.db", "DELETE FROM definition_script"), "cannot be read", "definition_script"),
         Edit("a script", write_script, "a DDL script for other shards", "definition_script"),
     ],
